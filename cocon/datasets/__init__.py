@@ -1,1 +1,1 @@
-"""Data sets: each one module that lists its videos; see CONTRIBUTING.md, "Add something"."""
+"""Data sets. Each kind has a module that lists its videos; see CONTRIBUTING.md, "Add something"."""

@@ -1,4 +1,4 @@
-"""The videos, labels and groups that Python gives: paths, lists, arrays, and tables of pandas."""
+"""Normalises the videos, labels and groups passed to the Python API as paths, lists, arrays or DataFrames."""
 
 import os
 import tempfile
@@ -18,7 +18,7 @@ Videos = PathLike | Iterable[PathLike]
 
 
 def listed_videos(videos: Videos, signals: bool = False) -> list[Video]:
-    """The videos of one path or several, or of a ``DataFrame``, which is read as a table is.
+    """Return the videos of a path, of several paths, or of a ``DataFrame``, which is read like a table.
 
     Unlike on the command line, a path may be given twice. With ``signals``, they are tracks or channels.
 
@@ -28,43 +28,59 @@ def listed_videos(videos: Videos, signals: bool = False) -> list[Video]:
     frame: Any = videos
     if hasattr(frame, "to_csv") and len(getattr(frame, "columns", ())) > 1:
         with tempfile.TemporaryDirectory(prefix="cocon-") as folder:
-            frame.to_csv(table := Path(folder, "DataFrame.csv"), index=False)
+            table = Path(folder, "DataFrame.csv")
+            frame.to_csv(table, index=False)
             return videos_from([table], root=Path(), signals=signals)
-    paths = [videos] if isinstance(videos, str | os.PathLike) else _flat(videos)
+    paths = [videos] if isinstance(videos, str | os.PathLike) else _as_list(videos)
     if wrong := [path for path in paths if not isinstance(path, str | os.PathLike)]:
         raise ConfigError(f"a video is given by its path, not as {type(wrong[0]).__name__}")
     paths = [os.fspath(path) if isinstance(path, os.PathLike) else str(path) for path in paths]
-    return [video for path in paths for video in videos_from([path], signals=signals)] or videos_from([])
+    if not paths:
+        return videos_from([])  # raises the usual error
+    return [video for path in paths for video in videos_from([path], signals=signals)]
 
 
 def unique_videos(videos: Sequence[Video]) -> list[Video]:
-    """Each id once; raises DatasetError if two different videos have the same."""
-    found: dict[str, Video] = {}
+    """Remove repeated videos. Raise DatasetError if two different videos have the same id."""
+    by_id: dict[str, Video] = {}
     for video in videos:
-        if found.setdefault(video.id, video) != video:
+        if by_id.setdefault(video.id, video) != video:
             raise DatasetError(f"two different videos have the id '{video.id}'", "give one table at a time")
-    return list(found.values())
+    return list(by_id.values())
 
 
 def per_video(values: Iterable[Any], what: str, videos: int) -> list[Any]:
-    """Labels or groups as plain values, with None for what is missing. A column is flattened, with a warning.
+    """Return labels or groups as a list of Python values, with None where one is missing.
+
+    Args:
+        values: one value per video. A column of shape (N, 1) is flattened, for labels with a warning.
+        what: "labels" or "groups".
+        videos: the number of videos.
 
     Raises:
-        ConfigError: there is not one value for each of so many ``videos``, or two read the same.
+        ConfigError: there is not one value per video, or two different labels have the same text.
     """
     if isinstance(values, str | Mapping):
         raise ConfigError(f"the {what} are a {type(values).__name__}", "give a list, with one for each video")
-    flat = _flat(values, warn=what == "labels")
+    flat = _as_list(values, warn=what == "labels")
     if what == "labels" and any(map(_is_row, flat)):
         raise ConfigError("there are several labels per video", "give one for each video, not one-hot rows")
     if len(flat) != videos:
         raise ConfigError(f"there are {videos} videos and {len(flat)} {what}", "give one for each video")
-    plain = [None if _is_missing(v) else v.item() if isinstance(v, np.generic) else v for v in flat]
-    first: dict[str, Any] = {}
-    for value in plain:
-        if value is not None and what == "labels" and first.setdefault(str(value), value) != value:
-            raise ConfigError(f"the labels {first[str(value)]!r} and {value!r} read the same", "use one type")
-    return plain
+    plain_values = [_plain_value(value) for value in flat]
+    if what == "labels":
+        by_text: dict[str, Any] = {}
+        for value in plain_values:
+            earlier = value if value is None else by_text.setdefault(str(value), value)
+            if earlier != value:
+                raise ConfigError(f"the labels {earlier!r} and {value!r} read the same", "use one type")
+    return plain_values
+
+
+def _plain_value(value: Any) -> Any:
+    if _is_missing(value):
+        return None
+    return value.item() if isinstance(value, np.generic) else value
 
 
 def _is_row(value: object) -> bool:
@@ -72,12 +88,12 @@ def _is_row(value: object) -> bool:
 
 
 def _is_missing(value: Any) -> bool:
-    """None, "", and what pandas has for them: NaN, NaT and NA."""
+    """Return whether a value is None, "", or one of the NaN, NaT and NA of pandas."""
     return value is None or str(value) in ("", "<NA>") or (not _is_row(value) and bool(value != value))
 
 
-def _flat(values: Any, warn: bool = False) -> list[Any]:
-    """The entries; of a single column, its cells."""
+def _as_list(values: Any, warn: bool = False) -> list[Any]:
+    """Return the values as a list. A single column is flattened."""
     rows = list(np.asarray(values) if hasattr(values, "__array__") else values)
     if not rows or not all(_is_row(row) and len(row) == 1 for row in rows):
         return rows

@@ -1,4 +1,4 @@
-"""``cocon data check``: a data set's files against its lists, before hours are spent on them."""
+"""``cocon data check``: compares a data set's files with its lists, before hours are spent on them."""
 
 import contextlib
 import hashlib
@@ -45,9 +45,9 @@ from cocon.shards.format import FileState
 from cocon.text.terminal import printable, say
 from cocon.video import Footage, Span, VideoError, open_video
 
-#: splits shown side by side; tested groups that are named
-_COLUMNS, _GROUPS = 3, 4
-#: to be increased when the same file gives other facts, so that files checked before are read again
+_MAX_SPLIT_COLUMNS = 3
+_MAX_NAMED_GROUPS = 4
+#: Increase this when the same file would give other facts. It invalidates the cache.
 _VERSION = 2
 
 
@@ -60,7 +60,7 @@ def check(
         settings: section of the data set.
         output: the table; known facts are cached next to it.
         min_frames: a shorter video is reported.
-        fps: frames per second that are stored, and so counted; 0: all.
+        fps: the frame rate at which videos will be stored and frames are counted, or 0 for all frames.
         decode: read all files; otherwise only check that they exist.
         processes: files read at the same time.
 
@@ -80,8 +80,12 @@ def check(
     if ranges := [video for video in videos if video.span]:
         files = len(by_file(ranges))
         say(f"{len(ranges):,} of these videos are ranges of {files:,} recording{'s' if files > 1 else ''}")
-    compared = decode and settings.own
-    copies = _copies(videos, output.with_name(f".{output.stem}.frames"), processes) if compared else []
+    look_for_copies = decode and settings.own
+    copies = (
+        _find_copied_tests(videos, output.with_name(f".{output.stem}.frames"), processes)
+        if look_for_copies
+        else []
+    )
     findings = list(find(settings, videos, facts, min_frames, fps, copies))
     for finding in sorted(findings, key=lambda finding: not finding.serious):
         say(f"{'fault' if finding.serious else 'note '}  {finding.sentence}")
@@ -94,35 +98,44 @@ def check(
 
 
 def count_table(videos: Sequence[Video], facts: Mapping[str, Facts], splits: Sequence[str]) -> Iterator[str]:
-    """Lines of a table: per class, the videos listed and there, and those there by split and role.
+    """Yield the lines of a table that counts each class's listed, present, training and test videos.
 
-    More than three splits have lines of their own below it, with the groups that they test.
+    Args:
+        videos: all listed videos.
+        facts: the facts of their files, by id.
+        splits: the splits to count. More than three get a second table, with the groups that they test.
     """
-    there = [video for video in videos if facts[video.id].status != MISSING]
-    wide = splits if len(splits) <= _COLUMNS else ()
-    roles = [(split, role) for split in wide for role in (TRAIN, TEST)]
-    listed = Counter(video.label for video in videos)
-    found = Counter(video.label for video in there)
-    by_role = Counter((video.label, split, video.splits.get(split)) for video in there for split in splits)
-    width = max(len("class"), *(len(printable(label) or "(none)") for label in listed))
-    yield "  ".join([f"{'class':<{width}}  listed   there", *(f"{s + ' ' + r:>8}" for s, r in roles)])
-    for label in [*sorted(listed), None]:
-        labels = sorted(listed) if label is None else [label]
-        counts = [sum(by_role[each, split, role] for each in labels) for split, role in roles]
-        name = "all" if label is None else printable(label) or "(none)"
-        numbers = f"{sum(listed[each] for each in labels):>6,}  {sum(found[each] for each in labels):>6,}"
-        yield "  ".join([f"{name:<{width}}  {numbers}", *(f"{count:>8,}" for count in counts)])
-    if not wide:
+    present = [video for video in videos if facts[video.id].status != MISSING]
+    column_splits = splits if len(splits) <= _MAX_SPLIT_COLUMNS else ()
+    roles = [(split, role) for split in column_splits for role in (TRAIN, TEST)]
+    listed_counts = Counter(video.label for video in videos)
+    present_counts = Counter(video.label for video in present)
+    by_role = Counter((video.label, split, video.splits.get(split)) for video in present for split in splits)
+    width = max(len("class"), *(len(printable(label) or "(none)") for label in listed_counts))
+    role_headers = [f"{split} {role}".rjust(8) for split, role in roles]
+    yield "  ".join([f"{'class':<{width}}  listed   there", *role_headers])
+    rows = [(printable(label) or "(none)", [label]) for label in sorted(listed_counts)]
+    rows.append(("all", sorted(listed_counts)))
+    for name, labels in rows:
+        listed_total = sum(listed_counts[label] for label in labels)
+        present_total = sum(present_counts[label] for label in labels)
+        cells = [f"{name:<{width}}", f"{listed_total:>6,}", f"{present_total:>6,}"]
+        for split, role in roles:
+            role_total = sum(by_role[label, split, role] for label in labels)
+            cells.append(f"{role_total:>8,}")
+        yield "  ".join(cells)
+    if not column_splits:
         yield ""
         yield "split   train    test  groups that are tested"
         for split in splits:
-            count = Counter(video.splits.get(split) for video in there)
-            groups = sorted({video.group for video in there if video.splits.get(split) == TEST})
-            yield f"{split:<6}  {count[TRAIN]:>5,}   {count[TEST]:>5,}  {printable(named(groups, _GROUPS))}"
+            count = Counter(video.splits.get(split) for video in present)
+            groups = sorted({video.group for video in present if video.splits.get(split) == TEST})
+            group_names = printable(named(groups, _MAX_NAMED_GROUPS))
+            yield f"{split:<6}  {count[TRAIN]:>5,}   {count[TEST]:>5,}  {group_names}"
 
 
 def facts_of(path: Path, span: Span | None = None) -> Facts:
-    """Decode every frame of the first video stream, or of a range of it, and read every byte.
+    """Decode a whole video or range, hash its file, and return the facts.
 
     The status is "missing", or what the extraction will write into the video's row: "ok",
     "repaired: <what is missing>", or "skipped: <why there is not one frame>".
@@ -130,11 +143,13 @@ def facts_of(path: Path, span: Span | None = None) -> Facts:
     facts = glance(path)
     if facts.status:
         return facts
-    frames, fps = 0, 0.0
+    frames = 0
+    fps = 0.0
     try:
         with open_video(path, span) as video:
             video.skim()
-            frames, fps = video.frames, video.fps
+            frames = video.frames
+            fps = video.fps
             status = f"{REPAIRED}: {video.reason}" if video.reason else OK
     except VideoError as error:
         status = f"{SKIPPED}: {error.message}"
@@ -146,28 +161,30 @@ def facts_of(path: Path, span: Span | None = None) -> Facts:
 
 @lru_cache(maxsize=16)
 def _checksum(path: Path, *_state: int) -> str:
-    """The ranges of a recording follow each other: its file is read once."""
+    """Hash a recording's files. The cache lets consecutive ranges of one file share a single read."""
     if (footage := Footage.of(path)).is_file:
         return sha256_of(path)
     parts = [_checksum(file, *FileState.of(file)[:2]) for file in footage.files]
     return hashlib.sha256(repr([parts, footage.region]).encode()).hexdigest()
 
 
-def _copies(videos: Sequence[Video], memory: Path, processes: int) -> list[tuple[Video, Video]]:
-    """Test videos and the training videos that show the same; ``memory`` keeps their small frames."""
-    tested, trained = ({v.id: v for v in videos if role in v.splits.values()} for role in (TEST, TRAIN))
+def _find_copied_tests(
+    videos: Sequence[Video], cache_folder: Path, processes: int
+) -> list[tuple[Video, Video]]:
+    """Return the pairs of a test video and a training video that show the same footage."""
+    tested = {video.id: video for video in videos if TEST in video.splits.values()}
+    trained = {video.id: video for video in videos if TRAIN in video.splits.values()}
     if not tested:
         return []
-    found = in_processes(partial(_signature, memory), list((tested | trained).values()), processes)
-    signatures = {name: frames for name, frames in found if len(frames)}
-    queries, gallery = (
-        {name: signatures[name] for name in side if name in signatures} for side in (tested, trained)
-    )
-    return [(tested[a], trained[b]) for a, b, _ in find_copies(queries, gallery)]
+    results = in_processes(partial(_signature, cache_folder), list((tested | trained).values()), processes)
+    signatures = {name: frames for name, frames in results if len(frames)}
+    queries = {name: signatures[name] for name in tested if name in signatures}
+    gallery = {name: signatures[name] for name in trained if name in signatures}
+    return [(tested[test_id], trained[train_id]) for test_id, train_id, _ in find_copies(queries, gallery)]
 
 
-def _signature(memory: Path, video: Video) -> tuple[str, np.ndarray]:
-    file = memory / f"{fingerprint(_key(video))}.npy"
+def _signature(cache_folder: Path, video: Video) -> tuple[str, np.ndarray]:
+    file = cache_folder / f"{fingerprint(_cache_key(video))}.npy"
     if not file.exists():
         with atomic_path(file) as temporary:
             np.save(temporary, signature(small_frames(video.path, video.span)))
@@ -175,48 +192,47 @@ def _signature(memory: Path, video: Video) -> tuple[str, np.ndarray]:
 
 
 def facts_of_all(videos: Sequence[Video], memory: Path, processes: int) -> dict[str, Facts]:
-    """Read the files of many videos, in parallel; returns their facts by id.
+    """Check many videos in parallel, and return their facts by id.
 
     Args:
-        videos: in any order.
-        memory: a file of facts that are already known; a video file that did not change since is not read
-            again, so a killed check resumes.
-        processes: files read at the same time.
+        videos: the videos, in any order.
+        memory: a cache file. Unchanged videos are not read again, so an interrupted check resumes.
+        processes: the number of files that are read at the same time.
     """
     with (
         file_lock(memory.with_name(f"{memory.name}.lock")),
         memory.open("a", encoding="utf-8", errors="surrogateescape") as handle,
     ):
-        known = _recall(memory)
-        keys = {video.id: _key(video) for video in videos}
-        found = {name: known[key] for name, key in keys.items() if key in known}
-        waiting = [video for video in videos if video.id not in found]
-        read = chain(list(found.items()), in_processes(_read, waiting, processes))
-        for name, facts in progress_of(read, len(videos), len(videos), READING):
-            found[name] = facts
-            if keys[name] and keys[name] not in known:
+        cached = _load_cached_facts(memory)
+        keys = {video.id: _cache_key(video) for video in videos}
+        facts_by_id = {video_id: cached[key] for video_id, key in keys.items() if key in cached}
+        pending = [video for video in videos if video.id not in facts_by_id]
+        results = chain(list(facts_by_id.items()), in_processes(_read, pending, processes))
+        for video_id, facts in progress_of(results, len(videos), len(videos), READING):
+            facts_by_id[video_id] = facts
+            if keys[video_id] and keys[video_id] not in cached:
                 with full_disk_named(memory):
-                    handle.write("\n" + json.dumps({"key": keys[name]} | asdict(facts)))
+                    handle.write("\n" + json.dumps({"key": keys[video_id]} | asdict(facts)))
                     handle.flush()
-    return found
+    return facts_by_id
 
 
 def _read(video: Video) -> tuple[str, Facts]:
     return video.id, facts_of(video.path, video.span)
 
 
-def _key(video: Video) -> str:
-    """Identifies a file, its state and range, and how it was checked; empty if there is none."""
+def _cache_key(video: Video) -> str:
+    """Return a key for a video's path, range and file state, or an empty string if it has no file."""
     state = FileState.of(video.path)
     return f"{_VERSION}|{video.path}{video.span or ''}|{state.size}|{state.modified}" if state.known else ""
 
 
-def _recall(memory: Path) -> dict[str, Facts]:
+def _load_cached_facts(cache_file: Path) -> dict[str, Facts]:
     known = {}
-    for line in memory.read_text(encoding="utf-8", errors="surrogateescape").splitlines():
+    for line in cache_file.read_text(encoding="utf-8", errors="surrogateescape").splitlines():
         with contextlib.suppress(json.JSONDecodeError):  # the last line of a killed run
             row = json.loads(line)
             key = row.pop("key")
-            # a row may lack the time; the key ends with it
+            # Older rows lack the modification time, but the key ends with it.
             known[key] = Facts(**{"modified": int(key.rpartition("|")[2]), **row})
     return known

@@ -1,4 +1,4 @@
-"""The columns of a table of videos that cut something out of them: a range, or a region."""
+"""Finds the columns of a table that select a part of each video: a time range or a region of the picture."""
 
 import math
 import re
@@ -13,10 +13,10 @@ from cocon.text.tables import Table
 from cocon.text.words import listed
 from cocon.video import Region
 
-#: "trial start" and "End of test (s)" are a start and an end
-_OF_TRIAL = re.compile(r"(of[\W_]*(the)?[\W_]*)?(trial|test|session|observation|analysis|scoring)", re.I)
+#: These words are ignored, so that "trial start" and "End of test (s)" count as start and end.
+_TRIAL_WORDS = re.compile(r"(of[\W_]*(the)?[\W_]*)?(trial|test|session|observation|analysis|scoring)", re.I)
 _AREA = "roi|crop|region|arena|bbox|box|rect|rectangle"
-#: by letters and digits; BX and BY are ImageJ's
+#: Matches the name of a region's column, reduced to letters and digits. BX and BY come from ImageJ.
 _EDGE = re.compile(
     f"(?P<area>{_AREA})?(?:(?P<x>b?x|x0|xmin|minx|left|topleftx|xoffset|offsetx)|"
     "(?P<y>b?y|y0|ymin|miny|top|toplefty|yoffset|offsety)|(?P<x1>x1)|(?P<y1>y1)|(?P<width>w|width)|"
@@ -25,12 +25,15 @@ _EDGE = re.compile(
 )
 _FOUR_NUMBERS = re.compile(r"\D*(\d+(\.\d+)?[^\d.]+){3}\d+(\.\d+)?\D*")
 _HINT = "a region has the columns x,y,width,height: pixels from the top left corner of the picture"
-#: px of a side; less are shares of the picture, or a slip
-_SMALLEST = 8
+#: In pixels. A smaller side is probably a fraction of the picture, or a typing error.
+_MIN_SIDE = 8
 
 
 def open_range_columns(table: Table, columns: Columns) -> RangeColumns | None:
-    """As :func:`~cocon.annotations.time_columns.range_columns`; a side without a column has an empty name.
+    """Return the columns of a time range that may be open on one side, or None if there are none.
+
+    This extends :func:`~cocon.annotations.time_columns.range_columns`. A side without a column gets an empty
+    name.
 
     Raises:
         DatasetError: several columns may be meant.
@@ -38,23 +41,25 @@ def open_range_columns(table: Table, columns: Columns) -> RangeColumns | None:
     if pair := range_columns(table, columns):
         return pair
     usual = by_side(table.columns, columns)
-    of_trial = {_OF_TRIAL.sub("", name): name for name in table.columns if _OF_TRIAL.search(name)}
-    more = {
-        side: of_trial[next(iter(found))]
-        for side, found in by_side(list(of_trial), Columns()).items()
-        if found and not usual[side]
+    trial_columns = {_TRIAL_WORDS.sub("", name): name for name in table.columns if _TRIAL_WORDS.search(name)}
+    inferred = {
+        side: trial_columns[next(iter(candidates))]
+        for side, candidates in by_side(list(trial_columns), Columns()).items()
+        if candidates and not usual[side]
     }
-    columns = columns.model_copy(update=more)
+    columns = columns.model_copy(update=inferred)
     if pair := range_columns(table, columns):
         return pair
     sides = by_side(table.columns, columns)
-    # Without a start, a length may be that of the animal.
-    sides["duration"] = {c: u for c, u in sides["duration"].items() if columns.duration or "dur" in c.lower()}
-    for side, found in sides.items():
-        for name, unit in found.items():
-            if len(found) > 1 or ("offset" in name.lower() and not getattr(columns, side)):
+    if not columns.duration:
+        # Without a start, a column "length" may be the length of the animal.
+        sides["duration"] = {name: unit for name, unit in sides["duration"].items() if "dur" in name.lower()}
+    for side, candidates in sides.items():
+        for name, unit in candidates.items():
+            if len(candidates) > 1 or ("offset" in name.lower() and not getattr(columns, side)):
                 raise DatasetError(
-                    f"{table.place}: it is not clear what {listed(found)} says about the range of a video",
+                    f"{table.place}: it is not clear what {listed(candidates)} says about "
+                    "the range of a video",
                     f"add {to_type('start', name)} or {to_type('end', name)}, or rename it",
                 )
             start, end = (name, "") if side == "start" else ("", name)
@@ -64,29 +69,40 @@ def open_range_columns(table: Table, columns: Columns) -> RangeColumns | None:
 
 @dataclass(frozen=True)
 class RegionColumns:
-    """The names of the left and top edge, and of width and height or, with ``corners``, the other edges."""
+    """The four columns that give a region.
+
+    Attributes:
+        names: the columns of x, y, width and height.
+        corners: whether the last two hold the right and bottom edge instead of a size.
+    """
 
     names: tuple[str, ...]
     corners: bool
 
     def region(self, row: Mapping[str, str], where: str) -> Region | None:
-        """That of a row; None if its cells are empty. Raises DatasetError if they are no region."""
+        """Return a row's region, or None if its cells are empty. Raise DatasetError if they are invalid."""
         if not any(row[name] for name in self.names):
             return None
-        x, y, width, height = (_pixels(row[name], name, where) for name in self.names)
-        region = Region(x, y, width - x * self.corners, height - y * self.corners)
-        if min(region.width, region.height) < _SMALLEST:
+        x, y, width, height = (_parse_pixels(row[name], name, where) for name in self.names)
+        if self.corners:
+            width -= x
+            height -= y
+        region = Region(x, y, width, height)
+        if min(region.width, region.height) < _MIN_SIDE:
             raise DatasetError(f"{where}: the region of {region} is too small", _HINT)
         return region
 
 
 def region_columns(table: Table) -> RegionColumns | None:
-    """The columns that give a region. A size alone is the video's, and a place alone the camera's.
+    """Return the columns that give a region, or None if there are none.
+
+    A size alone is taken to describe the video, and a position alone the camera.
 
     Raises:
         DatasetError: columns describe a region, but no rectangle or more than one.
     """
-    matches = {name: match for name in table.columns if (match := _EDGE.fullmatch(_plain(name)))}
+    matches = {name: match for name in table.columns if (match := _EDGE.fullmatch(_letters_and_digits(name)))}
+    # Names with a prefix, such as "roi_x", take precedence over plain ones.
     explicit = {name: match for name, match in matches.items() if match["area"]}
     sides = {name: match.lastgroup for name, match in (explicit or matches).items()}
     for wanted, corners in (
@@ -97,9 +113,10 @@ def region_columns(table: Table) -> RegionColumns | None:
         (("x1", "y1", "right", "bottom"), True),
     ):
         if sorted(map(str, sides.values())) == sorted(wanted):
-            return RegionColumns(tuple(sorted(sides, key=lambda name: wanted.index(sides[name]))), corners)
-    is_placed = not {"x", "y", "x1", "y1", "centre"}.isdisjoint(sides.values())
-    if is_placed and (explicit or len(sides) > 2):
+            names = sorted(sides, key=lambda name: wanted.index(sides[name]))
+            return RegionColumns(tuple(names), corners)
+    has_position = not {"x", "y", "x1", "y1", "centre"}.isdisjoint(sides.values())
+    if has_position and (explicit or len(sides) > 2):
         raise DatasetError(
             f"{table.place} has the columns {listed(sides)}, which are not one rectangle",
             f"{_HINT}; rename columns that mean something else",
@@ -110,15 +127,15 @@ def region_columns(table: Table) -> RegionColumns | None:
 def refuse_packed_region(cells: Mapping[str, str], where: str) -> None:
     """Raise DatasetError for a region in one cell: programs differ in the order of its numbers."""
     for name, cell in cells.items():
-        if re.fullmatch(f"{_AREA}|xywh", _plain(name)) and _FOUR_NUMBERS.fullmatch(cell):
+        if re.fullmatch(f"{_AREA}|xywh", _letters_and_digits(name)) and _FOUR_NUMBERS.fullmatch(cell):
             raise DatasetError(f"{where}: the order of the numbers in '{name}' ({cell}) is not clear", _HINT)
 
 
-def _plain(name: str) -> str:
+def _letters_and_digits(name: str) -> str:
     return re.sub(r"[\W_]", "", name.lower())
 
 
-def _pixels(cell: str, column: str, where: str) -> int:
+def _parse_pixels(cell: str, column: str, where: str) -> int:
     try:
         value = float(cell.removesuffix("px").replace(",", "."))
     except ValueError:

@@ -11,7 +11,7 @@ ACTIONS = ("walk", "run", "jump", "jumping_jack", "wave", "squat", "bow", "clap"
 
 
 def list_videos(settings: DemoDataset) -> list[Video]:
-    """All clips, whether they are rendered or not. A group is a person, who has one role only.
+    """Return all clips of the demo, rendered or not. Each person is a group, and has only one role.
 
     Validation people have numbers of their own, so that the others are the same with and without them.
     """
@@ -27,7 +27,7 @@ def list_videos(settings: DemoDataset) -> list[Video]:
 
 
 def truth_path(settings: DemoDataset, video_id: str) -> Path:
-    """Where the true joints, masks and flow of a clip are (see ``cocon.renderer.truth.Truth``)."""
+    """Return the file with a clip's true joints, masks and flow; see ``cocon.renderer.truth.Truth``."""
     return settings.root / "truth" / f"{video_id}.npz"
 
 

@@ -1,4 +1,4 @@
-"""What is wrong with the lists and files of a data set, one sentence for each kind of fault."""
+"""Finds faults in the lists and files of a data set, and describes each kind in one sentence."""
 
 import contextlib
 import logging
@@ -38,7 +38,7 @@ from cocon.video.decoder import share_kept
 log = logging.getLogger(__name__)
 T = TypeVar("T")
 
-#: as many examples stand in a sentence
+#: The number of examples in a sentence.
 _EXAMPLES = 3
 
 
@@ -62,38 +62,40 @@ def check_videos(name: str, settings: Any, videos: Sequence[Video], max_failed_f
     is odd about the lists is logged as a warning.
 
     Args:
-        name: of the data set in the configuration.
-        settings: its section.
-        videos: those of its lists.
-        max_failed_fraction: of the extraction.
+        name: the data set's name in the configuration.
+        settings: its section of the configuration.
+        videos: its listed videos.
+        max_failed_fraction: the fraction of videos whose extraction may fail.
 
     Raises:
         DatasetError: with the first files that are missing, or that are in train and test, or with the
             line of a range beyond the end of its file.
     """
-    known = source(settings.kind)
-    twins = _same_files(videos) if settings.own else []
-    for finding in (
-        *against_official(videos, known.official),
-        *_spellings(videos),
-        *_of_the_table(settings, videos),
-        *(() if getattr(settings, "observed", None) else _divided_recordings(twins)),  # ranges are no clips
-    ):
+    dataset_source = source(settings.kind)
+    duplicates = _same_files(videos) if settings.own else []
+    findings = [
+        *against_official(videos, dataset_source.official),
+        *_spelling_faults(videos),
+        *_table_notes(settings, videos),
+    ]
+    if not getattr(settings, "observed", None):  # with signals, ranges are not used as clips
+        findings += _divided_recordings(duplicates)
+    for finding in findings:
         log.warning(f"data set '{name}': {finding.sentence}")
     missing = without_file([video for video in videos if not video.there])  # the listing saw the others
-    if len(missing) > max(max_failed_fraction, known.official.may_lack) * len(videos):
+    if len(missing) > max(max_failed_fraction, dataset_source.official.may_lack) * len(videos):
         files = list(dict.fromkeys(video.location for video in missing))[:_EXAMPLES]
         examples = "\n".join(f"    {with_likely_file(Path(file))}" for file in files)
         archives = archive_folder(settings) if hasattr(settings, "archives") else ""
         raise DatasetError(
             f"{len(missing):,} of {len(videos):,} videos are missing, the first of them:\n{examples}",
-            known.advice.format(name=name, videos=settings.videos, archives=archives),
+            dataset_source.advice.format(name=name, videos=settings.videos, archives=archives),
         )
     for finding in _classes_without_files(videos, missing):
         log.warning(f"data set '{name}': {finding.sentence}")
-    if not is_untrimmed(settings):  # their listing has done it
+    if not is_untrimmed(settings):  # untrimmed recordings were checked when they were listed
         check_ends(videos)
-    for leak in _leaks(twins):
+    for leak in _leaks(duplicates):
         raise DatasetError(leak.sentence, "leave out one of each pair")
 
 
@@ -105,43 +107,51 @@ def find(
     fps: float = 0,
     copies: Sequence[tuple[Video, Video]] = (),
 ) -> Iterator[Finding]:
-    """All faults of a data set.
+    """Yield all faults of a data set.
 
     Args:
         settings: its section of the configuration.
-        videos: those of its lists.
-        facts: of their files, by id; files that were not read are not checked.
-        min_frames: a shorter video is reported.
-        fps: frames per second that are stored, and so counted; 0: all.
-        copies: pairs of videos that show the same, in files that may differ.
+        videos: its listed videos.
+        facts: the facts of their files, by id. Files that were not read are not checked.
+        min_frames: a video with fewer frames is reported.
+        fps: the frame rate at which videos will be stored and frames are counted, or 0 for all frames.
+        copies: pairs of a test and a training video that show the same footage.
     """
-    published = source(settings.kind).official
-    yield from against_official(videos, published)
-    yield from _labels(settings, videos)
-    yield from _spellings(videos)
-    yield from _of_the_table(settings, videos)
+    official = source(settings.kind).official
+    yield from against_official(videos, official)
+    yield from _label_faults(settings, videos)
+    yield from _spelling_faults(videos)
+    yield from _table_notes(settings, videos)
     if settings.own:
-        yield from _pretrained(settings, videos)
+        yield from _pretraining_faults(settings, videos)
         yield from _divided_groups(settings, videos)
     if getattr(settings, "folds", None):
         yield from _untested_classes(settings, videos)
-    yield from _unusable(videos, facts, published.may_lack)
-    twins = _alike(videos, lambda video: facts[video.id].checksum) or _same_files(videos)
-    yield from _leaks(twins)
-    yield from _divided_recordings(twins)
-    yield from _several_names(twins)
-    yield from _recoded([(a, b) for a, b in copies if facts[a.id].checksum != facts[b.id].checksum])
-    stored = {name: math.ceil(of.frames * share_kept(of.fps, fps)) for name, of in facts.items()}
-    if short := [video for video in videos if 0 < stored[video.id] < min_frames]:
-        which = named(f"{video.id} ({stored[video.id]})" for video in short)
+    yield from _unusable_files(videos, facts, official.may_lack)
+    duplicates = _groups_with_same_key(videos, lambda video: facts[video.id].checksum) or _same_files(videos)
+    yield from _leaks(duplicates)
+    yield from _divided_recordings(duplicates)
+    yield from _several_names(duplicates)
+    yield from _reencoded_leaks(
+        [
+            (tested, trained)
+            for tested, trained in copies
+            if facts[tested.id].checksum != facts[trained.id].checksum
+        ]
+    )
+    stored_frames = {name: math.ceil(fact.frames * share_kept(fact.fps, fps)) for name, fact in facts.items()}
+    if short := [video for video in videos if 0 < stored_frames[video.id] < min_frames]:
+        examples = named(f"{video.id} ({stored_frames[video.id]})" for video in short)
         rate = f" at {fps:g} a second" if fps else ""
-        yield Finding(f"{_count(short)} fewer than {min_frames} frames{rate}: {which}", serious=False)
+        yield Finding(
+            f"{_videos_have(short)} fewer than {min_frames} frames{rate}: {examples}", serious=False
+        )
     folder = settings.root / "videos" if settings.rendered else settings.videos
-    yield from _in_the_folder(videos, folder)
+    yield from _stray_files(videos, folder)
 
 
 def against_official(videos: Sequence[Video], official: Official) -> Iterator[Finding]:
-    """The lists against the figures of the data set's authors."""
+    """Yield the differences between the lists and the counts that the data set's authors published."""
     labels = sorted({video.label for video in videos})
     if official.classes and len(labels) != official.classes:
         yield Finding(f"the lists have {len(labels)} classes, published are {official.classes}")
@@ -149,20 +159,23 @@ def against_official(videos: Sequence[Video], official: Official) -> Iterator[Fi
         yield Finding(f"the lists have {len(videos):,} videos, published are {official.videos:,}")
     for split, published in official.splits.items():
         counted = Counter((video.label, video.splits.get(split)) for video in videos)
-        found = tuple(sum(n for (_, which), n in counted.items() if which == role) for role in (TRAIN, TEST))
-        if found != published:
+        train_count = sum(counted[label, TRAIN] for label in labels)
+        test_count = sum(counted[label, TEST] for label in labels)
+        if (train_count, test_count) != published:
             yield Finding(
-                f"split {split} has {found[0]:,} train and {found[1]:,} test videos, "
+                f"split {split} has {train_count:,} train and {test_count:,} test videos, "
                 f"published are {published[0]:,} and {published[1]:,}"
             )
-        odd = [each for each in labels if (counted[each, TRAIN], counted[each, TEST]) != official.per_class]
-        if official.per_class and odd:
+        deviating = [
+            label for label in labels if (counted[label, TRAIN], counted[label, TEST]) != official.per_class
+        ]
+        if official.per_class and deviating:
             train, test = official.per_class
-            yield Finding(f"split {split} has not {train} train and {test} test videos of {named(odd)}")
+            yield Finding(f"split {split} has not {train} train and {test} test videos of {named(deviating)}")
 
 
-def _labels(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
-    """What is missing for an evaluation; without any label, the data set is meant for pretraining."""
+def _label_faults(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
+    """Report the labels that an evaluation lacks. A data set without any is meant for pretraining."""
     if not any(video.label for video in videos):
         yield Finding("no video has a label: the data set can be pretrained on, not evaluated", serious=False)
         return
@@ -179,10 +192,12 @@ def _labels(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
             )
 
 
-def _spellings(videos: Sequence[Video]) -> Iterator[Finding]:
-    """Labels that look like one class, or like text in the wrong encoding."""
+def _spelling_faults(videos: Sequence[Video]) -> Iterator[Finding]:
+    """Report labels that look like spellings of one class, or like text in the wrong encoding."""
     labels = sorted({video.label for video in videos if video.label})
-    for label in (label for label in labels if not label.isascii()):
+    for label in labels:
+        if label.isascii():
+            continue
         with contextlib.suppress(UnicodeError):
             meant = label.encode("cp1252").decode()
             yield Finding(
@@ -190,20 +205,22 @@ def _spellings(videos: Sequence[Video]) -> Iterator[Finding]:
             )
         if "\N{REPLACEMENT CHARACTER}" in label:
             yield Finding(f"the label '{label}' has lost letters by a wrong encoding", serious=False)
-    if several := [" = ".join(map(repr, group)) for group in _alike(labels, look_alike)]:
+    if several := [" = ".join(map(repr, group)) for group in _groups_with_same_key(labels, look_alike)]:
         yield Finding(f"classes may be one in several spellings: {named(several)}")
 
 
-def _of_the_table(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
-    """Columns of one's own table that are not read, and labels that may be none or several."""
+def _table_notes(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
+    """Report unread columns of a user's table, and labels that may stand for no class or for several."""
     if settings.kind == "folder":
         sentences = unread_columns(settings), *doubtful_labels({video.label for video in videos})
         yield from (Finding(sentence, serious=False) for sentence in sentences if sentence)
 
 
-def _pretrained(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
-    """Whether there are videos to pretrain on, by ``pretrain_split``."""
-    for split in () if settings.pretrain_on else pretraining_splits(settings, videos):
+def _pretraining_faults(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
+    """Report it if ``pretrain_split`` leaves no videos to pretrain on."""
+    if settings.pretrain_on:
+        return
+    for split in pretraining_splits(settings, videos):
         try:
             pretraining_videos(videos, split)
         except DatasetError as error:
@@ -211,24 +228,23 @@ def _pretrained(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
 
 
 def _divided_groups(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
-    """Groups with videos on both sides of a split: the same person or scene is trained on and tested."""
+    """Report groups, such as a person or a scene, that have both training and test videos."""
     for split in evaluated_splits(settings, videos):
         trained = Counter(video.group for video in videos if video.splits.get(split) == TRAIN)
         tested = Counter(video.group for video in videos if video.splits.get(split) == TEST)
-        recordings = {
-            video.id.rpartition("@")[0] for video in videos if video.span
-        }  # have a line of their own
+        # Divided recordings are reported separately.
+        recordings = {video.id.rpartition("@")[0] for video in videos if video.span}
         if both := sorted((trained.keys() & tested.keys()) - recordings):
-            which = named(f"'{group}' ({trained[group]} train, {tested[group]} test)" for group in both)
+            examples = named(f"'{group}' ({trained[group]} train, {tested[group]} test)" for group in both)
             yield Finding(
                 f"split {split}: {len(both):,} group{'s are' if len(both) > 1 else ' is'} in train and test, "
-                f"{which}",
+                f"{examples}",
                 serious=False,
             )
 
 
 def _untested_classes(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
-    """Folds that test some of the classes only: their accuracies cannot be compared with those of others."""
+    """Report folds that test only some classes, since their accuracies cannot be compared."""
     labels = {video.label for video in videos if TEST in video.splits.values()}
     lacking = []
     for split in evaluated_splits(settings, videos):
@@ -240,26 +256,29 @@ def _untested_classes(settings: Any, videos: Sequence[Video]) -> Iterator[Findin
         yield Finding(f"{count} not test every class: {named(lacking)}", serious=False)
 
 
-def _unusable(videos: Sequence[Video], facts: Mapping[str, Facts], may_lack: float) -> Iterator[Finding]:
-    """Videos without a file, or with one that cannot be decoded, or not whole."""
+def _unusable_files(
+    videos: Sequence[Video], facts: Mapping[str, Facts], may_lack: float
+) -> Iterator[Finding]:
+    """Report videos whose file is missing, cannot be decoded, or is partly damaged."""
     missing = [video for video in videos if facts[video.id].status == MISSING]
     if missing:
         names = [str(video.path) for video in missing]
         names[:_EXAMPLES] = [with_likely_file(video.path) for video in missing[:_EXAMPLES]]
         yield Finding(
-            f"{_count(missing)} no file: {named(names)}", serious=len(missing) > may_lack * len(videos)
+            f"{_videos_have(missing)} no file: {named(names)}", serious=len(missing) > may_lack * len(videos)
         )
-    for word in (SKIPPED, REPAIRED):
-        bad = [video for video in videos if facts[video.id].status.startswith(word)]
+    for status in (SKIPPED, REPAIRED):
+        bad = [video for video in videos if facts[video.id].status.startswith(status)]
         if bad:
-            reasons = named(f"{v.path} ({facts[v.id].status.partition(': ')[2]})" for v in bad)
+            reasons = named(f"{video.path} ({facts[video.id].status.partition(': ')[2]})" for video in bad)
             yield Finding(
-                f"{len(bad):,} video{'s' if len(bad) > 1 else ''} will be {word}: {reasons}", word == SKIPPED
+                f"{len(bad):,} video{'s' if len(bad) > 1 else ''} will be {status}: {reasons}",
+                serious=status == SKIPPED,
             )
 
 
 def _classes_without_files(videos: Sequence[Video], missing: Sequence[Video]) -> Iterator[Finding]:
-    """Classes of which every video is missing: few enough to be tolerated, but hardly by chance."""
+    """Report classes whose videos are all missing, which is hardly chance even if they are few."""
     listed = Counter(video.label for video in videos)
     for label, count in Counter(video.label for video in missing if video.label).items():
         if count == listed[label]:
@@ -270,33 +289,35 @@ def _classes_without_files(videos: Sequence[Video], missing: Sequence[Video]) ->
             )
 
 
-def _leaks(twins: Sequence[Sequence[Video]]) -> Iterator[Finding]:
-    """Splits that train on a video and test it.
-
-    Args:
-        twins: videos with the same content.
-    """
-    for split in splits_of(video for group in twins for video in group):
-        found = [
-            f"{trained.id} (train) {'is' if trained.span == tested.span else 'overlaps'} {tested.id} (test)"
-            for group in twins
-            for tested, trained in overlapping(
-                _with_role(group, split, TEST), _with_role(group, split, TRAIN)
-            )
-        ]
-        if found:
-            yield Finding(f"split {split} leaks: the same content is in train and test, {named(found)}")
+def _leaks(duplicates: Sequence[Sequence[Video]]) -> Iterator[Finding]:
+    """Report splits that train and test on the same content, given the groups of identical files."""
+    for split in splits_of(video for group in duplicates for video in group):
+        leaks = []
+        for group in duplicates:
+            test_videos = _with_role(group, split, TEST)
+            train_videos = _with_role(group, split, TRAIN)
+            for tested, trained in overlapping(test_videos, train_videos):
+                relation = "is" if trained.span == tested.span else "overlaps"
+                leaks.append(f"{trained.id} (train) {relation} {tested.id} (test)")
+        if leaks:
+            yield Finding(f"split {split} leaks: the same content is in train and test, {named(leaks)}")
 
 
 def _with_role(videos: Sequence[Video], split: str, role: str) -> list[Video]:
     return [video for video in videos if video.splits.get(split) == role]
 
 
-def _divided_recordings(twins: Sequence[Sequence[Video]]) -> Iterator[Finding]:
-    """Splits that train on some ranges of a recording and test others."""
-    cut = [group for group in twins if any(video.span for video in group) and not any(_leaks([group]))]
-    for split in splits_of(video for group in cut for video in group):
-        both = [g[0].path.name for g in cut if _with_role(g, split, TRAIN) and _with_role(g, split, TEST)]
+def _divided_recordings(duplicates: Sequence[Sequence[Video]]) -> Iterator[Finding]:
+    """Report splits that train on some ranges of a recording and test others."""
+    recordings = [
+        group for group in duplicates if any(video.span for video in group) and not any(_leaks([group]))
+    ]
+    for split in splits_of(video for group in recordings for video in group):
+        both = [
+            ranges[0].path.name
+            for ranges in recordings
+            if _with_role(ranges, split, TRAIN) and _with_role(ranges, split, TEST)
+        ]
         if both:
             yield Finding(
                 f"split {split}: {len(both):,} recording{'s have' if len(both) > 1 else ' has'} ranges in "
@@ -305,59 +326,68 @@ def _divided_recordings(twins: Sequence[Sequence[Video]]) -> Iterator[Finding]:
             )
 
 
-def _recoded(copies: Sequence[tuple[Video, Video]]) -> Iterator[Finding]:
-    """Splits that test copies of their training videos, in files that differ."""
+def _reencoded_leaks(copies: Sequence[tuple[Video, Video]]) -> Iterator[Finding]:
+    """Report splits whose test videos are re-encoded copies of training videos."""
     for split in splits_of(video for pair in copies for video in pair):
-        found = {
+        leaks = {
             tested.id: f"{trained.id} (train) and {tested.id} (test)"
             for tested, trained in copies
             if (tested.splits.get(split), trained.splits.get(split)) == (TEST, TRAIN)
         }
-        if found:
+        if leaks:
             yield Finding(
-                f"split {split} leaks: {len(found):,} test video{'s are' if len(found) > 1 else ' is'} "
-                f"nearly the same as a training video, {named(found.values())}"
+                f"split {split} leaks: {len(leaks):,} test video{'s are' if len(leaks) > 1 else ' is'} "
+                f"nearly the same as a training video, {named(leaks.values())}"
             )
 
 
-def _several_names(twins: Sequence[Sequence[Video]]) -> Iterator[Finding]:
-    """Videos with the same content that leak nothing; worst where they have two labels."""
-    same = (each for group in twins for each in _alike(group, lambda video: video.span or True))
-    rest = [group for group in same if not any(_leaks([group]))]
-    if rest:
-        which = named(" = ".join(video.id for video in group) for group in rest)
-        torn = any(len({video.label for video in group}) > 1 for group in rest)
-        also = ", some of them under two labels" if torn else ""
-        yield Finding(f"the same content has several names{also}: {which}", serious=torn)
+def _several_names(duplicates: Sequence[Sequence[Video]]) -> Iterator[Finding]:
+    """Report identical videos that cause no leak. This is serious only if their labels differ."""
+    same = []
+    for group in duplicates:
+        # Whole files get the key True, since an empty key would exclude them.
+        same += _groups_with_same_key(group, lambda video: video.span or True)
+    without_leak = [group for group in same if not any(_leaks([group]))]
+    if without_leak:
+        examples = named(" = ".join(video.id for video in group) for group in without_leak)
+        labels_conflict = any(len({video.label for video in group}) > 1 for group in without_leak)
+        also = ", some of them under two labels" if labels_conflict else ""
+        yield Finding(f"the same content has several names{also}: {examples}", serious=labels_conflict)
 
 
-def _in_the_folder(videos: Sequence[Video], folder: Path) -> Iterator[Finding]:
-    """Files in the folder of another class, and files that no list names."""
+def _stray_files(videos: Sequence[Video], folder: Path) -> Iterator[Finding]:
+    """Report files in the folder of another class, and files that no list names."""
     by_name: dict[str, list[Video]] = defaultdict(list)
     for video in videos:
         by_name[video.path.name].append(video)
-    labels = {_plain(video.label) for video in videos}
-    real = cache(os.path.realpath)
+    labels = {_normalised_label(video.label) for video in videos}
+    real_path = cache(os.path.realpath)
 
-    def place(path: Path | str) -> tuple[str, str]:
-        where, name = os.path.split(path)
-        return real(where), name
+    def real_location(path: Path | str) -> tuple[str, str]:
+        parent, name = os.path.split(path)
+        return real_path(parent), name
 
-    listed = {place(video.location) for video in videos}
-    listed |= {place(file) for each in listed if "#" in each[1] for file in Footage.of(Path(*each)).files}
+    listed = {real_location(video.location) for video in videos}
+    for parent, name in list(listed):
+        if "#" in name:  # a region, or a recording of several files
+            listed.update(real_location(file) for file in Footage.of(Path(parent, name)).files)
     left_out: list[Path] = []
-    misplaced, unlisted = [], []
-    for path in videos_below(folder, left_out=left_out) if folder.is_dir() else ():
-        inside, owners, there = _plain(path.parent.name), by_name.get(path.name, []), place(path) in listed
-        # A file beside those of the list may have the name of one that is in its place.
+    misplaced = []
+    unlisted = []
+    paths = videos_below(folder, left_out=left_out) if folder.is_dir() else ()
+    for path in paths:
+        folder_label = _normalised_label(path.parent.name)
+        owners = by_name.get(path.name, [])
+        is_listed = real_location(path) in listed
+        # An unlisted file is not misplaced if the listed video of that name is where it belongs.
         is_owned = (
-            len(owners) == 1 and not owners[0].span and (there or not os.path.lexists(owners[0].location))
+            len(owners) == 1 and not owners[0].span and (is_listed or not os.path.lexists(owners[0].location))
         )
-        if is_owned and inside in labels and inside != _plain(owners[0].label):
+        if is_owned and folder_label in labels and folder_label != _normalised_label(owners[0].label):
             misplaced.append(f"{path} belongs to {owners[0].label}")
-        elif not there:
+        elif not is_listed:
             unlisted.append(str(path))
-    if line := left_out_in_words([path for path in left_out if place(path) not in listed]):
+    if line := left_out_in_words([path for path in left_out if real_location(path) not in listed]):
         yield Finding(line, serious=False)
     if misplaced:
         yield Finding(f"{len(misplaced):,} in the folder of another class: {named(sorted(misplaced))}")
@@ -365,42 +395,48 @@ def _in_the_folder(videos: Sequence[Video], folder: Path) -> Iterator[Finding]:
         yield Finding(f"{len(unlisted):,} files are in no list: {named(sorted(unlisted))}", serious=False)
 
 
-def _plain(label: str) -> str:
+def _normalised_label(label: str) -> str:
     return unicodedata.normalize("NFC", label).replace(" ", "_").lower()
 
 
-def _count(videos: Sequence[object]) -> str:
+def _videos_have(videos: Sequence[object]) -> str:
     return f"{len(videos):,} video{'s have' if len(videos) > 1 else ' has'}"
 
 
 def named(examples: Iterable[str], most: int = _EXAMPLES) -> str:
-    """The first examples, and how many more there are."""
-    found = list(examples)
-    return ", ".join(found[:most]) + (f" and {len(found) - most:,} more" if len(found) > most else "")
+    """Join the first ``most`` examples for a message, and say how many more there are."""
+    items = list(examples)
+    text = ", ".join(items[:most])
+    if len(items) > most:
+        text += f" and {len(items) - most:,} more"
+    return text
 
 
 def without_file(videos: Sequence[Video]) -> list[Video]:
-    """Those whose file is missing."""
+    """Return the videos whose files are missing."""
     return [
         video for video, inode in _inodes(videos) if inode is None and not _has_its_files(str(video.location))
     ]
 
 
 def _has_its_files(location: str) -> bool:
-    """Whether it is a region or several files, and all are there."""
+    """Return whether a path stands for a region or for several files, and all its files exist."""
     return "#" in location and FileState.of(Path(location)).known
 
 
 def _same_files(videos: Sequence[Video]) -> list[list[Video]]:
-    """Videos that are one file under several paths, by links or as ``a/../a/b.mp4``."""
+    """Return the groups of videos that are one file, through links or paths like ``a/../a/b.mp4``."""
     inodes = {video.id: inode for video, inode in _inodes(videos) if inode is not None}
-    several = {inode for inode, count in Counter(inodes.values()).items() if count > 1}
-    suspects = [video for video in videos if inodes.get(video.id) in several]  # perhaps on two disks
-    return _alike(suspects, lambda video: attrgetter("st_dev", "st_ino")(os.stat(video.location)))
+    shared_inodes = {inode for inode, count in Counter(inodes.values()).items() if count > 1}
+    # Files on different disks can have the same inode, so compare the devices too.
+    suspects = [video for video in videos if inodes.get(video.id) in shared_inodes]
+    return _groups_with_same_key(
+        suspects, lambda video: attrgetter("st_dev", "st_ino")(os.stat(video.location))
+    )
 
 
-def _alike(items: Iterable[T], key: Callable[[T], Hashable]) -> list[list[T]]:
-    """The groups of several items with one key; items with an empty key are in none."""
+def _groups_with_same_key(items: Iterable[T], key: Callable[[T], Hashable]) -> list[list[T]]:
+    """Group items by a key, and return the groups of two or more. Items with an empty key are ignored."""
     groups = defaultdict(list)
     for item in items:
         groups[key(item)].append(item)
@@ -408,24 +444,24 @@ def _alike(items: Iterable[T], key: Callable[[T], Hashable]) -> list[list[T]]:
 
 
 def _inodes(videos: Sequence[Video]) -> Iterator[tuple[Video, int | None]]:
-    """Each with the inode of its file; None if it has none.
+    """Yield each video with the inode of its file, or with None if the file is missing.
 
     Every folder is read once: over a network that is far faster than a look at every file.
     """
-    files_in = cache(_files_in)
+    files_in = cache(_inodes_by_name)
     for video in videos:
         folder, slash, name = str(video.location).rpartition(os.sep)  # far quicker than os.path.split
         yield video, files_in(folder or slash or os.curdir).get(name)
 
 
-def _files_in(folder: str) -> dict[str, int]:
-    """The inodes of files and folders, or of those that links lead to, by name."""
-    found = {}
+def _inodes_by_name(folder: str) -> dict[str, int]:
+    """Return the inodes of a folder's entries by name, following links."""
+    inodes = {}
     with contextlib.suppress(OSError, ValueError), os.scandir(folder) as entries:
         for entry in entries:
             try:
                 if entry.is_file() or entry.is_dir():
-                    found[entry.name] = entry.stat().st_ino if entry.is_symlink() else entry.inode()
+                    inodes[entry.name] = entry.stat().st_ino if entry.is_symlink() else entry.inode()
             except OSError:  # a link that leads to itself
                 continue
-    return found
+    return inodes

@@ -1,4 +1,4 @@
-"""What ``--view``, ``--training-view`` and ``--rate`` say, or the arguments of these names in Python."""
+"""Validates the options ``--view``, ``--training-view`` and ``--rate``, and their Python equivalents."""
 
 import os
 from collections.abc import Collection, Mapping
@@ -11,8 +11,12 @@ from cocon.errors import ConfigError
 
 Folders = Mapping[str, str | os.PathLike[str]]
 Rates = float | Mapping[str, float]
-#: in the place of a name: the rate of all views that have none of their own
+#: The key of the rate that applies to all views without a rate of their own.
 ANY_VIEW = ""
+
+
+def _absolute(folders: Folders | None) -> dict[str, Path]:
+    return {name: Path(folder).absolute() for name, folder in (folders or {}).items()}
 
 
 @dataclass(frozen=True)
@@ -46,22 +50,28 @@ class GivenViews:
 
     @classmethod
     def of(cls, views: Folders | None, rate: Rates | None, training_views: Folders | None = None) -> Self:
-        """From the arguments in Python."""
-        if not all(isinstance(each or {}, Mapping) for each in (views, training_views)):
+        """Build an instance from the arguments of the Python API.
+
+        Args:
+            views: the folder of each view that predictions need too, by name.
+            rate: rows per second, for all views or by name.
+            training_views: the folder of each view that only training uses, by name.
+        """
+        if not all(isinstance(folders or {}, Mapping) for folders in (views, training_views)):
             raise ConfigError("views are folders by their names", 'write views={"tracks": "dlc/"}')
-        needed, others = (
-            {name: Path(folder).absolute() for name, folder in (each or {}).items()}
-            for each in (views, training_views)
-        )
-        rates = rate if isinstance(rate, Mapping) else {} if rate is None else {ANY_VIEW: rate}
-        return cls(needed, others, {name: float(hertz) for name, hertz in rates.items()})
+        rates = {}
+        if isinstance(rate, Mapping):
+            rates = {name: float(hertz) for name, hertz in rate.items()}
+        elif rate is not None:
+            rates = {ANY_VIEW: float(rate)}
+        return cls(_absolute(views), _absolute(training_views), rates)
 
     def rate_of(self, name: str, otherwise: float | None = None) -> float | None:
-        """That of a view."""
+        """Return the rate of a view in Hz, or ``otherwise`` if none was given."""
         return self.rates.get(name, self.rates.get(ANY_VIEW, otherwise))
 
     def check_rates(self, names: Collection[str]) -> None:
-        """Raise ConfigError if a rate is of none of these views."""
+        """Raise ConfigError if a rate was given for a view that is not among ``names``."""
         if self.rates and not names:
             raise ConfigError(
                 "a rate is given, but only videos and no tracks or sensors",
@@ -71,23 +81,28 @@ class GivenViews:
             raise ConfigError(f"a rate is given for '{min(unknown)}', but the views are: {', '.join(names)}")
 
     def on_top_of(self, observed: Mapping[str, ObservedView]) -> dict[str, Any]:
-        """The key ``observed`` of a data set that had these views; errors as of :meth:`check_rates`."""
-        keys = {name: view.model_dump(mode="json") for name, view in observed.items()}
+        """Merge these views into a data set's existing ones, and return its new setting ``observed``.
+
+        Raises:
+            ConfigError: a name is taken by the folder's own files, or a rate belongs to no view.
+        """
+        sections = {name: view.model_dump(mode="json") for name, view in observed.items()}
         for name, folder in {**self.views, **self.training_views}.items():
-            before = observed[name].files if name in observed else folder
-            if before is None:
+            previous_folder = observed[name].files if name in observed else folder
+            if previous_folder is None:
                 raise ConfigError(f"'{name}' is the name of the folder's own files", "choose another name")
-            files = before if before.resolve() == folder.resolve() else folder
-            keys[name] = keys.get(name, {}) | {
+            files = previous_folder if previous_folder.resolve() == folder.resolve() else folder
+            sections[name] = sections.get(name, {}) | {
                 "files": str(files),
                 "training_only": name in self.training_views,
             }
-        self.check_rates(keys)
+        self.check_rates(sections)
         # A plain rate is meant for what this command names, and not for the views of earlier ones.
-        for name, own in keys.items():
-            is_named = not own["files"] or name in {*self.views, *self.training_views, *self.rates}
+        for name, section in sections.items():
+            is_named = not section["files"] or name in {*self.views, *self.training_views, *self.rates}
             if is_named or not (self.views or self.training_views):
-                own["rate"] = self.rate_of(name, own.get("rate"))
+                section["rate"] = self.rate_of(name, section.get("rate"))
         return {
-            name: ObservedView(**own).model_dump(mode="json", exclude_none=True) for name, own in keys.items()
+            name: ObservedView(**section).model_dump(mode="json", exclude_none=True)
+            for name, section in sections.items()
         }

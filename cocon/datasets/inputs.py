@@ -1,4 +1,4 @@
-"""The videos that a command is given: files, folders, and tables with or without labels and ranges."""
+"""Turns the files, folders and tables on a command line into a list of videos."""
 
 import contextlib
 import logging
@@ -19,9 +19,9 @@ from cocon.text.tables import open_table
 
 log = logging.getLogger(__name__)
 
-_TABLES = (".csv", ".tsv", ".txt", ".xlsx", ".xlsm", ".xls")
-#: bytes; a larger table among tracks holds samples, and is not opened to find that out
-_LONGEST_LIST = 1 << 20
+_TABLE_SUFFIXES = (".csv", ".tsv", ".txt", ".xlsx", ".xlsm", ".xls")
+#: A larger table among tracks is assumed to hold samples, and is not opened to check that.
+_MAX_LIST_BYTES = 1 << 20
 
 
 def videos_from(
@@ -31,7 +31,7 @@ def videos_from(
     columns: Columns | None = None,
     signals: bool = False,
 ) -> list[Video]:
-    """The videos of files, folders and tables, in the order given. Missing video files are no error.
+    """Return the videos of files, folders and tables, in the order given. Their files need not exist.
 
     The id of a video is its path as given, or as the table has it, followed by its range, if any:
     ``new/a.mp4@12.000-15.500``. A table may have a column ``id`` instead; rows with one id are the files of
@@ -42,37 +42,38 @@ def videos_from(
         paths: videos, folders of videos or of numbered pictures, and tables with a column ``video``.
         root: where relative paths of tables start; default: the working folder, the table's, or the one
             beside the table that has its name, whichever has the most of them.
-        columns: of tables, where they have no usual names.
-        signals: whether the recordings are files of a tracker or a sensor, and no videos.
+        columns: the names of the tables' columns, where they are not the usual ones.
+        signals: whether the recordings are files of a tracker or a sensor instead of videos.
 
     Raises:
         DatasetError: there is no video, one is given twice, or a table has a fault, with its line.
     """
-    found: dict[str, Video] = {}
+    by_id: dict[str, Video] = {}
     for given in paths:
         refuse_url(os.fspath(given))
         path = Path(given)
         if signals and not _names_recordings(path, columns):
-            videos = _signals(path)
+            videos = _signal_files(path)
         elif os.path.isdir(path) and not is_picture_folder(path):
-            videos = _in_folder(path)
-        elif path.suffix.lower() in _TABLES:
+            videos = _videos_in_folder(path)
+        elif path.suffix.lower() in _TABLE_SUFFIXES:
             videos = read_videos(path, root, columns)
         else:
             videos = [Video(os.fspath(given), path, "", "", {})]
         for video in videos:
-            if found.setdefault(video.id, video) is not video:
+            if by_id.setdefault(video.id, video) is not video:
                 where = f"{video.origin}: " if video.origin else ""
                 raise DatasetError(f"{where}the video '{video.id}' is given twice", "leave out one of them")
-    if not found:
+    if not by_id:
         raise DatasetError("no video is given", "name files, folders of videos, or a table")
-    return list(found.values())
+    return list(by_id.values())
 
 
-def _signals(path: Path) -> list[Video]:
+def _signal_files(path: Path) -> list[Video]:
     files = [file.path for file in files_in(path, None)] if path.is_dir() else [path]
     files = [file for file in files if file.suffix.lower() not in VIDEO_SUFFIXES]
-    if not (files := [file for file in files if not _names_recordings(file, None)]):
+    files = [file for file in files if not _names_recordings(file, None)]
+    if not files:
         raise DatasetError(
             f"{path} has no tracks or channels, and the model reads no videos",
             "give files like those that it was trained on",
@@ -81,15 +82,19 @@ def _signals(path: Path) -> list[Video]:
 
 
 def _names_recordings(path: Path, columns: Columns | None) -> bool:
-    """Whether a file is a table of recordings or of their events: its first line has a column for them."""
-    if not path.is_file() or path.suffix.lower() not in _TABLES or path.stat().st_size > _LONGEST_LIST:
+    """Return whether a file is a table of recordings or events, that is, has a column of videos."""
+    if (
+        not path.is_file()
+        or path.suffix.lower() not in _TABLE_SUFFIXES
+        or path.stat().st_size > _MAX_LIST_BYTES
+    ):
         return False
     with contextlib.suppress(DatasetError), open_table(path, known_names(columns or Columns())) as table:
         return bool(usual_column(table, "video"))
     return False
 
 
-def _in_folder(folder: Path) -> list[Video]:
+def _videos_in_folder(folder: Path) -> list[Video]:
     left_out: list[Path] = []
     videos = [replace(video, id=str(folder / video.id)) for video in read_layout(folder)]
     files = other_files(videos_below(folder, left_out=left_out), videos)

@@ -1,4 +1,4 @@
-"""The labelled half of a manifest: which videos train, which test, and their class numbers."""
+"""The labelled training and test videos of a split, with their class numbers."""
 
 import logging
 from collections import Counter
@@ -33,7 +33,7 @@ class Split:
         return max(Counter(self.test.values()).values()) / len(self.test)
 
     def available(self, ids: Container[str]) -> tuple[list[str], list[str]]:
-        """The training and the test videos that are among ``ids``, in the manifest's order.
+        """Return the ids of the training and of the test videos that are among ``ids``, in order.
 
         Raises:
             DatasetError: All training or all test videos are absent, or only one class is left to learn.
@@ -61,7 +61,12 @@ class Split:
 
 
 def labelled_split(videos: Sequence[Video], name: str, *, need_test: bool = True) -> Split:
-    """The labelled training and test videos of the split called ``name``.
+    """Return the labelled training and test videos of a split.
+
+    Args:
+        videos: the rows of a manifest.
+        name: the name of the split.
+        need_test: whether a split without test videos is an error.
 
     Raises:
         DatasetError: The manifest has no such split, or it has no labelled training video or, with
@@ -78,16 +83,17 @@ def labelled_split(videos: Sequence[Video], name: str, *, need_test: bool = True
                 f"give at least some videos a label and '{role}' in the column of split {name}",
             )
     classes = tuple(sorted({label for members in roles.values() for label in members.values()}))
-    number = {label: index for index, label in enumerate(classes)}
-    train, test = ({video: number[label] for video, label in members.items()} for members in roles.values())
+    class_numbers = {label: index for index, label in enumerate(classes)}
+    train = {video_id: class_numbers[label] for video_id, label in roles[TRAIN].items()}
+    test = {video_id: class_numbers[label] for video_id, label in roles[TEST].items()}
     return Split(name, classes, train, test)
 
 
 def dataset_name(manifest: Path) -> str:
-    """The data set that a manifest belongs to: the name of its folder, as in results/demo/manifest.csv."""
+    """Return the name of a manifest's data set, such as "demo" for results/demo/manifest.csv."""
     return manifest.resolve().parent.name
 
 
 def groups_in(manifest: Path) -> dict[str, str]:
-    """The group of each video of a manifest; empty of a video that has none."""
+    """Return the group of each video in a manifest, by id. It is empty for a video without a group."""
     return {video.id: video.group for video in read_manifest(manifest)}

@@ -24,20 +24,26 @@ if TYPE_CHECKING:
     from cocon.signals.clock import SignalFile
     from cocon.video import Span
 
-TRAIN, TEST, VALIDATION, UNUSED = "train", "test", "validation", ""
-#: what people call them, in tables and as names of folders
-_WORDS = {
+TRAIN = "train"
+TEST = "test"
+VALIDATION = "validation"
+UNUSED = ""
+#: The words for each role in users' tables and folder names.
+_ROLE_SYNONYMS = {
     TRAIN: ("train", "training", "trn"),
     VALIDATION: ("validation", "valid", "val", "validate", "dev", "development"),
     TEST: ("test", "testing", "tst", "eval", "evaluation"),
 }
-_ROLE_OF_WORD = {word: role for role, words in _WORDS.items() for word in words}
-#: in a table: the video takes no part
+_ROLE_OF_WORD = {word: role for role, words in _ROLE_SYNONYMS.items() for word in words}
+#: These words in a table mean that the video is not used.
 _NO_ROLE = ("none", "unused")
-#: what may follow the word: "test set", "train_data"
+#: These may follow a role's word, as in "test set" or "train_data".
 _ENDINGS = ("set", "data", "split", "videos")
-_PREFIX = "split_"
-OK, REPAIRED, SKIPPED, MISSING = "ok", "repaired", "skipped", "missing"
+_SPLIT_PREFIX = "split_"
+OK = "ok"
+REPAIRED = "repaired"
+SKIPPED = "skipped"
+MISSING = "missing"
 
 
 @dataclass(slots=True, eq=False)
@@ -51,12 +57,14 @@ class Video:
         label: its class; empty when it is unlabelled (then it serves for pretraining only).
         group: videos of one group (a film, a person) must not be divided by a validation split.
         splits: role ("train", "test", "validation" or "") by name of the split ("1", "2", ...).
-        source: the state of the file when the list was made, as far as the list has it.
-        there: whether there was a file then; None: nobody looked.
-        span: the range of the file that is the video, in seconds; None: the whole file.
-        origin: its table and line, for messages. Equality ignores it, ``source``, ``there`` and ``cells``.
-        cells: in a table to predict, those of the user's own columns, such as animal and treatment.
-        signals: of a video to predict, its tracks and sensors by the name of their view; ignored likewise.
+        source: the state of the file when the list was made, as far as it was recorded.
+        there: whether the file existed at that time, or None if that was not checked.
+        span: the video's range within the file, or None for the whole file.
+        origin: its table and line, for messages.
+        cells: the user's own columns, such as animal and treatment, from a table of videos to predict.
+        signals: the tracks and sensors of a video to predict, by the name of their view.
+
+    Equality compares only the id, path, label, group, splits and span.
     """
 
     id: str
@@ -77,9 +85,13 @@ class Video:
         return Path(self.location)
 
     def shard(self, shards: int) -> int:
-        """Which of so many shards stores it. The regions of a file share theirs, and so its decoding."""
-        file, region, _ = str(self.location).rpartition(os.sep)[2].rpartition("xywh=")
-        return shard_of(f"{file}@{(self.span or [0])[0]:.0f}" if region else self.id, shards)
+        """Return the number of the video's shard. Regions of one file share a shard, to be decoded once."""
+        name = str(self.location).rpartition(os.sep)[2]
+        file, region_marker, _ = name.rpartition("xywh=")
+        if not region_marker:
+            return shard_of(self.id, shards)
+        start = self.span[0] if self.span else 0
+        return shard_of(f"{file}@{start:.0f}", shards)
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Video) and self._values() == other._values()
@@ -90,15 +102,15 @@ class Video:
 
 @dataclass(frozen=True)
 class Facts:
-    """What is known of a video's file; nothing of it is needed to plan or to run.
+    """Optional facts about a video's file. Each is 0 or empty if it was not determined.
 
     Attributes:
-        frames: that can be decoded; 0: not counted.
-        fps: frames per second; 0: not read.
-        size: of the file, bytes; 0: there is none, or it was not read.
-        modified: when the file was changed, ns since 1970; 0 like the size.
-        checksum: sha256 of the file; empty: not read.
-        status: "ok", "missing", or what is wrong; empty: not looked at.
+        frames: the number of frames that can be decoded.
+        fps: frames per second.
+        size: the file's size in bytes.
+        modified: its modification time, ns since 1970.
+        checksum: its sha256.
+        status: "ok", "missing", or a description of the fault.
     """
 
     frames: int = 0
@@ -109,15 +121,19 @@ class Facts:
     status: str = ""
 
 
-_HEAD, _FACTS = ("id", "path", "label"), tuple(each.name for each in fields(Facts))
-_READ = ("id", "path", "label", "group", "size", "modified", "checksum", "status", "start", "end")
-#: as :func:`cocon.text.tables.open_table` wants them; a table made by hand needs the first two
-COLUMNS: dict[str, tuple[str, ...]] = dict.fromkeys((*_HEAD, "group", "start", "end", *_FACTS), ())
+_FIRST_COLUMNS = ("id", "path", "label")
+_FACT_COLUMNS = tuple(fact.name for fact in fields(Facts))
+_READ_COLUMNS = ("id", "path", "label", "group", "size", "modified", "checksum", "status", "start", "end")
+#: The known columns, for :func:`cocon.text.tables.open_table`. Only the first two are required.
+COLUMNS: dict[str, tuple[str, ...]] = dict.fromkeys(
+    (*_FIRST_COLUMNS, "group", "start", "end", *_FACT_COLUMNS), ()
+)
 
 
 def glance(path: Path) -> Facts:
-    """The facts of a file from its folder entry, without opening it."""
-    from cocon.video import VideoError, VideoMissingError, check_file  # who only reads a table needs no PyAV
+    """Return the facts about a file that can be found without opening it."""
+    # Imported late, since reading a table needs no PyAV.
+    from cocon.video import VideoError, VideoMissingError, check_file
 
     try:
         check_file(path)
@@ -130,21 +146,38 @@ def glance(path: Path) -> Facts:
 
 
 def write_manifest(path: Path, videos: Sequence[Video], facts: Mapping[str, Facts] | None = None) -> None:
-    """Write the table: id, path, label, split_1, split_2, ..., group, and the facts by id as far as known.
+    """Write a manifest with the columns id, path, label, split_1, split_2, ..., group, and the facts.
 
-    If a video is a range, ``start`` and ``end`` (seconds) follow the group.
+    If any video is a range, ``start`` and ``end`` (seconds) follow the group.
+
+    Args:
+        path: the CSV file.
+        videos: its rows.
+        facts: the facts of their files by id, as far as they are known.
     """
-    ranges = ("start", "end") if any(video.span for video in videos) else ()
-    names = splits_of(videos)
-    known = facts or {}
+    range_columns = ("start", "end") if any(video.span for video in videos) else ()
+    split_names = splits_of(videos)
+    facts_by_id = facts or {}
     with atomic_text(path) as handle:
         writer = csv.writer(handle)
-        writer.writerow([*_HEAD, *(f"{_PREFIX}{name}" for name in names), "group", *ranges, *_FACTS])
+        writer.writerow(
+            [
+                *_FIRST_COLUMNS,
+                *(f"{_SPLIT_PREFIX}{name}" for name in split_names),
+                "group",
+                *range_columns,
+                *_FACT_COLUMNS,
+            ]
+        )
         for video in videos:
-            fact = known.get(video.id)
-            cells = [getattr(fact, name) or "" for name in _FACTS] if fact else [""] * len(_FACTS)
-            roles = [video.splits.get(name, UNUSED) for name in names]
-            times = ["" if time == math.inf else time for time in video.span or ("",) * len(ranges)]
+            fact = facts_by_id.get(video.id)
+            cells = (
+                [getattr(fact, name) or "" for name in _FACT_COLUMNS] if fact else [""] * len(_FACT_COLUMNS)
+            )
+            roles = [video.splits.get(name, UNUSED) for name in split_names]
+            times: list[float | str] = [""] * len(range_columns)
+            if video.span:
+                times = ["" if time == math.inf else time for time in video.span]
             writer.writerow([video.id, video.path, video.label, *roles, video.group, *times, *cells])
 
 
@@ -159,9 +192,13 @@ def read_manifest(path: Path) -> list[Video]:
     with open_table(Path(path), COLUMNS) as table, no_collection():
         table.need("id", "path")
         columns = {name: number for number, name in enumerate(table.columns)}
-        splits = [(name.removeprefix(_PREFIX), n) for name, n in columns.items() if name.startswith(_PREFIX)]
+        splits = [
+            (name.removeprefix(_SPLIT_PREFIX), index)
+            for name, index in columns.items()
+            if name.startswith(_SPLIT_PREFIX)
+        ]
         # A column that a hand-made table lacks is read from an empty cell after all others.
-        cells = itemgetter(*(columns.get(name, -1) for name in _READ))
+        cells = itemgetter(*(columns.get(name, -1) for name in _READ_COLUMNS))
         videos = []
         for line, row in table.rows():
             row.append("")
@@ -169,14 +206,14 @@ def read_manifest(path: Path) -> list[Video]:
             if not video_id or not location:
                 raise DatasetError(f"{path}, line {line}: the columns id and path must not be empty")
             roles = {name: row[number] for name, number in splits}
-            source = _source(size, modified, checksum)
+            source = _parse_file_state(size, modified, checksum)
             there = False if status == MISSING else bool(size) or None
-            span = _span(start, end, f"{path}, line {line}") if start or end else None
+            span = _parse_span(start, end, f"{path}, line {line}") if start or end else None
             videos.append(Video(video_id, location, label, group, roles, source, there, span))
     return videos
 
 
-def _span(start: str, end: str, where: str) -> Span:
+def _parse_span(start: str, end: str, where: str) -> Span:
     from cocon.video import Span
 
     try:
@@ -188,8 +225,8 @@ def _span(start: str, end: str, where: str) -> Span:
     return span
 
 
-def _source(size: str, modified: str, checksum: str) -> FileState:
-    """The file's state from the cells of a row; a table made by hand may have other values there."""
+def _parse_file_state(size: str, modified: str, checksum: str) -> FileState:
+    """Parse a file's state from the cells of a row. Invalid cells count as unknown."""
     if not (size or modified or checksum):
         return UNKNOWN
     try:
@@ -200,28 +237,34 @@ def _source(size: str, modified: str, checksum: str) -> FileState:
 
 @contextlib.contextmanager
 def no_collection() -> Iterator[None]:
-    """Disable the garbage collector: a table has no cycles, and it takes half the time of 300,000 rows."""
-    was = gc.isenabled()
+    """Pause the garbage collector, which would double the time to read 300,000 rows without cycles."""
+    was_enabled = gc.isenabled()
     gc.disable()
     try:
         yield
     finally:
-        if was:
+        if was_enabled:
             gc.enable()
 
 
 def in_order(splits: Iterable[str]) -> list[str]:
-    """Names of splits in numeric order: 10 after 9."""
+    """Sort the names of splits numerically, so that "10" comes after "9"."""
     return sorted(splits, key=lambda name: (len(name), name))
 
 
 def splits_of(videos: Iterable[Video]) -> list[str]:
-    """The names of all splits that the videos have, in order."""
+    """Return the sorted names of all splits that the videos have."""
     return in_order({name for video in videos for name in video.splits})
 
 
 def videos_of(videos: Sequence[Video], split: str, role: str, *, labelled: bool = False) -> list[Video]:
-    """The videos with a role in a split; only those with a label when ``labelled``.
+    """Return the videos that have a role in a split.
+
+    Args:
+        videos: the rows of a manifest.
+        split: the name of the split.
+        role: "train", "test" or "validation".
+        labelled: whether to leave out videos without a label.
 
     Raises:
         DatasetError: when the data set does not have that split.
@@ -229,11 +272,11 @@ def videos_of(videos: Sequence[Video], split: str, role: str, *, labelled: bool 
     if not any(split in video.splits for video in videos):
         names = ", ".join(splits_of(videos)) or "none"
         raise DatasetError(f"there is no split '{split}'; there are: {names}")
-    return [v for v in videos if v.splits.get(split) == role and (v.label or not labelled)]
+    return [video for video in videos if video.splits.get(split) == role and (video.label or not labelled)]
 
 
 def role_of(word: str) -> str | None:
-    """The role that a word stands for, as "Training", "test set" or "val"; None: it stands for none."""
+    """Return the role that a word such as "Training", "test set" or "val" stands for, or None."""
     plain = look_alike(word)
     if plain in _NO_ROLE:
         return UNUSED

@@ -1,4 +1,4 @@
-"""Many videos read or rendered in parallel, with a bar or a few lines for the progress."""
+"""Runs tasks on many videos in parallel, and reports the progress."""
 
 import logging
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -11,12 +11,13 @@ from cocon.text.messages import has_bars
 log = logging.getLogger(__name__)
 Task = TypeVar("Task")
 Result = TypeVar("Result")
-#: the words of a progress
-READING, RENDERING = ("reading", "read", "videos"), ("rendering", "rendered", "clips")
+#: The words for :func:`progress_of`.
+READING = ("reading", "read", "videos")
+RENDERING = ("rendering", "rendered", "clips")
 
 
 def in_processes(make: Callable[[Task], Result], tasks: Sequence[Task], processes: int) -> Iterator[Result]:
-    """The results of ``make`` for the tasks, in the order in which they are finished."""
+    """Run ``make`` on each task in up to so many processes, and yield the results as they finish."""
     if processes <= 1 or len(tasks) <= 1:
         yield from map(make, tasks)
         return
@@ -28,9 +29,14 @@ def in_processes(make: Callable[[Task], Result], tasks: Sequence[Task], processe
 def progress_of(
     items: Iterable[Result], count: int, total: int, words: Sequence[str], min_step: int = 1
 ) -> Iterator[Result]:
-    """Pass on the last ``count`` of ``total`` items; a bar on a terminal, about ten lines elsewhere.
+    """Yield the items while showing progress: a bar on a terminal, and otherwise about ten log lines.
 
-    All lines but the last are at least ``min_step`` items apart.
+    Args:
+        items: the remaining items.
+        count: their number.
+        total: the number of all items, including those done earlier.
+        words: present participle, past participle and plural noun, as in :data:`READING`.
+        min_step: the smallest number of items between two log lines, except before the last.
     """
     doing, done, unit = words
     if has_bars():

@@ -1,4 +1,4 @@
-"""What the module of a data set offers: its :class:`Source`, with published figures and archives."""
+"""The description of a kind of data set: its :class:`Source`, official counts and archives."""
 
 import re
 from collections.abc import Callable, Sequence
@@ -15,7 +15,7 @@ class Archive:
     """One published file: an archive, or a plain list.
 
     Attributes:
-        name: below the folder of archives.
+        name: its path within the folder of archives.
         urls: mirrors of the same bytes, the best first.
         pin: its size and hash, as far as they are published.
     """
@@ -26,19 +26,19 @@ class Archive:
 
 
 Part = tuple[Archive, ...]
-"""Archives with the same videos in them, of which one is enough; the best first."""
+"""Alternative archives with the same content, the preferred one first."""
 
 
 @dataclass(frozen=True)
 class Extent:
-    """How much there is to process, to plan with before any file is there.
+    """The amount of video in a data set, for estimates before it is downloaded.
 
     Attributes:
-        videos: their number.
-        frames: of all videos together.
-        size: (height, width) of the frames, px.
-        codec: what the videos are coded with, by FFmpeg's name of the encoder.
-        source: where the numbers come from.
+        videos: the number of videos.
+        frames: their total number of frames.
+        size: the frames' height and width, px.
+        codec: FFmpeg's name of the videos' encoder.
+        source: where these numbers come from.
         fps: frames per second.
     """
 
@@ -52,16 +52,16 @@ class Extent:
 
 @dataclass(frozen=True)
 class Official:
-    """What a whole data set has, by its authors; 0 where they give no number.
+    """The counts that a data set's authors have published. A count is 0 if they give none.
 
     Attributes:
-        videos: in the lists.
-        classes: in the lists.
-        splits: training and test videos by name of the split.
-        per_class: training and test videos of every class in every split; empty where they differ.
-        may_lack: fraction of the videos that are no longer available.
-        expected: training and test videos of a split, about, where ``splits`` has none.
-        extent: how much there is to process; None: unknown.
+        videos: the number of listed videos.
+        classes: the number of classes.
+        splits: the numbers of training and test videos, by split.
+        may_lack: the fraction of the videos that may no longer be available.
+        per_class: the numbers of training and test videos per class, or empty if they vary.
+        expected: the approximate numbers of training and test videos, if ``splits`` is empty.
+        extent: the amount of video, or None if unknown.
     """
 
     videos: int = 0
@@ -74,7 +74,7 @@ class Official:
 
     @property
     def typical_split(self) -> tuple[int, int]:
-        """Training and test videos of the first split, or about so many."""
+        """The numbers of training and test videos in the first split, or else the expected ones."""
         return next(iter(self.splits.values()), self.expected)
 
 
@@ -83,12 +83,12 @@ class Download:
     """How to download a published data set.
 
     Attributes:
-        list_name: file names of the official lists, without any folder.
+        list_name: matches the file names of the official lists.
         lists: the archives of the lists.
-        parts: the archives with the videos; its argument gets a file that names them, where there is one.
-        is_replacement: whether a file or folder, by its path, replaces a broken one of the same name.
-        bytes_per_video: on average, to check the free space beforehand where archives have no pinned size.
-        size: bytes of all archives, about; the videos take as many.
+        parts: returns the archives of the videos. It is passed a function to download an index of them.
+        is_replacement: tells from a path whether its file replaces a broken one of the same name.
+        bytes_per_video: the mean size of a video, to check the free space if archives have no pinned size.
+        size: the approximate size of all archives in bytes, which is also that of the videos.
     """
 
     list_name: re.Pattern[str]
@@ -104,12 +104,12 @@ class Source:
     """A kind of data set.
 
     Attributes:
-        title: its name in text.
-        list_videos: all videos of the official lists (or of the table), from the section of the
-            configuration, whether their files exist or not.
-        advice: what to do when videos are missing, with the fields name, videos and archives.
-        official: the authors' figures.
-        download: how to download it; None: it cannot be downloaded.
+        title: its name in messages.
+        list_videos: takes the data set's section of the configuration, and returns all listed videos,
+            whether or not their files exist.
+        advice: the hint for missing videos, a format string with the fields name, videos and archives.
+        official: the authors' counts.
+        download: how to download it, or None if it cannot be downloaded.
     """
 
     title: str
@@ -120,6 +120,6 @@ class Source:
 
 
 def archive_folder(settings: Any) -> Path:
-    """Where the archives of a data set lie, its own or downloaded ones."""
+    """Return the folder of a data set's archives, whether the user provided them or we download them."""
     result: Path = settings.archives or settings.videos.parent / "archives"
     return result

@@ -15,6 +15,7 @@ from cocon.datasets.own.unlabelled import is_untrimmed
 from cocon.datasets.published import Source
 from cocon.datasets.splits import with_validation_tested
 from cocon.errors import DatasetError
+from cocon.text.words import counted
 
 if TYPE_CHECKING:
     from cocon.datasets.own.untrimmed.listing import Untrimmed
@@ -27,25 +28,25 @@ SOURCES = {
     "folder": "cocon.datasets.own.folder",
 }
 
-#: so many may be more than the videos: a short list of a large data set, to try it
+#: Up to this many shards may outnumber the videos, so that a large data set can be tried on a short list.
 FEW_SHARDS = 100
 _ID = attrgetter("id")
 
 
 def source(kind: str) -> Source:
-    """What is known of a kind of data set; its module is imported on first use."""
-    found: Source = resolve_name(f"{SOURCES[kind]}:SOURCE")
-    return found
+    """Return the description of a kind of data set. Its module is imported on first use."""
+    description: Source = resolve_name(f"{SOURCES[kind]}:SOURCE")
+    return description
 
 
 class Listing(NamedTuple):
     """The lists of a data set. Unless its recordings are untrimmed, all three are the same.
 
     Attributes:
-        videos: with their labels and roles.
-        stored: those that are extracted.
-        pretrained: the table of the pretraining.
-        untrimmed: all that is known of untrimmed recordings.
+        videos: all videos, with their labels and roles.
+        stored: the videos that are extracted into shards.
+        pretrained: the videos that pretraining draws from.
+        untrimmed: the details of untrimmed recordings, or None for a data set of clips.
     """
 
     videos: list[Video]
@@ -60,22 +61,25 @@ class Listing(NamedTuple):
 
 
 def listing_of(settings: Any) -> Listing:
-    """All lists of a data set, in the order of their ids; errors as of :func:`list_videos`."""
+    """Return all lists of a data set, sorted by id. The errors are those of :func:`list_videos`."""
     if not is_untrimmed(settings):
         videos = list_videos(settings)
         return Listing(videos, videos, videos)
     from cocon.datasets.own.untrimmed.listing import list_untrimmed
 
-    found = list_untrimmed(settings)
-    lists = [*found.ranges, *found.chunks], found.chunks, [*found.stretches, *found.chunks]
-    videos, stored, pretrained = (sorted(each, key=_ID) for each in lists)
-    return Listing(videos, stored, pretrained, found)
+    untrimmed = list_untrimmed(settings)
+    return Listing(
+        videos=sorted([*untrimmed.ranges, *untrimmed.chunks], key=_ID),
+        stored=sorted(untrimmed.chunks, key=_ID),
+        pretrained=sorted([*untrimmed.stretches, *untrimmed.chunks], key=_ID),
+        untrimmed=untrimmed,
+    )
 
 
 def list_videos(settings: Any) -> list[Video]:
-    """The videos of a data set in the order of their ids, after a check of the ids.
+    """Return the videos of a data set sorted by id, after checking that the ids are unique.
 
-    With ``evaluate_on: validation`` the validation videos have the role of test videos, which have none.
+    With ``evaluate_on: validation``, the validation videos are tested and the test videos are not used.
 
     Raises:
         DatasetError: when lists are missing or contradict themselves, there are far more shards than videos,
@@ -95,7 +99,7 @@ def list_videos(settings: Any) -> list[Video]:
             )
     if settings.shards > max(len(videos), FEW_SHARDS):
         raise DatasetError(
-            f"{settings.shards:,} shards for {len(videos):,} video{'s' * (len(videos) > 1)}: most are empty",
+            f"{settings.shards:,} shards for {counted(len(videos), 'video')}: most are empty",
             f"set shards to {1 + len(videos) // 300}",
         )
     if settings.evaluate_on == VALIDATION:

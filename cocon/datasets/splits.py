@@ -1,4 +1,7 @@
-"""Splits: which are evaluated and whether they can be, what encoders are pretrained on, and folds."""
+"""Chooses the videos of each split for pretraining and evaluation, checks their labels, and makes folds.
+
+Throughout, ``settings`` is a data set's section of the configuration, and ``videos`` are its listed videos.
+"""
 
 from collections import Counter, defaultdict
 from collections.abc import Sequence
@@ -11,47 +14,39 @@ from cocon.datasets.own.ranges import by_file, overlapping
 from cocon.datasets.own.unlabelled import has_classes, is_untrimmed, takes_any_table, why_no_accuracy
 from cocon.errors import DatasetError
 
-#: in place of a split: takes part in any of them
+#: A pseudo-split of the videos that are used in any split.
 ANY = "any"
 
 LEAVE_ONE_GROUP_OUT = "leave_one_group_out"
-#: each has jobs of its own; to plan those of so many takes half a minute
+#: Every fold has its own jobs, and planning this many takes half a minute.
 MAX_FOLDS = 300
 
 
 def evaluated_splits(settings: Any, videos: Sequence[Video]) -> tuple[str, ...]:
-    """The splits that a data set is evaluated on: those of its section, or all that its videos have.
-
-    Args:
-        settings: section of the data set.
-        videos: those of its lists.
-    """
+    """Return the splits to evaluate on: the configured ones, or else all that the videos have."""
     chosen: tuple[str, ...] = settings.splits
     return chosen or tuple(splits_of(videos))
 
 
 def stand_apart(settings: Any, listed: int) -> bool:
-    """Whether a change of one split leaves the results of the others alone.
+    """Return whether a change of one of the ``listed`` splits leaves the others' results valid.
 
-    It does in tables of one's own, and where every split has encoders of its own. The lists of public data
-    sets do not change; their results have always depended on all splits together.
-
-    Args:
-        settings: section of the data set.
-        listed: splits that its lists have.
+    This holds for a user's own table, and if every split has its own encoders. The lists of public data sets
+    do not change, and their results have always depended on all splits together.
     """
     return listed > 1 and (settings.own or settings.pretrain_split == EACH)
 
 
 def pretraining_splits(settings: Any, videos: Sequence[Video]) -> tuple[str, ...]:
-    """What the encoders of a data set are pretrained on, once each: see :func:`role_in`."""
+    """Return the distinct splits, or pseudo-splits, that encoders are pretrained on."""
     return tuple(dict.fromkeys(map(settings.pretrained_on, evaluated_splits(settings, videos))))
 
 
 def role_in(video: Video, split: str) -> str:
-    """The role of a video in a split, or in the pretraining that sees ``common`` or ``all`` videos.
+    """Return the role of a video in a split or a pseudo-split.
 
-    In ``any``, which features are made for, it is "train" for all that train or test in a split.
+    The pseudo-splits have only training videos. ``all`` has every video, ``common`` those that train in every
+    split, and ``any`` those that train or test in some split.
     """
     if split == ANY:
         return UNUSED if {TRAIN, TEST}.isdisjoint(video.splits.values()) else TRAIN
@@ -63,7 +58,7 @@ def role_in(video: Video, split: str) -> str:
 
 
 def with_validation_tested(videos: Sequence[Video]) -> list[Video]:
-    """The same videos; the validation videos are tested, and the test videos have no role.
+    """Return copies of the videos in which validation videos are tested and test videos are unused.
 
     Raises:
         DatasetError: a split has no validation video.
@@ -75,34 +70,30 @@ def with_validation_tested(videos: Sequence[Video]) -> list[Video]:
                 "give some videos the role 'validation' (of the demo: set validation_subjects), or leave "
                 "evaluate_on out",
             )
-    new = {VALIDATION: TEST, TEST: UNUSED}
+    new_roles = {VALIDATION: TEST, TEST: UNUSED}
     return [
-        replace(video, splits={name: new.get(own, own) for name, own in video.splits.items()})
+        replace(video, splits={name: new_roles.get(role, role) for name, role in video.splits.items()})
         for video in videos
     ]
 
 
 def limited_to(videos: Sequence[Video], split: str) -> list[Video]:
-    """The same videos with their role in one split only, see :func:`role_in`.
+    """Return copies of the videos that have only their role in one split; see :func:`role_in`.
 
     Raises:
         DatasetError: there is no such split.
     """
     if split not in (ALL, COMMON, ANY):
-        videos_of(videos, split, TRAIN)
+        videos_of(videos, split, TRAIN)  # raises if there is no such split
     return [replace(video, splits={split: role_in(video, split)}) for video in videos]
 
 
 def with_labels_to_choose_by(settings: Any, videos: Sequence[Video]) -> list[Video]:
-    """The same videos; those that an encoder is tested on have no label.
+    """Return the videos with the labels of test videos removed.
 
-    So that a pretraining which chooses an epoch by labels does not read them. Where every split has encoders
-    of its own, its table says which videos it tests; one pretraining for several splits tests the test videos
-    of all of them.
-
-    Args:
-        settings: section of the data set.
-        videos: those of its lists.
+    A pretraining that chooses its best epoch by labels must not see test labels. One that serves several
+    splits must not see those of any of them. If every split has its own encoders, nothing is removed, since
+    each pretraining's table marks its own test videos.
     """
     if settings.pretrain_split == EACH:
         return list(videos)
@@ -110,88 +101,95 @@ def with_labels_to_choose_by(settings: Any, videos: Sequence[Video]) -> list[Vid
 
 
 def pretraining_videos(videos: Sequence[Video], split: str) -> list[Video]:
-    """The videos that encoders are pretrained on, with or without a label.
+    """Return the videos that encoders are pretrained on, with or without a label.
 
     Args:
         videos: the manifest.
-        split: a split: its training videos; ``common``: those that train in every split; ``all``: all.
+        split: a split whose training videos are taken, or ``common`` or ``all``; see :func:`role_in`.
 
     Raises:
         DatasetError: there is no such split, or no such video.
     """
     if split not in (ALL, COMMON):
-        found = videos_of(videos, split, TRAIN)
-        if not found:
+        chosen = videos_of(videos, split, TRAIN)
+        if not chosen:
             raise DatasetError(f"split '{split}' has no training videos", "check the lists, or the table")
-        return found
-    found = [video for video in videos if role_in(video, split) == TRAIN]
-    if not found:
+        return chosen
+    chosen = [video for video in videos if role_in(video, split) == TRAIN]
+    if not chosen:
         raise DatasetError(
             "no video is a training video in every split",
             "set pretrain_split to 'each' (encoders per split) or 'all' (pretrain on test videos too)",
         )
-    return found
+    return chosen
 
 
 def seen_in_pretraining(
     videos: Sequence[Video], splits: Sequence[str], pretrained_on: Sequence[Sequence[Video]]
 ) -> dict[str, tuple[int, int]]:
-    """How many labelled test videos the encoders have seen, and of how many, by split; only splits with any.
+    """Count the labelled test videos that the encoders have seen during pretraining.
 
     Args:
         videos: the manifest.
-        splits: that are evaluated.
-        pretrained_on: the videos of the pretraining for each of them.
+        splits: the evaluated splits.
+        pretrained_on: the pretraining videos of each of these splits.
+
+    Returns:
+        The numbers of seen and of all test videos, for each split in which any was seen.
     """
-    found = {}
-    for split, learned in zip(splits, pretrained_on, strict=True):
-        files = by_file(tested := videos_of(videos, split, TEST, labelled=True))
-        shared = by_file(video for video in learned if str(video.location) in files)
-        if seen := sum(1 for file, known in shared.items() for _ in overlapping(files[file], known)):
-            found[split] = seen, len(tested)
-    return found
+    counts = {}
+    for split, pretrained in zip(splits, pretrained_on, strict=True):
+        tested = videos_of(videos, split, TEST, labelled=True)
+        tested_by_file = by_file(tested)
+        pretrained_by_file = by_file(video for video in pretrained if str(video.location) in tested_by_file)
+        seen = 0
+        for file, pretrained_ranges in pretrained_by_file.items():
+            seen += len(list(overlapping(tested_by_file[file], pretrained_ranges)))
+        if seen:
+            counts[split] = seen, len(tested)
+    return counts
 
 
 def check_labels(settings: Any, videos: Sequence[Video]) -> None:
-    """What an evaluation needs, and pretraining does not: labels in every split that is evaluated.
-
-    Args:
-        settings: section of the data set.
-        videos: those of its lists.
+    """Check that every evaluated split has the labels that an evaluation needs.
 
     Raises:
-        DatasetError: a split is not there, has no labelled training or test video, or one class lacks either,
-            or is in some splits only. Of one's own videos, a class may lack test videos.
+        DatasetError: a split is missing, or a split or class lacks training or test videos, or a class is
+            tested in only some splits. In a user's own data set, a class may lack test videos.
     """
     if why_no_accuracy(settings, videos) and (has_classes(videos) or is_untrimmed(settings)):
         return
-    folds = bool(getattr(settings, "folds", None))
     splits = evaluated_splits(settings, videos)
     tested = {split: _tested_classes(videos, split, settings) for split in splits}
-    # The accuracies of splits that test other classes cannot be averaged.
-    for label in () if folds else sorted(set().union(*tested.values())):
+    if getattr(settings, "folds", None):
+        return
+    # The accuracies of splits that test different classes cannot be averaged.
+    for label in sorted(set().union(*tested.values())):
         if lacking := [split for split in splits if label not in tested[split]]:
+            testing = next(split for split in splits if split not in lacking)
             raise DatasetError(
-                f"class '{label}' is tested in split '{next(s for s in splits if s not in lacking)}' and not "
-                f"in split '{lacking[0]}'",
+                f"class '{label}' is tested in split '{testing}' and not in split '{lacking[0]}'",
                 "give some of its videos the values 'train' and 'test' there, or leave the split out of "
                 "'splits:'",
             )
 
 
 def untested_classes(videos: Sequence[Video]) -> list[str]:
-    """The classes that have training videos, and test videos in no split."""
-    learned, tested = ({v.label for v in videos if role in v.splits.values()} for role in (TRAIN, TEST))
+    """Return the classes that have training videos, but no test video in any split."""
+    learned = {video.label for video in videos if TRAIN in video.splits.values()}
+    tested = {video.label for video in videos if TEST in video.splits.values()}
     return sorted(learned - tested - {""})
 
 
 def _tested_classes(videos: Sequence[Video], split: str, settings: Any) -> set[str]:
-    """The classes that a split tests. In a public data set, every class is learned and tested.
+    """Check the classes of a split, and return those that it tests.
 
-    Of one's own videos a rare or a new class need not be tested. With ``use_unlabelled`` a class need not be
-    learned either: a video that is drawn at random may be its first.
+    In a public data set, every class must have training and test videos. In a user's own, a rare or new class
+    need not be tested. With ``use_unlabelled`` it need not be trained either, since its first video may be a
+    randomly drawn test video.
     """
-    folds, partial = bool(getattr(settings, "folds", None)), takes_any_table(settings)
+    has_folds = bool(getattr(settings, "folds", None))
+    is_partly_labelled = takes_any_table(settings)
     learned = Counter(video.label for video in videos_of(videos, split, TRAIN, labelled=True))
     tested = Counter(video.label for video in videos_of(videos, split, TEST, labelled=True))
     if not learned or not tested:
@@ -201,14 +199,15 @@ def _tested_classes(videos: Sequence[Video], split: str, settings: Any) -> set[s
             hint = "set 'evaluate_on: validation' of this data set, or write 'test' in place of 'validation'"
         raise DatasetError(f"split '{split}' has no labelled {role} video", hint)
     for label in sorted(learned.keys() | tested.keys()):
-        if folds and tested[label] and not learned[label]:
+        if has_folds and tested[label] and not learned[label]:
             raise DatasetError(
                 f"fold '{split}' tests all videos of the class '{label}' ({tested[label]}), none is left to "
                 "train on",
                 "a class needs videos of two groups at least: add some, or empty its label to use it for "
                 "pretraining only",
             )
-        if not folds and not partial and not (learned[label] and (tested[label] or settings.own)):
+        is_complete = learned[label] and (tested[label] or settings.own)
+        if not (has_folds or is_partly_labelled or is_complete):
             have, lack = (TRAIN, TEST) if learned[label] else (TEST, TRAIN)
             count = learned[label] + tested[label]
             raise DatasetError(
@@ -236,10 +235,10 @@ def folds_of(rows: Sequence[tuple[str, str]], folds: int | str) -> dict[str, str
     Raises:
         DatasetError: there are too few groups, or too many folds.
     """
-    classes_of: dict[str, Counter[str]] = defaultdict(Counter)
+    class_counts: dict[str, Counter[str]] = defaultdict(Counter)
     for group, label in rows:
-        classes_of[group][label] += 1
-    groups = len(classes_of)
+        class_counts[group][label] += 1
+    groups = len(class_counts)
     count = groups if folds == LEAVE_ONE_GROUP_OUT else int(folds)
     if groups < max(count, 2):
         hint = f"set folds to {groups} or less" if groups > 1 else "leave out the key 'folds'"
@@ -254,10 +253,18 @@ def folds_of(rows: Sequence[tuple[str, str]], folds: int | str) -> dict[str, str
             "set folds to 10",
         )
     members: list[list[str]] = [[] for _ in range(count)]
-    dealt: list[Counter[str]] = [Counter() for _ in range(count)]
-    for group, own in sorted(classes_of.items(), key=lambda item: (-item[1].total(), min(item[1]), item[0])):
-        loads = [(fold.total(), sum(n * fold[label] for label, n in own.items())) for fold in dealt]
+    fold_classes: list[Counter[str]] = [Counter() for _ in range(count)]
+
+    def largest_first(group: str) -> tuple[int, str, str]:
+        return -class_counts[group].total(), min(class_counts[group]), group
+
+    for group in sorted(class_counts, key=largest_first):
+        loads = []
+        for fold in fold_classes:
+            class_overlap = sum(number * fold[label] for label, number in class_counts[group].items())
+            loads.append((fold.total(), class_overlap))
         chosen = loads.index(min(loads))
         members[chosen].append(group)
-        dealt[chosen] += own
-    return {group: str(n) for n, fold in enumerate(sorted(members, key=min), start=1) for group in fold}
+        fold_classes[chosen] += class_counts[group]
+    members.sort(key=min)
+    return {group: str(number) for number, fold in enumerate(members, start=1) for group in fold}

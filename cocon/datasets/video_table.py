@@ -23,14 +23,19 @@ from cocon.text.words import listed
 from cocon.video import Footage, VideoError, open_video
 from cocon.video.opening import per_file
 
-#: the column that numbers the files of a recording
-_PART = ("part", "part number", "order", "chapter", "segment", "file number")
-#: s; a duration that is so near the length of the file only describes it
-_ROUNDED = 1.0
+#: The names of a column that numbers the files of a recording.
+_PART_COLUMNS = ("part", "part number", "order", "chapter", "segment", "file number")
+#: A duration within this many seconds of the file's length describes the file, and cuts nothing.
+_DURATION_TOLERANCE = 1.0
 
 
 def read_videos(path: Path, root: Path | None = None, columns: Columns | None = None) -> list[Video]:
-    """The videos of a table, in the order of their first rows; see :func:`cocon.datasets.inputs.videos_from`.
+    """Read the videos of a table, in the order of their first rows.
+
+    Args:
+        path: a CSV file or a workbook.
+        root: the folder that relative paths start from; see :func:`cocon.datasets.inputs.videos_from`.
+        columns: the names of the columns, where they are not the usual ones.
 
     Raises:
         DatasetError: the table is missing or has a fault, with its line.
@@ -41,27 +46,33 @@ def read_videos(path: Path, root: Path | None = None, columns: Columns | None = 
     with open_table(path, {**known_names(columns), "id": ()}) as table:
         ranges, regions = _name_columns(table, columns)
         rows = read_rows(table)
-    own = [column for column in table.columns if column in ("label", "group", *table.unread)]
+    user_columns = [column for column in table.columns if column in ("label", "group", *table.unread)]
     for where, row in rows:
         if not row["video"]:
             raise DatasetError(f"{where}: the column 'video' is empty", "give a path, or delete the line")
         refuse_url(row["video"], f"{where}: ")
-        refuse_packed_region({} if regions else row, where)
+        if not regions:
+            refuse_packed_region(row, where)
     names = {row["video"] for _, row in rows}
     folder = root or max(
         (Path(), path.parent, path.with_suffix("")),
         key=lambda folder: sum(os.path.exists(place_of(folder, name)[1]) for name in names),
     )
-    parts = _by_id(rows, next(iter(named(own, _PART).values()), ""))
-    merged = [_merged(each, ranges) for each in parts]
-    videos = [_video(folder, *both, regions, own) for both in zip(parts, merged, strict=True)]
+    part_column = next(iter(named(user_columns, _PART_COLUMNS).values()), "")
+    rows_by_video = _rows_by_video(rows, part_column)
+    merged = [_merge_cells(video_rows, ranges) for video_rows in rows_by_video]
+    videos = [
+        _make_video(folder, video_rows, cells, regions, user_columns)
+        for video_rows, cells in zip(rows_by_video, merged, strict=True)
+    ]
     _check_regions(videos)
     if ranges:
-        videos = _cut(videos, merged, ranges)
+        videos = _apply_ranges(videos, merged, ranges)
     return [replace(video, id=row.get("id") or video.id) for video, row in zip(videos, merged, strict=True)]
 
 
 def _name_columns(table: Table, columns: Columns) -> tuple[RangeColumns | None, RegionColumns | None]:
+    """Give the table's columns their canonical names, and return those of ranges and of regions."""
     asked = named(table.columns, columns.names)
     check_found(table.path, columns, asked)
     if video := asked.get(columns.video) or usual_column(table, "video"):
@@ -75,8 +86,8 @@ def _name_columns(table: Table, columns: Columns) -> tuple[RangeColumns | None, 
     read = ["id", "video", "label", "group"]
     if ranges := open_range_columns(table, columns):
         side = "begin" if ranges.start else "end"
-        lone = f"'{ranges.start or ranges.end}' says when the videos {side}, in {ranges.units[0]}"
-        table.notes.append(str(ranges) if ranges.start and ranges.end else lone)
+        one_sided_note = f"'{ranges.start or ranges.end}' says when the videos {side}, in {ranges.units[0]}"
+        table.notes.append(str(ranges) if ranges.start and ranges.end else one_sided_note)
         read += [ranges.start, ranges.end]
     if regions := region_columns(table):
         table.notes.append(f"{listed(regions.names)} give regions")
@@ -87,59 +98,70 @@ def _name_columns(table: Table, columns: Columns) -> tuple[RangeColumns | None, 
     return ranges, regions
 
 
-def _by_id(rows: Sequence[Row], part: str) -> list[list[Row]]:
-    """The rows of each video, in the order of the table or of the numbers in the column ``part``."""
-    found: dict[str | int, list[Row]] = {}
+def _rows_by_video(rows: Sequence[Row], part: str) -> list[list[Row]]:
+    """Group rows by id. Each group is sorted by the column ``part`` if that holds numbers."""
+    groups: dict[str | int, list[Row]] = {}
     for number, (where, row) in enumerate(rows):
-        found.setdefault(row.get("id") or number, []).append((where, row))
-    for own in found.values():
-        if part and own[1:] and all(re.fullmatch(r"\d+(\.0)?", row[part]) for _, row in own):
-            own.sort(key=lambda row: float(row[1][part]))
-            own[:] = [(where, row | {part: ""}) for where, row in own]
-    return list(found.values())
+        groups.setdefault(row.get("id") or number, []).append((where, row))
+    for group in groups.values():
+        if part and len(group) > 1 and all(re.fullmatch(r"\d+(\.0)?", row[part]) for _, row in group):
+            group.sort(key=lambda row: float(row[1][part]))
+            # The numbers are cleared, or they would conflict when the rows are merged.
+            group[:] = [(where, row | {part: ""}) for where, row in group]
+    return list(groups.values())
 
 
-def _merged(rows: Sequence[Row], ranges: RangeColumns | None) -> dict[str, str]:
-    """The cells of a video. If those of its files differ, the id may be an animal's, and no recording's."""
-    cells, files = dict(rows[0][1]), {rows[0][1]["video"]}
+def _merge_cells(rows: Sequence[Row], ranges: RangeColumns | None) -> dict[str, str]:
+    """Merge the rows of one recording's files into one.
+
+    Conflicting cells are an error, because the id may then name an animal and not a recording.
+    """
+    _, first_row = rows[0]
+    cells = dict(first_row)
+    files = {first_row["video"]}
     for where, row in rows[1:]:
         if row["video"] in files:
             raise DatasetError(f"{where}: the video '{row['id']}' is given twice", "give each row its own id")
         files.add(row["video"])
-        one = f"{where}: the rows with the id '{row['id']}' are the files of one recording"
+        context = f"{where}: the rows with the id '{row['id']}' are the files of one recording"
         for column, cell in row.items():
             if not cell or column in ("", "video"):
                 continue
             if ranges and column in (ranges.start, ranges.end):
                 raise DatasetError(
-                    f"{one}, so only the first may have '{column}'",
+                    f"{context}, so only the first may have '{column}'",
                     "write it there, counted from the start of the first file; or give each row its own id",
                 )
             if cells[column] not in ("", cell):
                 raise DatasetError(
-                    f"{one}, but have '{cells[column]}' and '{cell}' in the column '{column}'",
+                    f"{context}, but have '{cells[column]}' and '{cell}' in the column '{column}'",
                     "empty one of the cells, or give each row its own id",
                 )
             cells[column] = cell
     return cells
 
 
-def _video(
+def _make_video(
     folder: Path,
     rows: Sequence[Row],
     cells: Mapping[str, str],
     regions: RegionColumns | None,
-    own: Sequence[str],
+    user_columns: Sequence[str],
 ) -> Video:
     where = rows[0][0]
     names, files = zip(*(place_of(folder, row["video"]) for _, row in rows), strict=True)
     path = Footage(files, regions.region(cells, where) if regions else None).path
     name = names[0] + path.name.removeprefix(files[0].name)
-    kept = {column: cells[column] for column in own}
-    return Video(name, path, cells.get("label", ""), cells.get("group", ""), {}, origin=where, cells=kept)
+    user_cells = {column: cells[column] for column in user_columns}
+    return Video(
+        name, path, cells.get("label", ""), cells.get("group", ""), {}, origin=where, cells=user_cells
+    )
 
 
-def _cut(videos: Sequence[Video], rows: Sequence[dict[str, str]], ranges: RangeColumns) -> list[Video]:
+def _apply_ranges(
+    videos: Sequence[Video], rows: Sequence[dict[str, str]], ranges: RangeColumns
+) -> list[Video]:
+    # A side without a column has the empty name, and so reads an empty cell.
     cut = with_ranges(videos, [row | {"": ""} for row in rows], ranges)
     if ranges.is_duration and not ranges.start:
         cut = [whole if _is_whole(part) else part for whole, part in zip(videos, cut, strict=True)]
@@ -149,7 +171,9 @@ def _cut(videos: Sequence[Video], rows: Sequence[dict[str, str]], ranges: RangeC
 
 def _is_whole(video: Video) -> bool:
     extent = extent_of(video.path)
-    return not (video.span and extent) or math.isclose(video.span.end, extent.end, abs_tol=_ROUNDED)
+    return not (video.span and extent) or math.isclose(
+        video.span.end, extent.end, abs_tol=_DURATION_TOLERANCE
+    )
 
 
 def _check_regions(videos: Sequence[Video]) -> None:
@@ -157,7 +181,7 @@ def _check_regions(videos: Sequence[Video]) -> None:
         files, region = Footage.of(video.path)
         misfit = ""
         with contextlib.suppress(VideoError):  # reported with the other missing and damaged files
-            misfit = region.misfit(*_size(files[0])) if region else ""
+            misfit = region.misfit(*_displayed_size(files[0])) if region else ""
         if misfit:
             raise DatasetError(
                 f"{video.origin}: {misfit}", "correct the line; x and y are its top left corner"
@@ -165,6 +189,6 @@ def _check_regions(videos: Sequence[Video]) -> None:
 
 
 @per_file
-def _size(file: Path) -> tuple[int, ...]:
+def _displayed_size(file: Path) -> tuple[int, ...]:
     with open_video(file, as_displayed=True) as video:
         return next(iter(video)).shape[:2]

@@ -20,29 +20,33 @@ _SIDE = 32  # px
 _CANDIDATES = 5
 _CANDIDATE_SIMILARITY = 0.6
 _COPY_SIMILARITY = 0.85
-_OVERLAP = 0.75  # of the shorter video, at least
+_MIN_OVERLAP = 0.75  # the share of the shorter video that must be compared
 _QUERIES_AT_ONCE = 128
 _NOISE = 2.0  # grey levels: fainter texture does not survive compression
 _STILL = 0.01  # squared grey levels: without any motion, the pictures decide
 
 
 def signature(frames: Iterable[np.ndarray]) -> np.ndarray:
-    """Small grey pictures, ``uint8`` (T, 32, 32), of the first frames, which are ``uint8`` (H, W, C).
+    """Reduce the first frames (H, W, C) of a video to grey thumbnails, ``uint8`` (T, 32, 32).
 
     Signatures are comparable if their frames were taken at the same rate.
     """
     import cv2  # not at the top: the workflow imports this package
 
     # OpenCV resizes at most four channels; the heatmaps of a pose become one picture.
-    pictures = (f.max(2) if f.ndim == 3 and f.shape[2] > 4 else f for f in islice(frames, FRAMES))
-    small = [cv2.resize(picture, (_SIDE, _SIDE), interpolation=cv2.INTER_AREA) for picture in pictures]
-    if not small:
+    pictures = (
+        frame.max(2) if frame.ndim == 3 and frame.shape[2] > 4 else frame for frame in islice(frames, FRAMES)
+    )
+    thumbnails = [cv2.resize(picture, (_SIDE, _SIDE), interpolation=cv2.INTER_AREA) for picture in pictures]
+    if not thumbnails:
         return np.zeros((0, _SIDE, _SIDE), np.uint8)
-    return np.asarray(np.stack(small).reshape(len(small), _SIDE, _SIDE, -1).mean(3).round(), np.uint8)
+    return np.asarray(
+        np.stack(thumbnails).reshape(len(thumbnails), _SIDE, _SIDE, -1).mean(3).round(), np.uint8
+    )
 
 
 def sketch(signature_THW: np.ndarray) -> np.ndarray:
-    """The mean picture of a signature and where it moves: (2, 16, 16) with a norm of at most 1."""
+    """Summarise a signature as its mean picture and its motion map: (2, 16, 16), of norm at most 1."""
     chosen = np.linspace(0, len(signature_THW) - 1, SKETCH_FRAMES).round().astype(int)
     x_THW = signature_THW[chosen].reshape(-1, _SIDE // 2, 2, _SIDE // 2, 2).mean((2, 4), np.float32)
     maps = [part - part.mean() for part in (x_THW.mean(0), x_THW.std(0))]
@@ -55,71 +59,84 @@ def find_copies(
     gallery: Mapping[str, np.ndarray],
     sketches: Mapping[str, np.ndarray] | None = None,
 ) -> Iterator[tuple[str, str, float]]:
-    """The id of a query, that of a copy in the gallery, and their similarity (at most 1), for each pair.
+    """Yield each query's copies in the gallery as (query id, gallery id, similarity up to 1).
 
     Args:
-        queries: signatures by id, none of them empty; at most five copies are found of each.
-        gallery: the same; it may hold the queries too, and no video is a copy of itself.
-        sketches: of all these videos. If they are given, only the signatures of candidates are looked up.
+        queries: non-empty signatures by id. At most five copies are found for each.
+        gallery: the signatures to search. It may include the queries; no video is a copy of itself.
+        sketches: precomputed sketches of all these videos. With them, only the signatures of candidates are
+            looked up.
     """
     if not queries or not gallery:
         return
     if sketches is None:
-        sketches = {video: sketch(found) for side in (queries, gallery) for video, found in side.items()}
-    asked, known = list(queries), list(gallery)
-    gallery_GD = np.stack([sketches[video].ravel() for video in known])
-    count = min(_CANDIDATES + 1, len(known))  # one may be the query itself
-    for start in range(0, len(asked), _QUERIES_AT_ONCE):
-        ids = asked[start : start + _QUERIES_AT_ONCE]
+        sketches = {video: sketch(frames) for side in (queries, gallery) for video, frames in side.items()}
+    query_ids = list(queries)
+    gallery_ids = list(gallery)
+    gallery_GD = np.stack([sketches[video].ravel() for video in gallery_ids])
+    count = min(_CANDIDATES + 1, len(gallery_ids))  # one may be the query itself
+    for start in range(0, len(query_ids), _QUERIES_AT_ONCE):
+        ids = query_ids[start : start + _QUERIES_AT_ONCE]
         sketches_Q2HW = np.stack([sketches[video] for video in ids])
-        plain_QG, mirrored_QG = (
-            x.reshape(len(ids), -1) @ gallery_GD.T for x in (sketches_Q2HW, sketches_Q2HW[..., ::-1])
-        )
+        plain_QG = sketches_Q2HW.reshape(len(ids), -1) @ gallery_GD.T
+        mirrored_QG = sketches_Q2HW[..., ::-1].reshape(len(ids), -1) @ gallery_GD.T
         for video, plain_G, mirrored_G in zip(ids, plain_QG, mirrored_QG, strict=True):
             best_G = np.maximum(plain_G, mirrored_G)
             nearest = sorted(np.argpartition(-best_G, count - 1)[:count], key=lambda row: -best_G[row])
-            for row in [row for row in nearest if known[row] != video][:_CANDIDATES]:
+            candidates = [row for row in nearest if gallery_ids[row] != video][:_CANDIDATES]
+            for row in candidates:
                 if best_G[row] >= _CANDIDATE_SIMILARITY:
-                    step = -1 if mirrored_G[row] > plain_G[row] else 1
-                    found = similarity(queries[video][..., ::step], gallery[known[row]])
-                    if found >= _COPY_SIMILARITY:
-                        yield video, known[row], found
+                    query_THW = queries[video]
+                    if mirrored_G[row] > plain_G[row]:
+                        query_THW = query_THW[..., ::-1]
+                    score = similarity(query_THW, gallery[gallery_ids[row]])
+                    if score >= _COPY_SIMILARITY:
+                        yield video, gallery_ids[row], score
 
 
 def similarity(first_THW: np.ndarray, second_THW: np.ndarray) -> float:
-    """The smaller of the correlations of motion and of texture of two signatures, at their best alignment."""
-    a_THW, b_THW = first_THW.astype(np.float32), second_THW.astype(np.float32)
+    """Return the lower of two signatures' correlations of motion and of texture, when best aligned."""
+    a_THW = first_THW.astype(np.float32)
+    b_THW = second_THW.astype(np.float32)
     versions = [(a_THW, b_THW)]
     if min(len(a_THW), len(b_THW)) > 2:  # the frames of a trimmed copy lie between those of its original
-        versions += [(_between(a_THW, part), _between(b_THW, 1 - part)) for part in (0.25, 0.75)]
-    return max(_match(*_aligned(*pair)) for pair in versions)
+        versions += [
+            (_interpolate_frames(a_THW, part), _interpolate_frames(b_THW, 1 - part)) for part in (0.25, 0.75)
+        ]
+    return max(_aligned_similarity(*_aligned(*pair)) for pair in versions)
 
 
-def _between(x_THW: np.ndarray, part: float) -> np.ndarray:
+def _interpolate_frames(x_THW: np.ndarray, part: float) -> np.ndarray:
     return (1 - part) * x_THW[:-1] + part * x_THW[1:]
 
 
+def _unit_frames(x_THW: np.ndarray) -> np.ndarray:
+    """Flatten each frame to a vector with mean zero and about unit length."""
+    centred_TD = x_THW.reshape(len(x_THW), -1) - x_THW.mean((1, 2))[:, None]
+    return np.asarray(centred_TD / (np.linalg.norm(centred_TD, axis=1, keepdims=True) + 1e-3))
+
+
 def _aligned(a_THW: np.ndarray, b_THW: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """The frames of both at the shift in time where they match best."""
-    a_TD, b_TD = (x.reshape(len(x), -1) - x.mean((1, 2))[:, None] for x in (a_THW, b_THW))
-    a_TD, b_TD = (x / (np.linalg.norm(x, axis=1, keepdims=True) + 1e-3) for x in (a_TD, b_TD))
+    """Return the overlapping frames of two signatures, at the time shift where they match best."""
+    a_TD = _unit_frames(a_THW)
+    b_TD = _unit_frames(b_THW)
     cosines_TT = a_TD @ b_TD.T
-    least = math.ceil(_OVERLAP * min(cosines_TT.shape))
-    shifts = sorted(range(least - len(a_TD), len(b_TD) - least + 1), key=abs)
+    min_overlap = math.ceil(_MIN_OVERLAP * min(cosines_TT.shape))
+    shifts = sorted(range(min_overlap - len(a_TD), len(b_TD) - min_overlap + 1), key=abs)
     shift = max(shifts, key=lambda shift: cosines_TT.diagonal(shift).mean())
     length = len(cosines_TT.diagonal(shift))
     return a_THW[max(-shift, 0) :][:length], b_THW[max(shift, 0) :][:length]
 
 
-def _match(a_THW: np.ndarray, b_THW: np.ndarray) -> float:
-    """Only details are compared: two repetitions of one exercise agree in everything coarser."""
+def _aligned_similarity(a_THW: np.ndarray, b_THW: np.ndarray) -> float:
+    """Correlate the fine details only, since two repetitions of an exercise agree in all coarser ones."""
     from scipy.ndimage import uniform_filter
 
     details = [x - uniform_filter(x, (1, 3, 3)) for x in (a_THW, b_THW)]
     motions = [x - x.mean(0) for x in details]
     # Divided by the local contrast, a faint background counts as much as a bright object.
-    some = [x[:: max(1, len(x) // SKETCH_FRAMES)] for x in details]
-    textures = [x / np.sqrt(uniform_filter(x**2, (1, 5, 5)) + _NOISE**2) for x in some]
+    sampled = [x[:: max(1, len(x) // SKETCH_FRAMES)] for x in details]
+    textures = [x / np.sqrt(uniform_filter(x**2, (1, 5, 5)) + _NOISE**2) for x in sampled]
     return min(_correlation(motions[0], motions[1], _STILL), _correlation(textures[0], textures[1], 1e-6))
 
 

@@ -1,4 +1,4 @@
-"""Your own videos: a folder, and a table with the columns video, label, split (and group).
+"""Lists a user's own videos: a folder, and a table with the columns video, label, split and group.
 
 Instead of ``split`` the table may have ``split_1``, ``split_2``, ..., or the configuration says into how many
 folds the videos are divided. With ``start`` and ``end`` a row is a range of its file. Without a table, the
@@ -42,12 +42,12 @@ from cocon.text.words import from_latin_1
 log = logging.getLogger(__name__)
 
 _ADVICE = "put the files below {videos}, or correct the column 'video' of the table"
-#: in a list of roles before the folds are dealt: the cell is empty, so the video is one to be divided
-_DIVIDED = "divided"
+#: The temporary role of a video with an empty split cell, until it is assigned to a fold.
+_UNASSIGNED = "divided"
 
 
 def list_videos(settings: FolderDataset) -> list[Video]:
-    """Every row of the table, or every video of the folder if the data set has no table.
+    """Return a video for every row of the table or, without a table, for every file of the folder.
 
     Paths in the column ``video`` are relative to the folder; on Windows they have back-slashes.
 
@@ -58,35 +58,42 @@ def list_videos(settings: FolderDataset) -> list[Video]:
     """
     if not settings.videos.is_dir():
         raise DatasetError(f"there is no folder {settings.videos}", "correct 'videos:' of this data set")
-    columns, rows, ranges = in_table(settings, settings.table) if settings.table else _in_folder(settings)
+    columns, rows, ranges = (
+        in_table(settings, settings.table) if settings.table else _rows_from_folders(settings)
+    )
     if settings.table and settings.use_unlabelled:
         columns, rows = with_unlabelled(settings, columns, rows, ranges, place_of)
-    column_of = columns_of_splits(settings, columns)
+    split_columns = columns_of_splits(settings, columns)
     for column in ("label", "group"):
         spell_alike(rows, column, settings.table or settings.videos)
-    videos = [video_of(settings, row, where, column_of) for where, row in rows]
+    videos = [video_of(settings, row, where, split_columns) for where, row in rows]
     if ranges:
         videos = with_ranges(videos, [row for _, row in rows], ranges, from_picture=settings.from_picture)
     if settings.table:
         check_one_label(videos, literal=settings.literal_labels)
-    if column_of["1"] in columns and not settings.folds:
+    if split_columns["1"] in columns and not settings.folds:
         return videos
     return with_dealt_roles(settings, videos, "group" in columns)
 
 
 def with_dealt_roles(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:
-    """The videos of a table without splits, in folds or with a quarter to test; ``grouped``: it has groups.
+    """Assign roles to videos whose table has no splits: in folds, or with a quarter for testing.
+
+    Args:
+        settings: the data set's section of the configuration.
+        videos: its videos.
+        grouped: whether the table has a column of groups.
 
     Raises:
         DatasetError: they cannot be divided into the folds.
     """
     if settings.folds:
-        return _in_folds(settings, videos, grouped or any(video.span for video in videos))
-    return _with_split(videos, grouped)
+        return _with_folds(settings, videos, grouped or any(video.span for video in videos))
+    return _with_auto_split(videos, grouped)
 
 
 def unread_columns(settings: FolderDataset) -> str:
-    """A sentence on the columns of the table that are not read; of recordings, their reader says it."""
+    """Return a sentence that lists the unread columns of a table of clips, or "" if there are none."""
     if not settings.table or settings.untrimmed:
         return ""
     with open_table(settings.table, known_names(settings.columns)) as table:
@@ -104,7 +111,7 @@ def unread_columns(settings: FolderDataset) -> str:
 
 
 def in_table(settings: FolderDataset, path: Path) -> tuple[list[str], list[Row], RangeColumns | None]:
-    """The columns and the rows of the table, and the columns of its ranges."""
+    """Read a table, and return its column names, its rows, and the columns of its time ranges."""
     if not path.is_file():
         raise DatasetError(
             f"there is no table {path}",
@@ -117,10 +124,10 @@ def in_table(settings: FolderDataset, path: Path) -> tuple[list[str], list[Row],
 
 
 def _name_columns(settings: FolderDataset, table: Table) -> RangeColumns | None:
-    """Find the columns that are read; returns those of ranges."""
-    if names := _columns_by_content(table.columns):
+    """Give the table's columns their canonical names, and return those of time ranges, if any."""
+    if names := _guess_header(table.columns):
         table.name_columns(names)
-    _take_named(table, settings.columns)
+    _name_video_and_label(table, settings.columns)
     if settings.folds or any(map(split_number, table.columns)):
         table.need("video", "label")
     elif settings.untrimmed:
@@ -133,12 +140,15 @@ def _name_columns(settings: FolderDataset, table: Table) -> RangeColumns | None:
         table.need("video", "label")
     else:
         table.need(
-            *("video", "label", "split"),
+            "video",
+            "label",
+            "split",
             hint="it needs video,label,split; or split_1, split_2, ... for several splits; or no split, "
             "and 'folds: 5' or 'auto_split: true' in the settings of the data set",
         )
     read = [*COLUMNS, *filter(split_number, table.columns)]
-    if ranges := range_columns(table, settings.columns) if settings.ranges else None:
+    ranges = range_columns(table, settings.columns) if settings.ranges else None
+    if ranges:
         table.notes.append(str(ranges))
         read += [ranges.start, ranges.end]
     table.read_only(read)
@@ -147,11 +157,11 @@ def _name_columns(settings: FolderDataset, table: Table) -> RangeColumns | None:
     return ranges
 
 
-def _take_named(table: Table, columns: Columns) -> None:
-    """Give the columns of video and label these names.
+def _name_video_and_label(table: Table, columns: Columns) -> None:
+    """Find the columns of videos and labels, and rename them to "video" and "label".
 
     Raises:
-        DatasetError: a name of the user's is not there, or none says where the label is.
+        DatasetError: a column that the user has named is missing, or one of the two cannot be found.
     """
     asked = named(table.columns, columns.names)
     check_found(table.path, columns, asked)
@@ -161,21 +171,25 @@ def _take_named(table: Table, columns: Columns) -> None:
         if column := asked.get(name) or usual_column(table, key):
             table.rename(column, key)
     others = [column for column in table.columns if column and column not in COLUMNS]
-    for key in ("video", "label") if others else ():
-        table.need(
-            key, hint=f"it needs video,label; or add {' or '.join(to_type(key, c) for c in others[:3])}"
-        )
+    if others:
+        for key in ("video", "label"):
+            options = " or ".join(to_type(key, other) for other in others[:3])
+            table.need(key, hint=f"it needs video,label; or add {options}")
 
 
-def _columns_by_content(cells: Sequence[str]) -> list[str]:
-    """The columns of a table without their names, if its first line is clear; empty if it has names."""
+def _guess_header(cells: Sequence[str]) -> list[str]:
+    """Infer column names from a first line that is a row of data. Return [] if it is a real header."""
     suffixes = (*VIDEO_SUFFIXES, *RARE_SUFFIXES)
     if "video" in cells or not any(cell.lower().endswith(suffixes) for cell in cells):
         return []
-    names = [
-        "video" if cell.lower().endswith(suffixes) else "split" if role_of(cell) else cell and "label"
-        for cell in cells
-    ]
+    names = []
+    for cell in cells:
+        if cell.lower().endswith(suffixes):
+            names.append("video")
+        elif role_of(cell):
+            names.append("split")
+        else:
+            names.append("label" if cell else "")
     if sorted(filter(None, names)) != ["label", "split", "video"]:
         raise DatasetError(
             f"the first line of the table is a row: {','.join(cells)}",
@@ -184,8 +198,8 @@ def _columns_by_content(cells: Sequence[str]) -> list[str]:
     return names
 
 
-def _in_folder(settings: FolderDataset) -> tuple[list[str], list[Row], None]:
-    """The columns and the rows of the table that follows from the folders."""
+def _rows_from_folders(settings: FolderDataset) -> tuple[list[str], list[Row], None]:
+    """Derive a table from the folder structure, and return it like :func:`in_table`."""
     table = table_from_folder(settings.videos, all_formats=settings.all_formats)
     if settings.folds and table.split_by_folders:
         raise DatasetError(
@@ -196,20 +210,22 @@ def _in_folder(settings: FolderDataset) -> tuple[list[str], list[Row], None]:
     log.info("; ".join(filter(None, [table.understood(settings.videos), left_out_in_words(table.left_out)])))
     columns = ["video", "label", "split"] if table.every_video_alone else list(COLUMNS)
     emptied = {"split": ""} if settings.folds else {}
-    return columns, [(str(settings.videos / row.video), vars(row) | emptied) for row in table.rows], None
+    rows = [(str(settings.videos / row.video), vars(row) | emptied) for row in table.rows]
+    return columns, rows, None
 
 
 def columns_of_splits(settings: FolderDataset, columns: Sequence[str]) -> dict[str, str]:
-    """The column that assigns the videos to a split, by the split's name.
+    """Return the name of each split's column, by the name of the split.
 
     Raises:
         DatasetError: splits defined in two ways, or columns that are not counted from split_1 on.
     """
     numbered = [column for column in columns if split_number(column)]
-    found = {split_number(column): column for column in numbered}
-    if not found:
+    by_split = {split_number(column): column for column in numbered}
+    if not by_split:
         return {"1": "split"}
-    table, first = settings.table, min(found.values())
+    table = settings.table
+    first = min(by_split.values())
     if settings.folds:
         raise DatasetError(
             f"{table} has the column '{first}', and the data set has 'folds: {settings.folds}'",
@@ -219,51 +235,67 @@ def columns_of_splits(settings: FolderDataset, columns: Sequence[str]) -> dict[s
         raise DatasetError(
             f"{table} has the columns 'split' and '{first}'", "rename 'split', or delete one of them"
         )
-    if len(found) < len(numbered):
+    if len(by_split) < len(numbered):
         raise DatasetError(
             f"{table} has two columns of one split: {', '.join(columns)}", "delete one of them"
         )
-    last = max(map(int, found))
-    for each in range(1, last + 1):
-        if str(each) not in found:
+    last = max(map(int, by_split))
+    for number in range(1, last + 1):
+        if str(number) not in by_split:
             raise DatasetError(
-                f"{table} has the column '{found[str(last)]}' and no column 'split_{each}'",
+                f"{table} has the column '{by_split[str(last)]}' and no column 'split_{number}'",
                 "number the splits 1, 2, 3, ... without a gap",
             )
-    if "0" in found:
-        raise DatasetError(f"{table} has the column '{found['0']}'", "number the splits from 1 on")
-    return {str(each): found[str(each)] for each in range(1, last + 1)}
+    if "0" in by_split:
+        raise DatasetError(f"{table} has the column '{by_split['0']}'", "number the splits from 1 on")
+    return {str(number): by_split[str(number)] for number in range(1, last + 1)}
 
 
 def spell_alike(rows: Sequence[Row], column: str, source: Path) -> None:
-    """Write words that look the same in one Unicode form.
+    """Unify, in place, the values of a column that differ only in their Unicode form.
+
+    Args:
+        rows: the rows of a table.
+        column: "label" or "group".
+        source: the table or folder, for messages.
 
     Raises:
         DatasetError: two words differ in capitals or blanks only.
     """
     seen: dict[str, str] = {}
     forms: dict[str, set[str]] = {}
-    # A video that is a group by itself gives it its name, and two files may have names that are alike.
+    # Groups that are named after their single video may be similar, as file names can be.
     files = (row.get("video", "") for _, row in rows if column == "group")
-    of_files = {unicodedata.normalize("NFC", file.rpartition(".")[0]) for file in files}
+    file_stems = {unicodedata.normalize("NFC", file.rpartition(".")[0]) for file in files}
     for word in sorted({row.get(column, "") for _, row in rows}):
         composed = unicodedata.normalize("NFC", word)
         forms.setdefault(composed, set()).add(word)
         other = seen.setdefault("".join(composed.lower().split()), composed)
-        if other != composed and not {other, composed} <= of_files:
+        if other != composed and not {other, composed} <= file_stems:
             raise DatasetError(
                 f"{source} has the {column}s '{other}' and '{composed}'",
                 f"write one {'class' if column == 'label' else column} in one way everywhere",
             )
-    several = {word: composed for composed, words in forms.items() if len(words) > 1 for word in words}
-    for _, row in rows if several else ():
-        row[column] = several.get(row[column], row[column])
+    replacements = {word: composed for composed, words in forms.items() if len(words) > 1 for word in words}
+    if replacements:
+        for _, row in rows:
+            row[column] = replacements.get(row[column], row[column])
 
 
 def video_of(
     settings: FolderDataset, row: Mapping[str, str], where: str, column_of: Mapping[str, str]
 ) -> Video:
-    """The video of a row, without its range; raises DatasetError with the line of a faulty cell."""
+    """Convert a row of the table to a video, without its time range.
+
+    Args:
+        settings: the data set's section of the configuration.
+        row: the cells by column.
+        where: the row's file and line, for messages.
+        column_of: the column of each split.
+
+    Raises:
+        DatasetError: a cell is invalid.
+    """
     hint = "give the path of the file, or delete the line"
     if not row["video"]:
         raise DatasetError(f"{where}: the column 'video' is empty", hint)
@@ -274,7 +306,7 @@ def video_of(
     roles = {}
     for split, column in column_of.items():
         if not (cell := row.get(column)):
-            roles[split] = _DIVIDED if settings.folds else UNUSED
+            roles[split] = _UNASSIGNED if settings.folds else UNUSED
         elif (role := role_of(cell)) is not None:
             roles[split] = role
         else:
@@ -294,19 +326,19 @@ def video_of(
             "give it one, or the split 'train': videos without a label are used for pretraining only",
         )
     name, path = place_of(settings.videos, row["video"])
-    own = recording_id(PurePosixPath(name), path)
-    return Video(own, path, row["label"], row.get("group") or own, roles, origin=where)
+    video_id = recording_id(PurePosixPath(name), path)
+    return Video(video_id, path, row["label"], row.get("group") or video_id, roles, origin=where)
 
 
 def place_of(folder: Path, name: str) -> tuple[str, Path]:
-    """The name in a table with slashes in place of Windows' back-slashes, and where its file is."""
+    """Return a table's video name with Windows' backslashes converted, and the path of its file."""
     if "\\" in name and not os.path.lexists(folder / name):
         name = name.replace("\\", "/")
-    return name, _place(folder, name)
+    return name, _find_file(folder, name)
 
 
-def _place(folder: Path, name: str) -> Path:
-    """Where a video is; another system may have written its letters in another Unicode form or encoding."""
+def _find_file(folder: Path, name: str) -> Path:
+    """Return the path of a file whose name may be stored in another Unicode form or encoding."""
     path = folder / name
     if name.isascii():
         return path
@@ -314,11 +346,14 @@ def _place(folder: Path, name: str) -> Path:
     forms = {unicodedata.normalize(form, plain) for form in ("NFC", "NFD")} - {name}
     if not forms or os.path.lexists(path):
         return path
-    return next((folder / form for form in sorted(forms) if os.path.lexists(folder / form)), path)
+    for form in sorted(forms):
+        if os.path.lexists(folder / form):
+            return folder / form
+    return path
 
 
-def _with_split(videos: Sequence[Video], grouped: bool) -> list[Video]:
-    """The videos with the roles of :func:`~cocon.datasets.own.folder_table.deal_splits`.
+def _with_auto_split(videos: Sequence[Video], grouped: bool) -> list[Video]:
+    """Return the videos with roles chosen by :func:`~cocon.datasets.own.folder_table.deal_splits`.
 
     Where no groups are given and too few recordings show every class, the last ranges of each are tested.
     """
@@ -329,10 +364,11 @@ def _with_split(videos: Sequence[Video], grouped: bool) -> list[Video]:
     return [replace(video, splits={"1": role}) for video, role in zip(videos, roles, strict=True)]
 
 
-def _in_folds(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:
-    """Videos whose cell was empty are tested in the fold of their group, and trained on in all others.
+def _with_folds(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:
+    """Return the videos with a role in each fold.
 
-    One without a label is never tested; it is out of the fold that tests its group.
+    A video with an empty split cell is tested in the fold of its group, and trained on in all others. If it
+    has no label, it is left out of its group's fold instead.
     """
     assert settings.folds is not None
     source = settings.table or f"the table of {settings.videos}"
@@ -341,20 +377,20 @@ def _in_folds(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -
             f"{source} has no column 'group', and the data set has 'folds: {LEAVE_ONE_GROUP_OUT}'",
             "add the column, or give a number of folds: without it every video is a group of its own",
         )
-    tested = [video for video in videos if video.label and video.splits["1"] == _DIVIDED]
+    tested = [video for video in videos if video.label and video.splits["1"] == _UNASSIGNED]
     if not tested:
         raise DatasetError(
             f"{source} has no video with a label to divide into folds",
             "give videos a label and leave their cell in the column 'split' empty, or leave out the folds",
         )
-    fold_of = folds_of([(video.group, video.label) for video in tested], settings.folds)
-    folds = sorted(set(fold_of.values()), key=int)
+    fold_by_group = folds_of([(video.group, video.label) for video in tested], settings.folds)
+    folds = sorted(set(fold_by_group.values()), key=int)
 
     def role(video: Video, fold: str) -> str:
         fixed = video.splits["1"]
-        if fixed != _DIVIDED:
+        if fixed != _UNASSIGNED:
             return fixed
-        if fold_of.get(video.group) != fold:
+        if fold_by_group.get(video.group) != fold:
             return TRAIN
         return TEST if video.label else UNUSED
 

@@ -1,4 +1,4 @@
-"""Makes the table of videos from a folder alone: its folders say what is a class, and what is tested."""
+"""Derives a table of videos from a folder structure: classes, groups, and training and test videos."""
 
 import math
 import os
@@ -15,13 +15,13 @@ from cocon.errors import DatasetError
 from cocon.files import prepare_for_spreadsheets, write_csv
 from cocon.files.videos import left_out_in_words, video_id, videos_below
 
-#: as the names of UCF101 have it: v_Biking_g05_c02
+#: Matches the group in a name like UCF101's v_Biking_g05_c02.
 _GROUP = re.compile(r"(?:^|_)(g\d+)(?=_|$)")
 _DIGITS = re.compile(r"(\d+)")
 #: one group in so many is tested
-_TESTED = 4
-#: of more videos, the contents would take too much time and memory to compare
-_MOST_COMPARED = 20_000
+_TEST_ONE_IN = 4
+#: Comparing the content of more videos would take too much time and memory.
+_MAX_COMPARED = 20_000
 
 
 @dataclass(frozen=True)
@@ -30,10 +30,10 @@ class FolderRow:
 
     Attributes:
         video: its path below the folder, with ``/``.
-        label: its class; empty: it is pretrained on only.
-        split: "train", "test", "validation", or empty: it has no part.
-        group: videos of one group are never divided; a video alone is its own, by its path without suffix.
-        span: start and end of the range that is the video, s; None: the whole file.
+        label: its class, or empty if it is only pretrained on.
+        split: "train", "test", "validation", or empty if it is not used.
+        group: videos of one group have the same role. A lone video's group is its path without suffix.
+        span: the start and end of its range in seconds, or None for the whole file.
     """
 
     video: str
@@ -48,13 +48,13 @@ class FolderTable:
     """The videos of a folder, and how they were read.
 
     Attributes:
-        rows: in the order of their paths.
-        labels: the classes, in order; empty: there are none, so that the videos can be pretrained on and
-            embedded, not evaluated.
-        split_by_folders: folders such as ``train`` and ``test`` say what is tested; otherwise it was chosen.
-        every_video_alone: every video is a group of its own: clips of one recording may stand on both sides.
-        without_test: classes whose videos cannot stand on both sides; those that ``labels`` has are learned.
-        by_content: names and contents were compared to keep copies and clips of one recording together.
+        rows: the videos, sorted by path.
+        labels: the sorted classes. Without any, the videos can be pretrained on but not evaluated.
+        split_by_folders: whether folders such as ``train`` and ``test`` gave the split.
+        every_video_alone: whether each video is its own group, so that clips of one recording may be in
+            both training and test.
+        without_test: the classes that lack training or test videos. Those in ``labels`` are still learned.
+        by_content: whether names and contents were compared to keep copies and related clips together.
         left_out: the files that are not taken as videos.
     """
 
@@ -67,14 +67,15 @@ class FolderTable:
     left_out: tuple[Path, ...] = ()
 
     def describe(self, table: Path) -> str:
-        """What was made of the folder, in a few lines about the table that holds it."""
-        splits, sizes = Counter(row.split for row in self.rows), Counter(row.group for row in self.rows)
+        """Describe in a few lines how the folder was read, for a table newly written to ``table``."""
+        role_counts = Counter(row.split for row in self.rows)
+        group_sizes = Counter(row.group for row in self.rows)
         lines = [f"{table}: new, {len(self.rows):,} videos"]
         if self.labels:
-            roles = f"{splits[TRAIN]:,} to train and {splits[TEST]:,} to test"
-            lines[0] += (
-                f" of {len(self.labels):,} classes, {roles}{', as the folders say' * self.split_by_folders}"
-            )
+            roles = f"{role_counts[TRAIN]:,} to train and {role_counts[TEST]:,} to test"
+            lines[0] += f" of {len(self.labels):,} classes, {roles}"
+            if self.split_by_folders:
+                lines[0] += ", as the folders say"
         else:
             lines[0] += " without classes: encoders are trained, nothing is tested"
         if self.left_out:
@@ -85,7 +86,7 @@ class FolderTable:
             lines.append(f"without a label, since none of their videos is trained on: {', '.join(dropped)}")
         if self.by_content and not self.every_video_alone:
             lines.append(
-                f"Copies and clips of one scene stay on one side: {len(sizes):,} groups by names and "
+                f"Copies and clips of one scene stay on one side: {len(group_sizes):,} groups by names and "
                 "content. If you know persons or recordings, correct the columns 'group' and 'split'."
             )
         elif self.labels and self.every_video_alone and not self.split_by_folders:
@@ -104,48 +105,42 @@ class FolderTable:
         prepare_for_spreadsheets(path)
 
     def understood(self, folder: Path) -> str:
-        """What was read from the folder, in one line."""
+        """Describe in one line how the folder was read."""
         if not self.labels:
             return f"{folder}: {len(self.rows):,} videos; no folders are classes, so they have no labels"
-        tested = (
-            "folders say what is tested"
-            if self.split_by_folders
-            else "a quarter is tested, and every video is a group of its own"
-            if self.every_video_alone
-            else "a quarter of the groups is tested"
-        )
-        without = f"; not tested, for lack of a second group: {', '.join(self.without_test)}"
-        return (
-            f"{folder}: {len(self.rows):,} videos; {len(self.labels):,} folders are classes; {tested}"
-            f"{without if self.without_test else ''}"
-        )
+        if self.split_by_folders:
+            tested = "folders say what is tested"
+        elif self.every_video_alone:
+            tested = "a quarter is tested, and every video is a group of its own"
+        else:
+            tested = "a quarter of the groups is tested"
+        line = f"{folder}: {len(self.rows):,} videos; {len(self.labels):,} folders are classes; {tested}"
+        if self.without_test:
+            line += f"; not tested, for lack of a second group: {', '.join(self.without_test)}"
+        return line
 
 
 def table_from_folder(folder: Path, *, all_formats: bool = True, by_content: bool = False) -> FolderTable:
-    """Find the videos below a folder, and their classes, roles and groups.
+    """Find the videos below a folder, and derive their classes, roles and groups from their paths.
 
-    ``walking/a.mp4``: the first level is the classes. ``train/walking/a.mp4``: folders whose names are roles
-    (train, training, val, valid, validation, dev, test, testing, eval) are the splits, and the next level the
-    classes; ``walking/train/a.mp4`` is the same. With a validation folder and no test folder, its videos are
-    tested; videos beside these folders have no part. A level that has one folder for all videos says nothing
-    and is passed over; so the videos of one single class have no label. Hidden files and folders are left
-    out; links are followed.
+    - In ``walking/a.mp4``, the first level gives the class.
+    - In ``train/walking/a.mp4`` or ``walking/train/a.mp4``, a folder named like a role (train, val, dev,
+      test, ...) gives the split. Without a test folder, the validation videos are tested. Videos outside
+      these folders are not used.
+    - A level with one folder for all videos is skipped, so the videos of a single class have no label.
+    - The group is the folder below the class (anna in ``walking/anna/a.mp4``, across classes), or else
+      ``g01`` in a name like ``v_walking_g01_c02.avi``, or else the video itself.
+    - Without folders for the split, the last quarter of the groups by name is tested, since clips of one
+      recording mostly have neighbouring names. A class with a single group is not tested.
 
-    A group is the folder below the class (``walking/anna/a.mp4``: anna, in every class), else ``g01`` of a
-    name such as ``v_walking_g01_c02.avi``, else the single video. Without folders for the splits, one group
-    in four is tested, the last by name in numeric order, since clips of one recording mostly have
-    neighbouring names. Every class has videos on both sides; one that has a single group cannot, and is not
-    tested.
+    Hidden files and folders are left out, and links are followed.
 
     Args:
-        folder: of videos.
+        folder: the folder of videos.
         all_formats: see :func:`cocon.files.videos_below`.
-        by_content: decode a few frames of each video, and keep copies and clips of one recording together
-            (:mod:`cocon.datasets.own.recordings`), as for a table that is written. Otherwise the result
-            depends on nothing but the paths, and a class that is not tested loses its label.
-
-    Returns:
-        A row per video, and what a caller should say about them.
+        by_content: decode a few frames of each video, to keep copies and clips of one recording together
+            (:mod:`cocon.datasets.own.recordings`). Otherwise the result depends only on the paths, and a
+            class that is not tested loses its label.
 
     Raises:
         DatasetError: the folder is missing or has no videos.
@@ -160,19 +155,19 @@ def table_from_folder(folder: Path, *, all_formats: bool = True, by_content: boo
             f"{folder} has no videos" + (f": {left_out_in_words(left_out)}" if left_out else ""),
             "put them into a folder per class: walking/a.mp4, or numbered pictures as walking/a/001.jpg",
         )
-    videos.sort(key=lambda video: _in_numeric_order(str(video)))
-    folders, roles = _without_roles(_telling([video.parts[:-1] for video in videos]))
-    folders = _telling(folders)
+    videos.sort(key=lambda video: _natural_key(str(video)))
+    folders, roles = _without_roles(_without_common_levels([video.parts[:-1] for video in videos]))
+    folders = _without_common_levels(folders)
     labels = [parts[0] if parts else "" for parts in folders]
-    if by_content:  # as the written table will be read
+    if by_content:  # the reader of the written table would take these for empty cells
         labels = ["" if label in EMPTY else label for label in labels]
     if len(set(filter(None, labels))) < 2:
         labels = [""] * len(videos)
-    inner = _telling([parts[1:] for parts in folders])
-    alone = [video_id(video, folder / video) for video in videos]
-    groups, split = _divided(videos, alone, labels, inner, roles, rare_classes=by_content)
+    subfolders = _without_common_levels([parts[1:] for parts in folders])
+    video_ids = [video_id(video, folder / video) for video in videos]
+    groups, split = _groups_and_roles(videos, video_ids, labels, subfolders, roles, rare_classes=by_content)
     compared = by_content and not roles
-    table = _table(folder, videos, labels, groups, split, by_content=compared, rare_classes=by_content)
+    table = _build_table(folder, videos, labels, groups, split, by_content=compared, rare_classes=by_content)
     return replace(table, split_by_folders=bool(roles), left_out=tuple(left_out))
 
 
@@ -180,7 +175,7 @@ def table_from_videos(videos: Sequence[Video]) -> tuple[Path, FolderTable]:
     """Split videos that have their labels, as :func:`table_from_folder` splits a folder by content.
 
     Args:
-        videos: in any order; a ``group`` that is empty, or the video's id, says nothing.
+        videos: the videos in any order. A ``group`` that is empty or equals the id is ignored.
 
     Returns:
         The absolute folder that all of them are below, and their table.
@@ -188,22 +183,27 @@ def table_from_videos(videos: Sequence[Video]) -> tuple[Path, FolderTable]:
     paths = [Path(os.path.abspath(video.path)) for video in videos]
     folder = Path(os.path.commonpath([path.parent for path in paths]))
     files = [PurePosixPath(path.relative_to(folder).as_posix()) for path in paths]
-    order = sorted(range(len(videos)), key=lambda n: (_in_numeric_order(str(files[n])), videos[n].span or ()))
-    files, videos = [files[n] for n in order], [videos[n] for n in order]
+    order = sorted(
+        range(len(videos)), key=lambda index: (_natural_key(str(files[index])), videos[index].span or ())
+    )
+    files = [files[index] for index in order]
+    videos = [videos[index] for index in order]
     labels = [video.label for video in videos]
-    alone = [video_id(file, folder / file) for file in files]
-    if any(given := [video.group if video.group != video.id else "" for video in videos]):
-        groups = [group or single for group, single in zip(given, alone, strict=True)]
+    video_ids = [video_id(file, folder / file) for file in files]
+    given = [video.group if video.group != video.id else "" for video in videos]
+    if any(given):
+        groups = [group or own_id for group, own_id in zip(given, video_ids, strict=True)]
         split = deal_splits(groups, labels)
     else:
-        groups, split = _divided(files, alone, labels, [()] * len(files), [], rare_classes=True)
-    whole = not any(video.span for video in videos)  # the ranges of a file would be copies of each other
-    table = _table(folder, files, labels, groups, split, by_content=whole, rare_classes=True)
+        groups, split = _groups_and_roles(files, video_ids, labels, [()] * len(files), [], rare_classes=True)
+    # Ranges of one file would look like copies of each other.
+    are_whole_files = not any(video.span for video in videos)
+    table = _build_table(folder, files, labels, groups, split, by_content=are_whole_files, rare_classes=True)
     rows = (replace(row, span=video.span) for row, video in zip(table.rows, videos, strict=True))
     return folder, replace(table, rows=tuple(rows))
 
 
-def _table(
+def _build_table(
     folder: Path,
     videos: Sequence[PurePosixPath],
     labels: Sequence[str],
@@ -213,19 +213,25 @@ def _table(
     by_content: bool,
     rare_classes: bool,
 ) -> FolderTable:
-    """The table of videos that are split by names; with ``rare_classes``, untested classes are learned."""
-    by_content = by_content and any(labels) and len(videos) <= _MOST_COMPARED
+    """Build the table from a split by names, which ``by_content`` refines.
+
+    With ``rare_classes``, a class that cannot be tested keeps its label and is learned.
+    """
+    by_content = by_content and any(labels) and len(videos) <= _MAX_COMPARED
     if by_content:
-        found = _by_content([folder / video for video in videos], labels, groups, split)
-        by_content, (groups, split) = bool(found), found or (groups, split)
+        refined = _split_by_content([folder / video for video in videos], labels, groups, split)
+        if refined:
+            groups, split = refined
+        else:
+            by_content = False
     untested = set(filter(None, labels)) - on_both_sides(labels, split)
     learned = {label for label, role in zip(labels, split, strict=True) if rare_classes and role == TRAIN}
     labels = ["" if label in untested and label not in learned else label for label in labels]
-    # A video without a class cannot be tested, and must not be learned from beside others of its group.
+    # An unlabelled video of a test group can neither be tested nor, without a leak, be trained on.
     split = [role if label or role != TEST else UNUSED for label, role in zip(labels, split, strict=True)]
     return FolderTable(
-        tuple(map(FolderRow, map(str, videos), labels, split, groups)),
-        tuple(sorted(set(filter(None, labels)))),
+        rows=tuple(map(FolderRow, map(str, videos), labels, split, groups)),
+        labels=tuple(sorted(set(filter(None, labels)))),
         split_by_folders=False,
         every_video_alone=len(set(groups)) == len(videos),
         without_test=tuple(sorted(untested)),
@@ -234,25 +240,27 @@ def _table(
 
 
 def unlisted(settings: FolderDataset, listed: Sequence[Video]) -> str:
-    """A line on the videos of a data set's folder that its table lacks; empty if there are none."""
+    """Return a line about the videos in a data set's folder that its table lacks, or "" if none do."""
+    # A video that was added without a row has its own path as its origin.
     if settings.table and (added := sum(video.origin == str(video.path) for video in listed)):
         return f"{settings.table} lacks {added:,} videos of {settings.videos}: they are used without labels"
-    there = {path.resolve() for path in videos_below(settings.videos)}
-    more = len(there - {path.resolve() for path in {video.path for video in listed}})
-    if more and not settings.table:
-        return f"{more:,} videos of {settings.videos} are left out: 'all_formats: true' takes them"
-    return (
-        f"{settings.table} lacks {more:,} videos of {settings.videos}: add rows to use them" if more else ""
-    )
+    present = {path.resolve() for path in videos_below(settings.videos)}
+    listed_paths = {video.path for video in listed}
+    count = len(present - {path.resolve() for path in listed_paths})
+    if not count:
+        return ""
+    if not settings.table:
+        return f"{count:,} videos of {settings.videos} are left out: 'all_formats: true' takes them"
+    return f"{settings.table} lacks {count:,} videos of {settings.videos}: add rows to use them"
 
 
-def _by_content(
+def _split_by_content(
     paths: Sequence[Path], labels: Sequence[str], groups: list[str], split: list[str]
 ) -> tuple[list[str], list[str]] | None:
-    """Groups and roles by content; None if they would not test a class that ``split`` tests."""
+    """Return groups and roles by content, or None if a class that ``split`` tests would go untested."""
     from cocon.datasets.own.recordings import split_by_recordings  # it loads NumPy, OpenCV and PyAV
 
-    firsts, tested = split_by_recordings(paths, labels, groups, 1 / _TESTED)
+    firsts, tested = split_by_recordings(paths, labels, groups, 1 / _TEST_ONE_IN)
     joined = [groups[first] for first in firsts]
     for roles in (
         [TEST if video in tested else TRAIN for video in range(len(paths))],
@@ -267,15 +275,15 @@ Folders = Sequence[tuple[str, ...]]
 """For each video, the names of the folders that it is in."""
 
 
-def _telling(folders: Folders) -> Folders:
-    """Without the first levels on which all videos are in one folder."""
+def _without_common_levels(folders: Folders) -> Folders:
+    """Remove the leading levels on which all videos are in the same folder."""
     while len({parts[:1] for parts in folders}) == 1 and folders[0]:
         folders = [parts[1:] for parts in folders]
     return folders
 
 
 def _without_roles(folders: Folders) -> tuple[Folders, list[str]]:
-    """The folders without the level that says the role, and the role of each video; none if no level does."""
+    """Split off the level of folders that names roles. Return the rest and the roles, or [] for them."""
     for level in (0, 1):
         names = [parts[level] if len(parts) > level else "" for parts in folders]
         role_of_name = {name: role_of(name) or UNUSED for name in set(names)}
@@ -287,75 +295,96 @@ def _without_roles(folders: Folders) -> tuple[Folders, list[str]]:
     return folders, []
 
 
-def _divided(
+def _groups_and_roles(
     videos: Sequence[PurePosixPath],
-    alone: list[str],
+    video_ids: list[str],
     labels: Sequence[str],
-    inner: Folders,
+    subfolders: Folders,
     roles: Sequence[str],
     *,
     rare_classes: bool,
 ) -> tuple[list[str], list[str]]:
-    """The group and the role of each video.
+    """Return the group and the role of each video.
 
-    A group is the same in every class, as a person is, unless then a class would be on one side only, or a
-    group on both. With ``rare_classes``, a class of one group is no reason: it is on one side either way.
+    A group's name is first taken to mean the same in all classes, as a person's does. If a class would then
+    lack training or test videos, or a group would have two roles, groups are kept apart by class.
+
+    Args:
+        videos: the paths below the folder.
+        video_ids: the group of each video that has no other.
+        labels: the class of each video.
+        subfolders: each video's folders below that of its class.
+        roles: the roles that the folders give, or empty to choose them.
+        rare_classes: whether a class with a single group may stay untested.
     """
-    named = [parts[0] if parts else _numbered(video) for video, parts in zip(videos, inner, strict=True)]
-    own = [f"{label}/{name}" if label and name else name for label, name in zip(labels, named, strict=True)]
-    groups, split = alone, list(roles)
-    for names in (named, own):
-        groups = [name or single for name, single in zip(names, alone, strict=True)]
+    shared_names = [
+        parts[0] if parts else _group_in_name(video) for video, parts in zip(videos, subfolders, strict=True)
+    ]
+    per_class_names = [
+        f"{label}/{name}" if label and name else name
+        for label, name in zip(labels, shared_names, strict=True)
+    ]
+    groups = video_ids
+    split = list(roles)
+    for names in (shared_names, per_class_names):
+        groups = [name or own_id for name, own_id in zip(names, video_ids, strict=True)]
         if not roles:
             split = deal_splits(groups, labels)
-            sizes = Counter(label for label, _ in set(zip(labels, groups, strict=True)) if label)
-            if on_both_sides(labels, split) == {c for c, n in sizes.items() if n > 1 or not rare_classes}:
+            group_counts = Counter(label for label, _ in set(zip(labels, groups, strict=True)) if label)
+            testable = {label for label, count in group_counts.items() if count > 1 or not rare_classes}
+            if on_both_sides(labels, split) == testable:
                 break
-        elif len(set(zip(groups, roles, strict=True))) == len(set(groups)):  # each has one role
+        elif len(set(zip(groups, roles, strict=True))) == len(set(groups)):  # each group has one role
             break
     return groups, split
 
 
-def _numbered(video: PurePosixPath) -> str:
-    found = _GROUP.search(video.stem)
-    return found[1] if found else ""
+def _group_in_name(video: PurePosixPath) -> str:
+    match = _GROUP.search(video.stem)
+    return match[1] if match else ""
 
 
 def deal_splits(groups: Sequence[str], labels: Sequence[str]) -> list[str]:
-    """The role of each video: of every class, the last groups are tested, and never all of them.
+    """Return a role for each video. The last quarter of each class's groups is tested, but never all.
 
     A video without a label in a tested group has no role.
     """
-    classes_of: dict[str, set[str]] = defaultdict(set)
-    groups_of: dict[str, list[str]] = defaultdict(list)
+    classes_by_group: dict[str, set[str]] = defaultdict(set)
+    groups_by_class: dict[str, list[str]] = defaultdict(list)
     for group, label in zip(groups, labels, strict=True):
-        if label and label not in classes_of[group]:
-            classes_of[group].add(label)
-            groups_of[label].append(group)
-    trained = {label: len(names) for label, names in groups_of.items()}
+        if label and label not in classes_by_group[group]:
+            classes_by_group[group].add(label)
+            groups_by_class[label].append(group)
+    training_groups = {label: len(names) for label, names in groups_by_class.items()}
     tested: set[str] = set()
     # The class with the fewest groups has the least choice.
-    for label in sorted(groups_of, key=lambda label: (trained[label], label)):
-        names = sorted(groups_of[label], key=_in_numeric_order, reverse=True)
-        wanted = max(1, round(len(names) / _TESTED))
+    for label in sorted(groups_by_class, key=lambda label: (training_groups[label], label)):
+        names = sorted(groups_by_class[label], key=_natural_key, reverse=True)
+        wanted = max(1, round(len(names) / _TEST_ONE_IN))
         for name in names:
-            if len(names) - trained[label] >= wanted:
+            if len(names) - training_groups[label] >= wanted:
                 break
-            if name not in tested and all(trained[other] > 1 for other in classes_of[name]):
+            if name not in tested and all(training_groups[other] > 1 for other in classes_by_group[name]):
                 tested.add(name)
-                trained.update({other: trained[other] - 1 for other in classes_of[name]})
-    return [
-        TRAIN if group not in tested else TEST if label else UNUSED
-        for group, label in zip(groups, labels, strict=True)
-    ]
+                for other in classes_by_group[name]:
+                    training_groups[other] -= 1
+    roles = []
+    for group, label in zip(groups, labels, strict=True):
+        if group in tested:
+            roles.append(TEST if label else UNUSED)
+        else:
+            roles.append(TRAIN)
+    return roles
 
 
 def on_both_sides(labels: Sequence[str], split: Sequence[str]) -> set[str]:
-    """The classes with videos to learn from and videos to be tested on."""
+    """Return the classes that have both training and test videos."""
     pairs = set(zip(labels, split, strict=True))
     return {label for label, role in pairs if label and role == TRAIN and (label, TEST) in pairs}
 
 
-def _in_numeric_order(name: str) -> tuple[list[tuple[int, str]], str]:
-    """A key that sorts clip10 after clip9."""
-    return [(int(part), "") if part.isdecimal() else (0, part) for part in _DIGITS.split(name) if part], name
+def _natural_key(name: str) -> tuple[list[tuple[int, str]], str]:
+    """Return a sort key that puts clip10 after clip9."""
+    parts = [part for part in _DIGITS.split(name) if part]
+    key = [(int(part), "") if part.isdecimal() else (0, part) for part in parts]
+    return key, name

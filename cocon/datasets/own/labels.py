@@ -1,4 +1,4 @@
-"""Labels that are not one class: several in a cell or in the rows of one video, and pandas' empty cell."""
+"""Detects labels that are not one class: several labels for a video, or a placeholder such as "nan"."""
 
 import re
 from collections import Counter
@@ -8,32 +8,36 @@ from cocon.annotations.columns import EMPTY
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
 
-_BETWEEN = re.compile(r"[;|,+&/\n]")
-_AROUND = " \t\r[](){}'\""
+_SEPARATOR = re.compile(r"[;|,+&/\n]")
+_BRACKETS_AND_SPACES = " \t\r[](){}'\""
 
 
 def combined_labels(labels: Iterable[str]) -> dict[str, list[str]]:
-    """The labels that consist of several, with these.
+    """Return the labels that combine several classes, each with its parts.
 
-    A semicolon, ``|`` or a new line between words, or a list as Python prints it, is enough. With a comma,
-    a slash or the like, which names of classes have too, the parts must be classes or stand in another order.
+    A semicolon, ``|``, a line break or Python's list syntax always separates classes. A comma, a slash or the
+    like may be part of a name. It separates only if the parts are classes too, or also occur in another
+    order.
     """
     known = set(labels)
-    parts_of = {
-        label: [part for piece in _BETWEEN.split(label) if (part := piece.strip(_AROUND))]
-        for label in sorted(known)
-    }
-    orders = Counter(frozenset(parts) for parts in {tuple(parts) for parts in parts_of.values()})
-    return {
-        label: parts
-        for label, parts in parts_of.items()
-        if len(set(parts)) > 1
-        and (re.search(r"[;|\n]|^\[.*\]$", label) or known >= set(parts) or orders[frozenset(parts)] > 1)
-    }
+    parts_by_label = {}
+    for label in sorted(known):
+        pieces = (piece.strip(_BRACKETS_AND_SPACES) for piece in _SEPARATOR.split(label))
+        parts_by_label[label] = [piece for piece in pieces if piece]
+    sequences = {tuple(parts) for parts in parts_by_label.values()}
+    order_counts = Counter(frozenset(parts) for parts in sequences)
+    combined = {}
+    for label, parts in parts_by_label.items():
+        if len(set(parts)) < 2:
+            continue
+        is_clear_list = re.search(r"[;|\n]|^\[.*\]$", label)
+        if is_clear_list or known >= set(parts) or order_counts[frozenset(parts)] > 1:
+            combined[label] = parts
+    return combined
 
 
 def doubtful_labels(labels: set[str]) -> Iterator[str]:
-    """Sentences on classes that may be no label, or several."""
+    """Yield warnings about classes that may stand for no label, or for several."""
     if empty := sorted(labels & (EMPTY | {"NA", "N/A", "n/a", "null", "NULL"})):
         yield f"the label '{empty[0]}' is a class; if it stands for no label, empty its cells"
     if combined := list(combined_labels(labels)):
@@ -51,17 +55,20 @@ def check_one_label(videos: Sequence[Video], *, literal: bool) -> None:
         DatasetError: with the first such line, and the labels.
     """
     combined = {} if literal else combined_labels(video.label for video in videos)
-    first: dict[str, Video] = {}
+    first_by_id: dict[str, Video] = {}
     for video in videos:
         if video.label in combined:
             more = sum(other.label in combined for other in videos) - 1
+            parts = " and ".join(combined[video.label])
+            message = f"{video.origin}: '{video.label}' is several labels, {parts}"
+            if more:
+                message += f"; so {'are' if more > 1 else 'is'} {more:,} more"
             raise DatasetError(
-                f"{video.origin}: '{video.label}' is several labels, {' and '.join(combined[video.label])}"
-                + (f"; so {'are' if more > 1 else 'is'} {more:,} more" if more else ""),
+                message,
                 "a video has one class: keep one label, or cut it with the columns 'start' and 'end'; with "
                 "'literal_labels: true' in the settings of the data set, each combination is a class",
             )
-        other = first.setdefault(video.id, video)
+        other = first_by_id.setdefault(video.id, video)
         if other.label != video.label and other.location == video.location:
             raise DatasetError(
                 f"{video.origin}: {video.id} has several labels, '{video.label}' here and '{other.label}' in "

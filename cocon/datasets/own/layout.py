@@ -1,4 +1,4 @@
-"""``layout.csv`` in a folder of videos: which recordings are a region of a file, or several files."""
+"""Reads a folder's ``layout.csv``, which defines recordings as regions of a file or as several files."""
 
 import math
 import os
@@ -23,13 +23,15 @@ LAYOUTS = ("layout.csv", "layout.xlsx")
 
 
 def read_layout(folder: Path) -> list[Video]:
-    """The recordings of a folder's layout; none without one. A table without ids and regions is none.
+    """Return the recordings in a folder's layout, or [] if it has none.
+
+    A table without ids and without regions does not count as a layout.
 
     Raises:
         DatasetError: there are two layouts, or it has a fault, with its line.
     """
     tables = [folder / name for name in LAYOUTS if (folder / name).is_file() and _is_layout(folder / name)]
-    if tables[1:]:
+    if len(tables) > 1:
         raise DatasetError(f"{folder} has both {' and '.join(LAYOUTS)}", "delete or rename one of them")
     return read_videos(tables[0], folder) if tables else []
 
@@ -40,54 +42,60 @@ def _is_layout(path: Path) -> bool:
 
 
 def layout_to_train(folder: Path) -> list[Video]:
-    """The same with ids as a data set has them; raises DatasetError if two show the same."""
-    found: dict[Path, Video] = {}
+    """Return a layout's recordings with the ids of a data set. Raise DatasetError for duplicates."""
+    by_path: dict[Path, Video] = {}
     for video in read_layout(folder):
-        if video.path in found:
+        if video.path in by_path:
             raise DatasetError(
-                f"{video.origin}: '{video.id}' has the file and the region of '{found[video.path].id}'",
+                f"{video.origin}: '{video.id}' has the file and the region of '{by_path[video.path].id}'",
                 "for training, give them one row",
             )
         name = os.path.relpath(video.path, folder)
         is_unnamed = video.id.partition(f"{name}@")[0] in ("", name)
         video.location = folder / name  # as the rows of annotations will have it
-        found[video.path] = (
-            replace(video, id=video_id(PurePosixPath(name), video.path)) if is_unnamed else video
-        )
-    return list(found.values())
+        if is_unnamed:
+            video = replace(video, id=video_id(PurePosixPath(name), video.path))
+        by_path[video.path] = video
+    return list(by_path.values())
 
 
 def laid_out(folder: Path) -> list[LaidOut]:
-    """The same for the readers of annotations; raises DatasetError if the clock of one is not known."""
-    found = []
+    """Return a layout's recordings in the form that the readers of annotations need.
+
+    Raises:
+        DatasetError: a file of a divided recording cannot be read, so its times are unknown.
+    """
+    recordings = []
     for video in layout_to_train(folder):
-        name, *files = (os.path.relpath(each, folder) for each in (video.path, *Footage.of(video.path).files))
+        name = os.path.relpath(video.path, folder)
+        files = [os.path.relpath(file, folder) for file in Footage.of(video.path).files]
         try:
-            starts = file_starts(video.path) if files[1:] else (0.0, math.inf)
+            starts = file_starts(video.path) if len(files) > 1 else (0.0, math.inf)
         except VideoError as error:
             raise DatasetError(f"{video.origin}: {error.message}", "correct its row, or delete it") from None
         times = dict(zip(files, pairwise(starts), strict=True))
-        found.append(LaidOut(video.id, name, times, video.span or (0.0, math.inf), video.cells))
-    return found
+        recordings.append(LaidOut(video.id, name, times, video.span or (0.0, math.inf), video.cells))
+    return recordings
 
 
 def of_recordings(rows: Sequence[Video], layout: Sequence[Video]) -> list[Video]:
-    """The rows of a table with the ids of the layout. One of a whole file is one of all its recordings."""
-    meant: dict[str, list[Video]] = defaultdict(list)
+    """Map a table's rows to the layout's recordings. A row about a file applies to all its recordings."""
+    by_name: dict[str, list[Video]] = defaultdict(list)
     for video in layout:
         for name in {video.id, str(video.path), *map(str, Footage.of(video.path).files)}:
-            meant[name].append(video)
-    found = []
+            by_name[name].append(video)
+    mapped = []
     for row in rows:
-        recordings = meant.get(str(row.location)) or meant.get(row.id, [])
-        found += [
-            replace(row, id=each.id, location=each.path, group=each.id if row.group == row.id else row.group)
-            for each in recordings
-        ] or [row]
-    return found
+        recordings = by_name.get(str(row.location)) or by_name.get(row.id, [])
+        if not recordings:
+            mapped.append(row)
+        for recording in recordings:
+            group = recording.id if row.group == row.id else row.group
+            mapped.append(replace(row, id=recording.id, location=recording.path, group=group))
+    return mapped
 
 
 def other_files(files: Iterable[Path], layout: Sequence[Video]) -> list[Path]:
-    """Those that are in no recording of the layout."""
+    """Return the files that belong to no recording of the layout."""
     used = {os.path.realpath(file) for video in layout for file in Footage.of(video.path).files}
     return [file for file in files if not used or os.path.realpath(file) not in used]

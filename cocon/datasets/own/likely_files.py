@@ -1,4 +1,4 @@
-"""Names the file that a table may mean where it has a path without one."""
+"""Suggests the file that a user may have meant when a path in a table does not exist."""
 
 import unicodedata
 from itertools import pairwise
@@ -8,16 +8,18 @@ from cocon.text.words import from_latin_1
 
 
 def with_likely_file(path: Path) -> str:
-    """A path without a file, and the file that may be meant: of another suffix, or written otherwise."""
-    folder, parts = path.parent, path.parts
+    """Return a missing path as text, followed by any existing file of a similar name or other suffix."""
+    folder = path.parent
+    parts = path.parts
     if folder.is_dir():
-        near = [other for other in _entries(folder) if _folded(other.stem) == _folded(path.stem)]
-        return (
-            f"{path} (there is {near[0].name}{_difference(near[0].stem, path.stem)})" if near else str(path)
-        )
+        for other in _entries(folder):
+            if _folded(other.stem) == _folded(path.stem):
+                return f"{path} (there is {other.name}{_difference(other.stem, path.stem)})"
+        return str(path)
     # A table may have the name of the folder of videos in front of every path.
-    twice = [number for number, pair in enumerate(pairwise(parts)) if pair[0] == pair[1]]
-    for other in (Path(*parts[:number], *parts[number + 1 :]) for number in twice):
+    doubled = [index for index, (part, following) in enumerate(pairwise(parts)) if part == following]
+    for index in doubled:
+        other = Path(*parts[:index], *parts[index + 1 :])
         if other.is_file():
             return f"{path} (there is {other})"
     for other in _entries(folder.parent):
@@ -27,18 +29,18 @@ def with_likely_file(path: Path) -> str:
 
 
 def _folded(name: str) -> str:
-    """What two names have in common that differ in capitals, Unicode form or encoding only."""
+    """Normalise a name's case, Unicode form and encoding."""
     return unicodedata.normalize("NFC", from_latin_1(name)).casefold()
 
 
-def _difference(there: str, wanted: str) -> str:
-    """How two names differ that look the same; empty if it can be seen."""
-    if there == wanted:
+def _difference(existing: str, wanted: str) -> str:
+    """Explain an invisible difference between two names. Return "" if there is none or it is visible."""
+    if existing == wanted:
         return ""
-    if (from_latin_1(there), from_latin_1(wanted)) != (there, wanted):
+    if (from_latin_1(existing), from_latin_1(wanted)) != (existing, wanted):
         return ", in another encoding: write both in UTF-8"
-    if unicodedata.normalize("NFC", there) == unicodedata.normalize("NFC", wanted):
-        form = "NFC" if unicodedata.is_normalized("NFC", there) else "NFD"
+    if unicodedata.normalize("NFC", existing) == unicodedata.normalize("NFC", wanted):
+        form = "NFC" if unicodedata.is_normalized("NFC", existing) else "NFD"
         return f", which looks the same: its letters are written in the Unicode form {form}"
     return ""
 

@@ -1,4 +1,4 @@
-"""Rows of a table that are ranges of a recording: their times, and their faults."""
+"""Parses and checks the rows of a table that are time ranges of a recording."""
 
 from __future__ import annotations
 
@@ -9,18 +9,14 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from cocon.annotations.time_columns import FRAMES, RangeColumns, in_seconds, times_of_frames, value_of
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
 
-if TYPE_CHECKING:
-    from cocon.video import Span
-
 log = logging.getLogger(__name__)
 
-#: s; an end that is rounded to whole seconds may lie so far behind the last frame
+#: An end that was rounded to whole seconds may lie this many seconds after the last frame.
 _ROUNDING = 0.5
 
 
@@ -31,40 +27,56 @@ def with_ranges(
     *,
     from_picture: bool = False,
 ) -> list[Video]:
-    """The videos with the ranges of their rows, which are appended to their ids.
+    """Return the videos with the time ranges of their rows, which are also appended to their ids.
 
-    An empty start is the beginning of the file, an empty end its end. Times are those that a player
-    shows; with ``from_picture`` they count from where the picture begins. Only this and frame numbers
-    need the files.
+    An empty start or end means that of the file. Files are opened only for frame numbers and
+    ``from_picture``.
+
+    Args:
+        videos: one video per row.
+        rows: the cells of each row, by column.
+        columns: the columns that hold the times.
+        from_picture: whether times count from the first picture, and not as a player shows them.
 
     Raises:
         DatasetError: with the line of a cell that is no time, or of an end that is not after its start.
     """
     from cocon.video import Span
 
-    unclear, times_of, delay_of = columns.unclear(rows), cache(times_of_frames), cache(_delay)
-    found, without_start = [], []
+    unclear = columns.unclear(rows)
+    frame_times = cache(times_of_frames)
+    picture_delay = cache(_delay)
+    ranged = []
+    without_start = []
     for video, row in zip(videos, rows, strict=True):
-        first, second = row[columns.start], row[columns.end]
-        if not (first or second):
-            found.append(video)
+        start_cell = row[columns.start]
+        end_cell = row[columns.end]
+        if not (start_cell or end_cell):
+            ranged.append(video)
             continue
-        without_start += [video.origin] * bool(columns.start and not first)
-        start = value_of(first or "0", columns.start, columns.units[0], video.origin, unclear)
-        end = value_of(second, columns.end, columns.units[1], video.origin, unclear) if second else math.inf
-        start, end = round(start, 3), round(end + start * columns.is_duration, 3)
+        if columns.start and not start_cell:
+            without_start.append(video.origin)
+        start = value_of(start_cell or "0", columns.start, columns.units[0], video.origin, unclear)
+        end = math.inf
+        if end_cell:
+            end = value_of(end_cell, columns.end, columns.units[1], video.origin, unclear)
+        if columns.is_duration:
+            end += start
+        start = round(start, 3)
+        end = round(end, 3)
         if end <= start:
-            raise columns.not_after(first, second, video.origin)
+            raise columns.not_after(start_cell, end_cell, video.origin)
         form = "f{:.0f}" if FRAMES in columns.units else "{:.3f}"
-        name = f"{video.id}@{form.format(start)}-{form.format(end) if second else 'end'}"
+        name = f"{video.id}@{form.format(start)}-{form.format(end) if end_cell else 'end'}"
         if FRAMES in columns.units:
-            start, end = in_seconds(start, end, times_of(video.path), video.path, video.origin)
+            start, end = in_seconds(start, end, frame_times(video.path), video.path, video.origin)
         elif from_picture:
-            start, end = start + delay_of(video.path), end + delay_of(video.path)
-        found.append(replace(video, id=name, span=Span(start, end)))
-    for where in without_start[:1]:
-        log.warning("%s: '%s' is empty, so the range begins with the file", where, columns.start)
-    return found
+            start = start + picture_delay(video.path)
+            end = end + picture_delay(video.path)
+        ranged.append(replace(video, id=name, span=Span(start, end)))
+    if without_start:
+        log.warning("%s: '%s' is empty, so the range begins with the file", without_start[0], columns.start)
+    return ranged
 
 
 def _delay(path: Path) -> float:
@@ -87,7 +99,8 @@ def check_ends(videos: Iterable[Video]) -> None:
             continue
         if video.location not in lengths:
             lengths[video.location] = _duration(video.path)
-        (start, end), length = video.span, lengths[video.location]
+        start, end = video.span
+        length = lengths[video.location]
         if length <= start < end or length + _ROUNDING <= end < math.inf:
             raise DatasetError(
                 f"{video.origin}: {start if end == math.inf else end:g} s is beyond the end of {video.path}, "
@@ -99,7 +112,7 @@ def check_ends(videos: Iterable[Video]) -> None:
 
 
 def _hint_on_rate(path: Path) -> str:
-    """The length of tracks without times rests on the rate that the user has given."""
+    """Return a hint to check ``--rate`` if the file's length depends on it, and otherwise ""."""
     from cocon.signals.recordings import signal_at
 
     file = signal_at(path)
@@ -116,24 +129,28 @@ def _duration(path: Path) -> float:
 
 
 def by_file(videos: Iterable[Video]) -> dict[str, list[Video]]:
-    """The videos by the path of their file."""
-    found: dict[str, list[Video]] = {}
+    """Group videos by the path of their file."""
+    groups: dict[str, list[Video]] = {}
     for video in videos:
-        found.setdefault(str(video.location), []).append(video)
-    return found
+        groups.setdefault(str(video.location), []).append(video)
+    return groups
 
 
 def overlapping(videos: Iterable[Video], others: Iterable[Video]) -> Iterator[tuple[Video, Video]]:
-    """Those videos of one recording that share some time with one of the others, each with that one."""
+    """Yield each of a recording's videos that overlaps one of ``others`` in time, with that one."""
 
-    def span(video: Video) -> Span | tuple[float, float]:
-        return video.span or (0.0, math.inf)
+    def start(video: Video) -> float:
+        return video.span[0] if video.span else 0.0
 
-    waiting = sorted(others, key=lambda other: span(other)[0])[::-1]
-    longest: Video | None = None  # of the others that begin before the video ends, the one that ends last
-    for video in sorted(videos, key=lambda video: span(video)[1]):
-        while waiting and span(waiting[-1])[0] < span(video)[1]:
+    def end(video: Video) -> float:
+        return video.span[1] if video.span else math.inf
+
+    waiting = sorted(others, key=start)[::-1]
+    latest: Video | None = None  # of the others that begin before the video ends, the one that ends last
+    for video in sorted(videos, key=end):
+        while waiting and start(waiting[-1]) < end(video):
             other = waiting.pop()
-            longest = other if longest is None or span(other)[1] > span(longest)[1] else longest
-        if longest is not None and span(longest)[1] > span(video)[0]:
-            yield video, longest
+            if latest is None or end(other) > end(latest):
+                latest = other
+        if latest is not None and end(latest) > start(video):
+            yield video, latest

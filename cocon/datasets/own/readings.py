@@ -1,4 +1,4 @@
-"""What the table of a data set says about events; a command that asks several times reads it once."""
+"""Reads the event annotations of a data set, with a cache for commands that need them several times."""
 
 import contextlib
 from collections.abc import Iterator
@@ -7,31 +7,31 @@ from cocon.annotations.read import Reading, read_annotations
 from cocon.config.schema import FolderDataset
 from cocon.datasets.own.layout import laid_out
 
-#: of each block of :func:`read_once` that is open: by what was asked, and whether of recordings
-_kept: list[dict[tuple[str, bool], Reading]] = []
+#: One cache per open :func:`read_once` block, keyed by the settings and by ``untrimmed``.
+_caches: list[dict[tuple[str, bool], Reading]] = []
 
 
 @contextlib.contextmanager
 def read_once() -> Iterator[None]:
-    """Annotations that are read in this block are kept until it ends; their files must not change in it."""
-    _kept.append({})
+    """Cache the annotations that are read within the block. Their files must not change meanwhile."""
+    _caches.append({})
     try:
         yield
     finally:
-        _kept.pop()
+        _caches.pop()
 
 
 def annotations_of(settings: FolderDataset) -> Reading | None:
-    """What the table says about events; None if there is none, or it has no times that are read.
+    """Return the events in a data set's table, or None if it has no table or no times that are used.
 
     Raises:
         DatasetError: with file and line, where something cannot be read or is in doubt.
     """
     if not settings.table:
         return None
-    kept = _kept[-1] if _kept else {}
-    asked = repr((settings.table.absolute(), settings.videos, settings.columns, settings.literal_labels))
-    reading = kept.get((asked, settings.untrimmed)) or read_annotations(
+    cache = _caches[-1] if _caches else {}
+    key = repr((settings.table.absolute(), settings.videos, settings.columns, settings.literal_labels))
+    reading = cache.get((key, settings.untrimmed)) or read_annotations(
         settings.table,
         settings.videos,
         settings.columns,
@@ -41,7 +41,8 @@ def annotations_of(settings: FolderDataset) -> Reading | None:
     )
     if not reading:
         return None
-    kept[asked, settings.untrimmed] = reading
-    if reading.is_complete:  # no table was taken for one of clips
-        kept[asked, True] = reading
+    cache[key, settings.untrimmed] = reading
+    # No table was skipped as a list of clips, so the reading holds for untrimmed recordings too.
+    if reading.is_complete:
+        cache[key, True] = reading
     return reading if settings.ranges or not reading.is_table else None

@@ -1,4 +1,4 @@
-"""Splits the videos of a folder so that copies, and clips of one recording, stay on one side."""
+"""Splits a folder's videos so that copies, and clips of one recording, are not in both train and test."""
 
 import contextlib
 import math
@@ -16,13 +16,14 @@ from cocon.datasets.progress import READING, progress_of
 from cocon.video import Span, VideoError, duration, open_video
 
 #: copies are recognised by their first frames at this rate
-_FPS, _FRAMES = 10, 30
-#: of the frames whose colours count
-_LOOKS = 6
+_FPS = 10
+_FRAMES = 30
+#: The number of frames in a video's colour histogram.
+_COLOUR_FRAMES = 6
 _SIZE = (64, 48)  # px
-#: videos per line of progress, at least: only the beginning of each is decoded
-_PER_LINE = 100
-#: what tells the clips of a recording apart, or a file from its copy: rec1_003, rec1-part2, rec1 (1), rec1_b
+#: Progress is logged rarely, since only the beginning of each video is decoded.
+_MIN_PROGRESS_STEP = 100
+#: These match the suffix of a clip (rec1_003, rec1-part2, rec1_b) and the mark of a copy (rec1 (1)).
 _CLIP = re.compile(
     r"[ ._-]+(?:(?:clip|part|seg|segment|scene|cut|take)[ ._-]*\d.*|\d+)$|(?<=\d)[ ._-]?[a-z]$"
 )
@@ -30,7 +31,10 @@ _COPY = re.compile(r"^copy of |(?: ?\(\d+\)|[ _-]+copy(?: \d+)?)+$")
 
 
 def small_frames(path: Path, span: Span | None = None, count: int = _FRAMES) -> list[np.ndarray]:
-    """The first frames of a video at 10 a second, RGB ``uint8`` (48, 64, 3); none if it cannot be decoded."""
+    """Return the first ``count`` frames of a video or range at 10 frames/s, as RGB ``uint8`` (48, 64, 3).
+
+    The list is empty if the video cannot be decoded.
+    """
     import cv2
 
     with contextlib.suppress(VideoError), open_video(path, span) as video:
@@ -39,14 +43,14 @@ def small_frames(path: Path, span: Span | None = None, count: int = _FRAMES) -> 
     return []
 
 
-def _content(path: Path) -> tuple[np.ndarray, np.ndarray]:
-    """The look and the signature of a video."""
+def _colours_and_signature(path: Path) -> tuple[np.ndarray, np.ndarray]:
+    """Return a video's colour histogram and its signature for finding copies."""
     frames = small_frames(path)
-    chosen = frames[:: math.ceil(len(frames) / _LOOKS) or 1]
+    chosen = frames[:: math.ceil(len(frames) / _COLOUR_FRAMES) or 1]
     with contextlib.suppress(VideoError):
         # A long video may begin with a title.
         if len(frames) == _FRAMES and (length := duration(path)) > 2 * _FRAMES / _FPS:
-            starts = (length * (n + 1) / _LOOKS for n in range(_LOOKS - 1))
+            starts = (length * (n + 1) / _COLOUR_FRAMES for n in range(_COLOUR_FRAMES - 1))
             later = [frame for start in starts for frame in small_frames(path, Span(start, math.inf), 1)]
             chosen = [frames[-1], *later]
     return colour_histogram(chosen), signature(frames)
@@ -58,66 +62,65 @@ def split_by_recordings(
     """Group videos by names and content, and choose whole groups to be tested.
 
     Args:
-        paths: of the videos, in the order of their names.
+        paths: the videos, sorted by name.
         labels: their classes.
-        groups: videos of one group stay together in any case.
-        share: of each class, to be tested.
+        groups: their known groups, which stay together in any case.
+        share: the share of each class to test.
 
     Returns:
         For each video the number of the first one of its group, and the numbers of those to be tested.
     """
-    contents = progress_of(map(_content, paths), len(paths), len(paths), READING, _PER_LINE)
-    looks, signatures = zip(*contents, strict=True)
-    decoded = {str(video): found for video, found in enumerate(signatures) if len(found)}
-    copies = [(int(a), int(b)) for a, b, _ in find_copies(decoded, decoded)]
-    given = _sharing(groups)
-    found = [*copies, *(pair for keys in _names(paths, labels) for pair in _sharing(keys))]
-    roots = _joined(len(paths), [*given, *found])
+    contents = progress_of(
+        map(_colours_and_signature, paths), len(paths), len(paths), READING, _MIN_PROGRESS_STEP
+    )
+    histograms, signatures = zip(*contents, strict=True)
+    decoded = {str(video): frames for video, frames in enumerate(signatures) if len(frames)}
+    given_links = _links_by_key(groups)
+    inferred_links = [(int(a), int(b)) for a, b, _ in find_copies(decoded, decoded)]
+    for names in _recording_names(paths, labels):
+        inferred_links += _links_by_key(names)
+    roots = _connected_components(len(paths), given_links + inferred_links)
     # A class that would be one group could not be tested at all; the audit of a run reports its copies.
-    whole = {
-        label
-        for label, n in Counter(label for label, _ in {*zip(labels, roots, strict=True)}).items()
-        if n == 1
-    }
-    kept = [(a, b) for a, b in found if whole.isdisjoint((labels[a], labels[b]))]
-    roots, tested = split_by_scenes(np.stack(looks), labels, _joined(len(paths), [*given, *kept]), share)
-    return _joined(len(paths), _sharing(roots)), tested
+    group_counts = Counter(label for label, _ in set(zip(labels, roots, strict=True)))
+    untestable = {label for label, count in group_counts.items() if count == 1}
+    kept_links = [(a, b) for a, b in inferred_links if untestable.isdisjoint((labels[a], labels[b]))]
+    roots = _connected_components(len(paths), given_links + kept_links)
+    roots, tested = split_by_scenes(np.stack(histograms), labels, roots, share)
+    return _connected_components(len(paths), _links_by_key(roots)), tested
 
 
-def _names(paths: Sequence[Path], labels: Sequence[str]) -> Iterator[list[str]]:
-    """For each video the name of its recording, by several conventions; empty where one does not apply.
+def _recording_names(paths: Sequence[Path], labels: Sequence[str]) -> Iterator[list[str]]:
+    """Yield, for each naming convention, every video's recording name, or "" where it does not apply.
 
     A name that most videos of a class have, as ``IMG`` of ``IMG_0042``, is not that of a recording.
     """
     stems = [path.stem.casefold() for path in paths]
-    plain = [_COPY.sub("", stem) for stem in stems]
+    original_stems = [_COPY.sub("", stem) for stem in stems]
     # As HMDB51 has it, the film stands before the class: Crash_stand_f_cm_np1_ri_bad_12
     films = [stem.rpartition(f"_{label.casefold()}_")[0] for stem, label in zip(stems, labels, strict=True)]
-    recordings = [_CLIP.sub("", stem) if _CLIP.search(stem) else "" for stem in plain]
-    sizes = Counter(labels)
-    for names in (
-        films,
-        recordings,
-        [f"{path.parent}/{stem}" for path, stem in zip(paths, plain, strict=True)],
-    ):
+    recordings = [_CLIP.sub("", stem) if _CLIP.search(stem) else "" for stem in original_stems]
+    class_sizes = Counter(labels)
+    originals = [f"{path.parent}/{stem}" for path, stem in zip(paths, original_stems, strict=True)]
+    for names in (films, recordings, originals):
         counts = Counter(zip(names, labels, strict=True))
-        common = {name for (name, label), count in counts.items() if 2 * count > sizes[label] > 1}
+        common = {name for (name, label), count in counts.items() if 2 * count > class_sizes[label] > 1}
         yield ["" if name in common else name for name in names]
 
 
-def _sharing(keys: Sequence[str | int]) -> list[tuple[int, int]]:
-    """Pairs of numbers that link all videos of one key; an empty key links none."""
+def _links_by_key(keys: Sequence[str | int]) -> list[tuple[int, int]]:
+    """Return index pairs that link each video to the first with the same key, unless that is empty."""
     first: dict[str | int, int] = {}
     return [(first.setdefault(key, video), video) for video, key in enumerate(keys) if key != ""]
 
 
-def _joined(count: int, pairs: Iterable[tuple[int, int]]) -> list[int]:
-    """For each video the first one that pairs link it to."""
+def _connected_components(count: int, pairs: Iterable[tuple[int, int]]) -> list[int]:
+    """Return for each video the lowest index that the pairs connect it to (union-find)."""
     roots = list(range(count))
 
     def root(video: int) -> int:
         while roots[video] != video:
-            roots[video] = video = roots[roots[video]]
+            roots[video] = roots[roots[video]]
+            video = roots[video]
         return video
 
     for pair in pairs:

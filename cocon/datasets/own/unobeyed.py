@@ -1,4 +1,4 @@
-"""Refuses what would change the meaning of a data set's table, and is not obeyed in training."""
+"""Refuses regions, layouts and times that a user has specified, but that training would ignore."""
 
 import contextlib
 
@@ -12,7 +12,7 @@ from cocon.text.words import listed
 
 
 def refuse_unobeyed(settings: FolderDataset) -> None:
-    """Raise DatasetError for regions outside a layout and, of clips, for a layout or half a range."""
+    """Raise DatasetError for regions outside a layout, and for clips with a layout or half a range."""
     layout = read_layout(settings.videos)
     if layout and not settings.untrimmed:
         raise DatasetError(
@@ -27,9 +27,9 @@ def refuse_unobeyed(settings: FolderDataset) -> None:
             f"list them in {settings.videos / 'layout.csv'} as video,id,x,y,width,height; "
             "if the columns mean something else, rename them",
         )
-    times = (
-        open_range_columns(table, settings.columns) if settings.ranges and not settings.untrimmed else None
-    )
+    if settings.untrimmed or not settings.ranges:
+        return
+    times = open_range_columns(table, settings.columns)
     if times and not (times.start and times.end) and not times.is_duration:
         raise DatasetError(
             f"{table.path} has '{times.start or times.end}', but whole files would be learned from",
@@ -38,7 +38,7 @@ def refuse_unobeyed(settings: FolderDataset) -> None:
 
 
 def _table_of_videos(settings: FolderDataset) -> Table | None:
-    """None of a tool's export, and of a folder."""
+    """Return the data set's table, or None if it is a folder or has no column of videos."""
     if settings.table and settings.table.is_file():
         with (
             contextlib.suppress(DatasetError),

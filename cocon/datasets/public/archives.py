@@ -18,12 +18,12 @@ from cocon.files import no_room
 from cocon.installation import how_to_install
 
 SUFFIXES = (".rar", ".zip", ".tar", ".tar.gz", ".tgz")
-_RAR = b"Rar!\x1a\x07"
+_RAR_MAGIC = b"Rar!\x1a\x07"
 _BLOCK = 1 << 20
 _ENCRYPTED = 1  # bit of a zip member's flags
-_DEEPEST = 4  # archives in archives; some zip files hold themselves
+_MAX_NESTING = 4  # archives in archives; some zip files hold themselves
 _LIBRARY = "`apt install libarchive13`, or `conda install libarchive`"
-_BY_HAND = (
+_MANUAL_HINT = (
     "or unpack the archive with unrar or 7-Zip and give the folder to `cocon data get NAME --from FOLDER`"
 )
 #: what the libraries raise for damaged, encrypted and unknown kinds of archives
@@ -58,7 +58,7 @@ class Member:
 
 
 def is_archive(name: str) -> bool:
-    """Whether a file's name is that of an archive."""
+    """Return whether a file name has the suffix of an archive."""
     return name.lower().endswith(SUFFIXES)
 
 
@@ -75,22 +75,22 @@ def check_reader(name: str) -> None:
     except ModuleNotFoundError as error:
         raise DatasetError(
             "reading rar archives needs the Python package of libarchive, which is not installed",
-            f"{how_to_install('libarchive')}, and the library itself ({_LIBRARY}), {_BY_HAND}",
+            f"{how_to_install('libarchive')}, and the library itself ({_LIBRARY}), {_MANUAL_HINT}",
         ) from error
     except (ImportError, TypeError, AttributeError, OSError) as error:
         # The Python package is installed, but it does not find a working library.
         raise DatasetError(
             "reading rar archives needs libarchive, which is not installed",
-            f"install it ({_LIBRARY}), {_BY_HAND}",
+            f"install it ({_LIBRARY}), {_MANUAL_HINT}",
         ) from error
 
 
 def unpack(archive: Path, take: Callable[[Member], bool], scratch: Path) -> int:
-    """Offer the members of an archive, and of the archives in it, to be written.
+    """Pass each member of an archive, and of the archives inside it, to a callback.
 
     Args:
         archive: zip, tar or rar.
-        take: says whether a member is wanted, and may write it, to a path that is not made from its name.
+        take: returns whether a member is wanted. It may write it, but not to a path built from its name.
         scratch: a folder into which inner archives are copied, one at a time. It is removed afterwards.
 
     Returns:
@@ -117,29 +117,29 @@ def unpack(archive: Path, take: Callable[[Member], bool], scratch: Path) -> int:
 
 
 def read_members(archive: Path) -> Iterator[Member]:
-    """The regular files of an archive; links, devices and folders are left out.
+    """Yield the regular files of an archive, without links, devices and folders.
 
     Raises:
         DatasetError: libarchive is needed and missing.
         Exception: one of :data:`_DAMAGED`: the archive is damaged or encrypted.
     """
     with archive.open("rb") as handle:
-        start = handle.read(len(_RAR))
-    if start == _RAR:
+        start = handle.read(len(_RAR_MAGIC))
+    if start == _RAR_MAGIC:
         check_reader(".rar")
-        return _guarded(_read_rar(archive))
+        return _with_value_errors(_read_rar(archive))
     return _read_zip(archive) if zipfile.is_zipfile(archive) else _read_tar(archive)
 
 
 def _unpack(archive: Path, take: Callable[[Member], bool], scratch: Path, depth: int = 0) -> int:
-    if depth > _DEEPEST:
-        raise ValueError(f"there are more than {_DEEPEST} nested archives")
+    if depth > _MAX_NESTING:
+        raise ValueError(f"there are more than {_MAX_NESTING} nested archives")
     count = 0
     for member in read_members(archive):
         if take(member):
             count += 1
         elif is_archive(member.name.name):
-            inner = scratch / str(depth)  # its name is ours: nothing of the member's becomes a path
+            inner = scratch / str(depth)  # the member's own name is not trusted as a path
             member.write(inner)
             count += _unpack(inner, take, scratch, depth + 1)
     return count
@@ -158,9 +158,10 @@ def _read_zip(path: Path) -> Iterator[Member]:
 
 
 def _read_tar(path: Path) -> Iterator[Member]:
-    """Reads the archive twice: gzip's checksum comes at its end, and no member may be taken before."""
+    """Yield the members of a tar file, after a first pass has verified gzip's checksum at its end."""
     with tarfile.open(path) as archive:
-        members, stream = archive.getmembers(), archive.fileobj
+        members = archive.getmembers()
+        stream = archive.fileobj
         assert stream is not None
         # tarfile takes a missing or damaged header for the end; a whole archive ends with blocks of zeros.
         has_end = stream.tell() == archive.offset + tarfile.BLOCKSIZE
@@ -177,12 +178,12 @@ def _read_rar(path: Path) -> Iterator[Member]:
     with libarchive.file_reader(str(path)) as archive:
         for entry in archive:
             if entry.isreg:
-                blocks = _guarded(entry.get_blocks(_BLOCK))
+                blocks = _with_value_errors(entry.get_blocks(_BLOCK))
                 yield Member(PurePosixPath(entry.pathname), entry.size or 0, blocks)
 
 
-def _guarded(items: Iterable[T]) -> Iterator[T]:
-    """Convert the library's error, whose class needs the library, into a ValueError."""
+def _with_value_errors(items: Iterable[T]) -> Iterator[T]:
+    """Yield the items, and convert libarchive's errors to ValueError, which needs no import to catch."""
     import libarchive
 
     try:

@@ -19,9 +19,9 @@ _ADVICE = (
 )
 _COUNT = 6_766
 _OFFICIAL = Official(
-    _COUNT,
-    51,
-    dict.fromkeys(SPLITS, (3570, 1530)),
+    videos=_COUNT,
+    classes=51,
+    splits=dict.fromkeys(SPLITS, (3570, 1530)),
     per_class=(70, 30),
     extent=Extent(_COUNT, 630_000, (240, 320), "mpeg4"),
 )
@@ -43,29 +43,30 @@ _DOWNLOAD = Download(
 
 
 def _list_files(settings: Hmdb51Dataset) -> list[Path]:
-    """The official lists, one per class and split.
+    """Return the files of the official lists, one per class and split.
 
     Raises:
         DatasetError: when there is none, or a class lacks one of its three.
     """
-    found = set(settings.lists.glob("[!.]*_test_split[123].txt"))
-    if not found:
+    paths = set(settings.lists.glob("[!.]*_test_split[123].txt"))
+    if not paths:
         raise DatasetError(
             f"there are no split lists in {settings.lists}",
             "get them with `cocon run get_NAME`, or unpack test_train_splits.rar of HMDB51 "
             "so that files like wave_test_split1.txt are there",
         )
-    for path in sorted(found):
-        for other in (path.with_stem(path.stem[:-1] + split) for split in SPLITS):
-            if other not in found:
+    for path in sorted(paths):
+        for split in SPLITS:
+            other = path.with_stem(path.stem[:-1] + split)
+            if other not in paths:
                 raise DatasetError(
                     f"the split list {other} is missing", "unpack test_train_splits.rar of HMDB51 again"
                 )
-    return sorted(found)
+    return sorted(paths)
 
 
 def list_videos(settings: Hmdb51Dataset) -> list[Video]:
-    """Every video that an official list names; flag 1 is training, 2 test, 0 neither."""
+    """Return every video in the official lists, where flag 1 means training, 2 test and 0 neither."""
     videos: dict[str, Video] = {}
     for path in _list_files(settings):
         label, _, split = path.stem.rpartition("_test_split")
@@ -77,7 +78,8 @@ def list_videos(settings: Hmdb51Dataset) -> list[Video]:
                 )
             video_id = f"{label}/{name.removesuffix('.avi')}"
             if video_id not in videos:
-                file, roles = settings.videos / label / name, dict.fromkeys(SPLITS, UNUSED)
+                file = settings.videos / label / name
+                roles = dict.fromkeys(SPLITS, UNUSED)
                 videos[video_id] = Video(video_id, file, label, film_of(name, label), roles)
             videos[video_id].splits[split] = ROLE_OF_FLAG[flag]
     if settings.any_case:
@@ -86,7 +88,7 @@ def list_videos(settings: Hmdb51Dataset) -> list[Video]:
 
 
 def film_of(name: str, label: str) -> str:
-    """The film that a clip was cut from: what stands before ``_<label>_`` in its name."""
+    """Return the film that a clip was cut from: the part of its name before ``_<label>_``."""
     return name.rpartition(f"_{label}_")[0] or name
 
 

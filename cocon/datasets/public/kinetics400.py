@@ -23,8 +23,7 @@ _ADVICE = (
 _BYTES_PER_CLIP = 1_480_000
 #: Kay et al. name 400 classes; how many clips are left depends on when they were collected
 _OFFICIAL = Official(
-    0,
-    400,
+    classes=400,
     may_lack=0.1,
     # 50 clips per class for validation (Kay et al. 2017, arXiv 1705.06950)
     expected=(220_000, 20_000),
@@ -46,7 +45,7 @@ COLUMNS: dict[str, tuple[str, ...]] = {"label": (), "youtube_id": (), "time_star
 
 
 def list_parts(fetch: Callable[[Archive], Path]) -> list[Part]:
-    """Tar files of about a thousand clips, then one with whole copies of clips that are broken in these."""
+    """Return the tar files of about a thousand clips each, and last the one that replaces broken clips."""
     parts: list[Part] = []
     for name in ROLE_OF_LIST:
         index = f"k400_{name}_path.txt"
@@ -56,60 +55,63 @@ def list_parts(fetch: Callable[[Archive], Path]) -> list[Part]:
 
 
 def is_replacement(path: PurePath) -> bool:
-    """Whether a file is in a replacement for broken clips: ``replacement/`` or the published archive."""
+    """Return whether a path is within ``replacement/`` or the published archive of replacements."""
     archive = _REPLACEMENTS.name.removesuffix(".tgz")
     return any(part == "replacement" or part.startswith(archive) for part in path.parts)
 
 
 def list_videos(settings: Kinetics400Dataset) -> list[Video]:
-    """Every clip of the two tables; one whose file is missing gets the path where it would be looked for.
+    """Return every clip of the two official tables. A missing clip gets the path where it belongs.
 
     Raises:
         DatasetError: when a table is missing, lacks a column or has a time that is no number, or two files
             of one name differ.
     """
-    present, links = _present(settings.videos)
+    folder_by_name, links = _scan_files(settings.videos)
     videos = []
     for list_name, role in ROLE_OF_LIST.items():
-        expected, splits = settings.videos / list_name, {"1": role}
+        expected = settings.videos / list_name
+        splits = {"1": role}
         for label, youtube_id, times in _rows(settings.lists / f"{list_name}.csv"):
             name = f"{youtube_id}_{times}.mp4"
-            folder = present.get(name)
+            folder = folder_by_name.get(name)
             there = True if folder and name not in links else None
             folder = folder or f"{expected}/{label.replace(' ', '_')}"
-            place = f"{folder}/{name}"  # a string: 240,000 paths take seconds
+            location = f"{folder}/{name}"  # a string: 240,000 paths take seconds
             video_id = f"{list_name}/{youtube_id}_{times}"
-            videos.append(Video(video_id, place, label, youtube_id, splits, UNKNOWN, there))
+            videos.append(Video(video_id, location, label, youtube_id, splits, UNKNOWN, there))
     return videos
 
 
-def _present(videos: Path) -> tuple[dict[str, str], set[str]]:
-    """The folder of every file below a folder, by the file's name; and the names that may lead to no file."""
-    present: dict[str, str] = {}
-    twins: dict[str, list[str]] = {}
-    links, below = set(), [str(videos)]
-    for folder in below:  # os.walk does not tell files from broken links
+def _scan_files(videos: Path) -> tuple[dict[str, str], set[str]]:
+    """Return the folder of each file below ``videos`` by name, and the names of links, which may dangle."""
+    folder_by_name: dict[str, str] = {}
+    duplicates: dict[str, list[str]] = {}
+    links = set()
+    folders_to_scan = [str(videos)]
+    for folder in folders_to_scan:  # os.walk does not tell files from broken links
         with contextlib.suppress(OSError), os.scandir(folder) as entries:
             for entry in entries:
                 name = entry.name
                 if not entry.is_file(follow_symlinks=False):
                     if os.path.isdir(entry):
-                        below += [] if entry.is_symlink() else [entry.path]
+                        if not entry.is_symlink():
+                            folders_to_scan.append(entry.path)
                         continue
                     links.add(name)
-                if present.setdefault(name, folder) != folder:
-                    twins.setdefault(name, [present[name]]).append(folder)
-    for name, folders in twins.items():
+                if folder_by_name.setdefault(name, folder) != folder:
+                    duplicates.setdefault(name, [folder_by_name[name]]).append(folder)
+    for name, folders in duplicates.items():
         if name.endswith(".mp4"):
-            present[name] = _folder_that_counts(videos, name, sorted(folders))
-    return present, links
+            folder_by_name[name] = _choose_folder(videos, name, sorted(folders))
+    return folder_by_name, links
 
 
-def _folder_that_counts(videos: Path, name: str, folders: list[str]) -> str:
-    """Of folders with files of one name: that with replacements, or any of them if the files are the same."""
+def _choose_folder(videos: Path, name: str, folders: list[str]) -> str:
+    """Choose among folders with a file of the same name. Replacements win, and equals must be identical."""
     folders = [folder for folder in folders if os.path.isfile(f"{folder}/{name}")] or folders[:1]
-    whole = [folder for folder in folders if is_replacement(Path(folder).relative_to(videos))]
-    first, *others = whole or folders
+    replacements = [folder for folder in folders if is_replacement(Path(folder).relative_to(videos))]
+    first, *others = replacements or folders
     for other in others:
         pair = f"{first}/{name}", f"{other}/{name}"
         if not filecmp.cmp(*pair, shallow=False):
@@ -121,8 +123,8 @@ def _folder_that_counts(videos: Path, name: str, folders: list[str]) -> str:
     return first
 
 
-def _seconds(text: str, table: Path, line: int) -> int:
-    """A time as the lists have it, or as other programs write it: 10 or 10.0."""
+def _parse_seconds(text: str, table: Path, line: int) -> int:
+    """Parse a whole number of seconds, written as 10 or as 10.0."""
     with contextlib.suppress(ValueError):
         return int(text)
     try:
@@ -138,7 +140,7 @@ def _seconds(text: str, table: Path, line: int) -> int:
 
 
 def _rows(path: Path) -> Iterator[tuple[str, str, str]]:
-    """Label, YouTube id, and start and end as in the name of a file, row by row."""
+    """Yield each row's label, YouTube id, and times in the form ``000010_000020`` of file names."""
     if not path.is_file():
         raise DatasetError(
             f"the table {path} is missing",
@@ -159,7 +161,7 @@ def _rows(path: Path) -> Iterator[tuple[str, str, str]]:
                 check_text(cell_text(label), "label", f"{path}, line {line}")
                 labels[label] = " ".join(cell_text(label).split())
             if (span := (start, end)) not in times:
-                times[span] = "_".join(f"{_seconds(cell_text(time), path, line):06d}" for time in span)
+                times[span] = "_".join(f"{_parse_seconds(cell_text(time), path, line):06d}" for time in span)
             yield labels[label], youtube_id, times[span]
 
 

@@ -19,9 +19,9 @@ _ADVICE = (
 )
 _COUNT = 13_320
 _OFFICIAL = Official(
-    _COUNT,
-    101,
-    {"1": (9537, 3783), "2": (9586, 3734), "3": (9624, 3696)},
+    videos=_COUNT,
+    classes=101,
+    splits={"1": (9537, 3783), "2": (9586, 3734), "3": (9624, 3696)},
     extent=Extent(_COUNT, 2_500_000, (240, 320), "mpeg4", fps=25.0),
 )
 _LIST_NAME = re.compile(r"classInd\.txt|(train|test)list0[123]\.txt")
@@ -39,7 +39,7 @@ _LISTS = Archive(
     ),
     Pin(113_943, "5c0d1a53b8ed364a2ac830a73f405e51bece7d98ce1254fd19ed4a36b224bd27"),
 )
-#: the authors' rar; the zip of the THUMOS challenge, which has the same in one folder; a third party's zip
+#: The authors' rar, the THUMOS challenge's zip with all videos in one folder, and a third party's zip.
 _VIDEOS: Part = (
     Archive(
         "UCF101.rar",
@@ -66,7 +66,7 @@ _NAME = re.compile(r"(?P<label>[^/]+)/v_\w+_(?P<group>g\d+)_c\d+")
 
 
 def list_videos(settings: Ucf101Dataset) -> list[Video]:
-    """Every video that an official list names.
+    """Return every video that an official list names.
 
     Raises:
         DatasetError: when a list is missing or has a line of another form.
@@ -89,7 +89,8 @@ def list_videos(settings: Ucf101Dataset) -> list[Video]:
                 )
             if name not in videos:
                 label, group = match.groups()
-                file, roles = settings.videos / name, dict.fromkeys(SPLITS, UNUSED)
+                file = settings.videos / name
+                roles = dict.fromkeys(SPLITS, UNUSED)
                 videos[name] = Video(name.removesuffix(".avi"), file, label, f"{label}_{group}", roles)
             videos[name].splits[split] = role
     if settings.any_case:
