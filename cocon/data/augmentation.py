@@ -17,18 +17,18 @@ from cocon.machine.threads import parallel_map
 from cocon.registry.views import VIEWS, view_named
 
 log = logging.getLogger(__name__)
-#: from clips (``uint8`` (B, T, C, H, W)), their view, random numbers and blocks to network input
+#: A function with the signature of :func:`by_operations`, which turns stored clips into network input.
 Augment = Callable[[Tensor, str, Mapping[str, Tensor], Clip], Tensor]
-#: of values that are of size 1, by rounding
-_APART = 1e-3
-#: parts of red, green and blue (ITU-R BT.601)
+#: Largest difference between two implementations that counts as rounding, for values of about 1.
+_TOLERANCE = 1e-3
+#: Weights of red, green and blue in the luma (ITU-R BT.601).
 LUMA = (0.299, 0.587, 0.114)
-#: share of the measures of an observed view that a block lacks
+#: Dropout rate for the measures of tracks and sensors, drawn per block.
 _DROPPED_MEASURES = 0.2
 
 
 def to_network_input(x_u8_BTCHW: Tensor, view: str, clip: Clip) -> Tensor:
-    """Stored frames to network input, without augmentation.
+    """Convert stored frames to network input, without augmentation.
 
     Args:
         x_u8_BTCHW: ``uint8`` clips of one view.
@@ -44,17 +44,23 @@ def to_network_input(x_u8_BTCHW: Tensor, view: str, clip: Clip) -> Tensor:
 
 
 def unit_range(x_u8_BTCHW: Tensor) -> Tensor:
-    """``uint8`` to ``float32`` in [0, 1]."""
+    """Convert ``uint8`` to ``float32`` in [0, 1]."""
     return x_u8_BTCHW.to(torch.float32).div_(255)
 
 
 def normalise(x_BTCHW: Tensor, view: str, clip: Clip) -> Tensor:
-    """Values in [0, 1] (they are overwritten) to network input (B, N, C, K, H, W), shifted and scaled.
+    """Standardise clips and return them as network input (B, N, C, K, H, W).
 
     In memory the channels come last, the fastest layout for 3D convolutions on a CPU and with half precision;
     the shape has the usual order.
+
+    Args:
+        x_BTCHW: clips with values in [0, 1]; they are overwritten.
+        view: name of the view, which determines the mean and the standard deviation.
+        clip: number of blocks N and frames per block K.
     """
-    mean, std = VIEWS[view].mean, VIEWS[view].std
+    mean = VIEWS[view].mean
+    std = VIEWS[view].std
     if any(mean):
         x_BTCHW.sub_(constant(mean, x_BTCHW.device, x_BTCHW.dtype).view(-1, 1, 1))
     if set(std) != {1.0}:
@@ -66,10 +72,10 @@ def normalise(x_BTCHW: Tensor, view: str, clip: Clip) -> Tensor:
 
 def mirror(x_BTCHW: Tensor, view: str) -> Tensor:
     """Mirror clips in [0, 1] horizontally: flow's u changes sign, left and right joints are swapped."""
-    known = VIEWS[view]
+    view_info = VIEWS[view]
     x_BTCHW = _reversed(x_BTCHW, view)
-    for channel in known.negated:
-        x_BTCHW[:, :, channel] = 2 * known.zero / 255 - x_BTCHW[:, :, channel]
+    for channel in view_info.negated:
+        x_BTCHW[:, :, channel] = 2 * view_info.zero / 255 - x_BTCHW[:, :, channel]
     return x_BTCHW
 
 
@@ -84,31 +90,33 @@ def mirror_some(x_u8_BTCHW: Tensor, flipped_B: Tensor, view: str) -> Tensor:
         flipped_B: which clips, on the same device.
         view: name of the view.
     """
-    known = VIEWS[view]
+    view_info = VIEWS[view]
     if x_u8_BTCHW.device.type == "cpu":
         x_BTCHW = unit_range(x_u8_BTCHW)
         for clip in flipped_B.nonzero().flatten().tolist():
             x_BTCHW[clip] = mirror(x_BTCHW[clip, None], view)[0]
         return x_BTCHW
     flipped_B1111 = flipped_B.view(-1, 1, 1, 1, 1)
-    # of bytes: a quarter of the memory
+    # Selecting bytes needs a quarter of the memory that selecting floats would.
     x_BTCHW = unit_range(torch.where(flipped_B1111, _reversed(x_u8_BTCHW, view), x_u8_BTCHW))
-    for channel in known.negated:
+    for channel in view_info.negated:
         x_BTHW = x_BTCHW[:, :, channel]
-        x_BTHW.copy_(torch.where(flipped_B1111[:, 0], 2 * known.zero / 255 - x_BTHW, x_BTHW))
+        x_BTHW.copy_(torch.where(flipped_B1111[:, 0], 2 * view_info.zero / 255 - x_BTHW, x_BTHW))
     return x_BTCHW
 
 
 def _reversed(x_BTCHW: Tensor, view: str) -> Tensor:
-    """A copy of clips with the columns in reverse order and left and right joints swapped."""
-    order = VIEWS[view].mirrored
-    if not order:
+    """Return a copy of clips with the columns in reverse order and left and right joints swapped."""
+    channel_order = VIEWS[view].mirrored
+    if not channel_order:
         return x_BTCHW.flip(-1)
     # With the channels last in memory, as clips come, a row is one run of width * C values.
     x_BTHWC = x_BTCHW.movedim(2, -1)
     width, channels = map(int, x_BTHWC.shape[3:])  # while tracing, sizes are tensors
-    places = tuple(column * channels + channel for column in reversed(range(width)) for channel in order)
-    rows = x_BTHWC.reshape(-1, len(places)).index_select(1, constant(places, x_BTCHW.device, torch.int64))
+    indices = tuple(
+        column * channels + channel for column in reversed(range(width)) for channel in channel_order
+    )
+    rows = x_BTHWC.reshape(-1, len(indices)).index_select(1, constant(indices, x_BTCHW.device, torch.int64))
     return rows.view(x_BTHWC.shape).movedim(-1, 2)
 
 
@@ -145,10 +153,12 @@ class Augmenter:
         for view, x in views.items():
             draws = self._draw(len(x), x.shape[1], view, generator)
             drawn |= {(view, name): values for name, values in draws.items()}
-        there = sent_together(drawn, device)
+        drawn_on_device = sent_together(drawn, device)
 
         def augmented(view: str, x: Tensor) -> Tensor:
-            draws = {name: values for (of, name), values in there.items() if of == view}
+            draws = {
+                name: values for (drawn_for, name), values in drawn_on_device.items() if drawn_for == view
+            }
             x = x.to(device, non_blocking=True)
             if view_named(view).is_observed:
                 return to_network_input(x * draws["kept"].view(*x.shape[:2], 1, -1), view, self.clip)
@@ -157,41 +167,54 @@ class Augmenter:
         return dict(zip(views, parallel_map(augmented, views, views.values()), strict=True))
 
     def _draw(self, clips: int, frames: int, view: str, generator: torch.Generator) -> dict[str, Tensor]:
-        """The random numbers for one view of a batch: a float32 per clip or frame and kind, on the CPU."""
-        settings, count = self.settings, clips * frames
+        """Draw the random numbers for one view of a batch, on the CPU.
+
+        The result has a flat float32 tensor for each kind of augmentation: flips have one value per clip,
+        colour changes one per frame, and dropout one per block and measure.
+        """
+        settings = self.settings
+        count = clips * frames
         draws: dict[str, Tensor] = {}
-        if (entry := view_named(view)).is_observed:
-            kept = torch.rand(count * entry.channels, generator=generator) >= _DROPPED_MEASURES
+        view_info = view_named(view)
+        if view_info.is_observed:
+            kept = torch.rand(count * view_info.channels, generator=generator) >= _DROPPED_MEASURES
             return {"kept": kept / (1 - _DROPPED_MEASURES)}
-        if flip := settings.flips[view]:
-            draws["flipped"] = torch.rand(clips, generator=generator) < flip
+        if flip_probability := settings.flips[view]:
+            draws["flipped"] = torch.rand(clips, generator=generator) < flip_probability
         if VIEWS[view].content == "photograph":
 
-            def spread(strength: float) -> Tensor:
+            def random_shifts(strength: float) -> Tensor:
                 return (2 * torch.rand(count, generator=generator) - 1) * strength
 
-            def factors(strength: float) -> Tensor:
-                return (1 + spread(strength)).clamp_min(0)
+            def random_factors(strength: float) -> Tensor:
+                return (1 + random_shifts(strength)).clamp_min(0)
 
-            grey_F = draws["grey"] = torch.rand(count, generator=generator) < settings.grey
+            grey_F = torch.rand(count, generator=generator) < settings.grey
+            draws["grey"] = grey_F
             if grey_F.any():
                 draws["channel"] = torch.randint(3, (count,), generator=generator)
             if settings.brightness:
-                draws["brightness"] = factors(settings.brightness)
+                draws["brightness"] = random_factors(settings.brightness)
             if settings.contrast:
-                draws["contrast"] = factors(settings.contrast)
+                draws["contrast"] = random_factors(settings.contrast)
             if not grey_F.all():  # a grey frame has neither saturation nor hue
                 if settings.saturation:
-                    draws["saturation"] = factors(settings.saturation)
+                    draws["saturation"] = random_factors(settings.saturation)
                 if settings.hue:
-                    draws["hue"] = spread(settings.hue)
+                    draws["hue"] = random_shifts(settings.hue)
         return {name: values.float() for name, values in draws.items()}
 
 
 def by_operations(x_u8_BTCHW: Tensor, view: str, draws: Mapping[str, Tensor], clip: Clip) -> Tensor:
-    """Clips augmented with these random numbers, as network input.
+    """Augment clips with plain torch operations and return network input (B, N, C, K, H, W).
 
-    In operations of torch; :func:`cocon.data.augmentation_kernels.augment` is the same in a few kernels.
+    :func:`cocon.data.augmentation_kernels.augment` computes the same in fused kernels.
+
+    Args:
+        x_u8_BTCHW: ``uint8`` clips of one view.
+        view: name of the view.
+        draws: random numbers from :class:`Augmenter`, by kind of augmentation.
+        clip: number of blocks N and frames per block K.
     """
     if "flipped" in draws:
         x_BTCHW = mirror_some(x_u8_BTCHW, draws["flipped"] > 0, view)
@@ -204,7 +227,10 @@ def by_operations(x_u8_BTCHW: Tensor, view: str, draws: Mapping[str, Tensor], cl
 
 @functools.cache
 def way_on(device: torch.device) -> Augment:
-    """The kernels on a GPU, if they run there with correct results; else operations, on a GPU with a warning.
+    """Return the function that augments clips on this device.
+
+    A GPU uses the fused kernels if they run there and give correct results, and otherwise falls back to
+    :func:`by_operations` with a warning. Other devices always use :func:`by_operations`.
 
     Triton comes with torch where there is a GPU, but it needs a C compiler and a GPU that it supports.
     """
@@ -224,49 +250,51 @@ def way_on(device: torch.device) -> Augment:
 
 
 def check(way: Augment, device: torch.device) -> None:
-    """Compare a way to augment with operations of torch, on small clips of every view.
+    """Compare an augmenting function with :func:`by_operations`, on small clips of every view.
 
     Raises:
         ArithmeticError: the results differ.
     """
     clip = Clip(blocks=2, frames_per_block=2, predicted_blocks=1)
-    everything = Augmentation(**{f"{view}_flip": 0.5 for view in VIEWS}, grey=0.5)
+    with_flips = Augmentation(**{f"{view}_flip": 0.5 for view in VIEWS}, grey=0.5)
     generator = torch.Generator().manual_seed(0)
-    # Flips are compiled into the kernels, so those without any are other kernels.
-    unflipped = Augmentation(**{f"{view}_flip": 0.0 for view in VIEWS}, grey=0.5)
-    for settings, (view, known) in itertools.product((everything, unflipped), VIEWS.items()):
-        x_u8 = torch.randint(256, (4, 4, known.channels, 9, 11), dtype=torch.uint8, generator=generator)
+    # Flips are compiled into the kernels, so the kernels without flips need a check of their own.
+    without_flips = Augmentation(**{f"{view}_flip": 0.0 for view in VIEWS}, grey=0.5)
+    for settings, (view, view_info) in itertools.product((with_flips, without_flips), VIEWS.items()):
+        x_u8 = torch.randint(256, (4, 4, view_info.channels, 9, 11), dtype=torch.uint8, generator=generator)
         drawn = Augmenter(settings, clip)._draw(4, 4, view, generator)
         draws = {name: values.to(device) for name, values in drawn.items()}
-        found, wanted = (each(x_u8.to(device), view, draws, clip) for each in (way, by_operations))
-        apart = float((found - wanted).abs().max())
-        if not apart < _APART:  # also true for NaN
-            raise ArithmeticError(f"the view {view} is {apart:.3g} away from the correct values")
+        actual = way(x_u8.to(device), view, draws, clip)
+        expected = by_operations(x_u8.to(device), view, draws, clip)
+        difference = float((actual - expected).abs().max())
+        if not difference < _TOLERANCE:  # also true for NaN
+            raise ArithmeticError(f"the view {view} is {difference:.3g} away from the correct values")
 
 
 def _recoloured(x_FCHW: Tensor, draws: Mapping[str, Tensor]) -> Tensor:
-    """Frames in [0, 1] (they may be overwritten) with the drawn colours."""
+    """Apply the drawn colour changes to frames in [0, 1], which may be overwritten."""
     grey_F = draws["grey"] > 0
     if "channel" in draws:
         index_F111 = draws["channel"].long().view(-1, 1, 1, 1)
-        one_F1HW = x_FCHW.gather(1, index_F111.expand(-1, 1, *x_FCHW.shape[2:]))
-        x_FCHW = torch.where(grey_F.view(-1, 1, 1, 1), one_F1HW, x_FCHW)
+        channel_F1HW = x_FCHW.gather(1, index_F111.expand(-1, 1, *x_FCHW.shape[2:]))
+        x_FCHW = torch.where(grey_F.view(-1, 1, 1, 1), channel_F1HW, x_FCHW)
     if "brightness" in draws:
         x_FCHW = adjust_brightness(x_FCHW, draws["brightness"])
     if "contrast" in draws:
         x_FCHW = adjust_contrast(x_FCHW, draws["contrast"])
-    turned = {name: values for name, values in draws.items() if name in ("saturation", "hue")}
-    if not turned:
+    chroma_draws = {name: values for name, values in draws.items() if name in ("saturation", "hue")}
+    if not chroma_draws:
         return x_FCHW
     if x_FCHW.device.type != "cpu":  # grey stays grey, up to rounding
-        return _saturated(x_FCHW, turned)
+        return _saturated(x_FCHW, chroma_draws)
     coloured = (~grey_F).nonzero().squeeze(1)  # saves time on a CPU
-    turned = {name: values[coloured] for name, values in turned.items()}
-    x_FCHW[coloured] = _saturated(x_FCHW[coloured], turned)
+    chroma_draws = {name: values[coloured] for name, values in chroma_draws.items()}
+    x_FCHW[coloured] = _saturated(x_FCHW[coloured], chroma_draws)
     return x_FCHW
 
 
 def _saturated(x_FCHW: Tensor, draws: Mapping[str, Tensor]) -> Tensor:
+    """Apply the drawn changes of saturation and hue."""
     if "saturation" in draws:
         x_FCHW = adjust_saturation(x_FCHW, draws["saturation"])
     if "hue" in draws:
@@ -274,12 +302,12 @@ def _saturated(x_FCHW: Tensor, draws: Mapping[str, Tensor]) -> Tensor:
     return x_FCHW
 
 
-# The four below take F frames of rgb in [0, 1] and a strength per frame. They work in place where they can:
-# the data are large, and on a CPU every pass over them counts.
+# The four functions below take F rgb frames in [0, 1] and a strength per frame. They work in place where
+# they can: the data are large, and on a CPU every pass over them counts.
 
 
 def adjust_brightness(x_FCHW: Tensor, factor_F: Tensor) -> Tensor:
-    """Multiply by a factor."""
+    """Multiply each frame by its factor, and clamp it to [0, 1]."""
     return x_FCHW.mul_(_per_frame(factor_F)).clamp_(0, 1)
 
 

@@ -2,6 +2,10 @@
 
 Single operations of torch read and write a batch of rgb about 66 times as float32. Here its bytes are read
 twice, and what the network gets is written once. Importing this imports Triton.
+
+In the kernels, ``of_clip``, ``of_frame``, ``of_row``, ``of_column`` and ``of_channel`` are the strides of the
+source, ``size`` is the number of pixels in a frame, ``here`` holds pointers to pixels, and ``there`` is the
+mask of the positions that lie inside the frame. ``_photograph`` handles rgb, and ``_plain`` the other views.
 """
 
 from __future__ import annotations
@@ -18,11 +22,11 @@ from cocon.config.schema import Clip
 from cocon.machine.host_to_device import constant
 from cocon.registry.views import VIEWS
 
-#: as in augmentation.py, which imports this module and compares the results before their first use
+#: Luma weights, repeated from augmentation.py, which imports this module and checks that the results agree.
 LUMA = (0.299, 0.587, 0.114)
-#: pixels, or values, of a program
+#: Number of pixels, or single values, that one Triton program handles at a time.
 _BLOCK = 1024
-#: compiled once for any size and layout
+#: Options of ``triton.jit`` that compile a kernel once for all sizes and memory layouts.
 _ANY: dict[str, Any] = {
     "do_not_specialize": [
         "frames", "width", "size", "of_clip", "of_frame", "of_row", "of_column", "of_channel", "zero",
@@ -162,44 +166,52 @@ def _plain(
 
 
 def augment(x_u8_BTCHW: Tensor, view: str, draws: Mapping[str, Tensor], clip: Clip) -> Tensor:
-    """Clips augmented with these random numbers, as network input.
+    """Augment clips with the given random numbers and return them as network input.
 
     Args:
         x_u8_BTCHW: ``uint8`` clips, in any layout.
         view: name of the view.
-        draws: per clip ``flipped``, per frame the others, see :class:`cocon.data.augmentation.Augmenter`.
+        draws: random numbers from :class:`cocon.data.augmentation.Augmenter`; ``flipped`` has one per clip,
+            and the other kinds one per frame.
         clip: number of blocks and frames per block.
 
     Returns:
         ``float32`` (B, N, C, K, H, W), its channels last in memory.
     """
-    known, device = VIEWS[view], x_u8_BTCHW.device
+    view_info = VIEWS[view]
+    device = x_u8_BTCHW.device
     clips, frames, channels, height, width = x_u8_BTCHW.shape
     size = height * width
     target = torch.empty(clips, frames, height, width, channels, device=device)
-    of_clip, of_frame, of_channel, of_row, of_column = x_u8_BTCHW.stride()
-    layout = frames, width, size, of_clip, of_frame, of_row, of_column, of_channel
-    scale = tuple(constant(values, device, torch.float32) for values in (known.mean, known.std))
-    none = scale[0]  # in the place of what is not read
-    if known.content == "photograph":
-        grey, channel = draws.get("grey", none), draws.get("channel", none)
-        chosen = {"GREY": "channel" in draws, "BRIGHTNESS": "brightness" in draws}
-        first = grey, channel, draws.get("brightness", none)
-        rest = (draws.get(name, none) for name in ("contrast", "saturation", "hue"))
-        means = torch.empty(clips * frames, device=device)
+    clip_stride, frame_stride, channel_stride, row_stride, column_stride = x_u8_BTCHW.stride()
+    layout = frames, width, size, clip_stride, frame_stride, row_stride, column_stride, channel_stride
+    mean_and_std = tuple(
+        constant(values, device, torch.float32) for values in (view_info.mean, view_info.std)
+    )
+    unused = mean_and_std[0]  # stands in for the arguments that a kernel does not read
+    if view_info.content == "photograph":
+        grey = draws.get("grey", unused)
+        channel = draws.get("channel", unused)
+        # Grey and brightness come before the contrast, so the mean luma depends on them.
+        early_flags = {"GREY": "channel" in draws, "BRIGHTNESS": "brightness" in draws}
+        early_draws = grey, channel, draws.get("brightness", unused)
+        late_draws = (draws.get(name, unused) for name in ("contrast", "saturation", "hue"))
+        mean_lumas = torch.empty(clips * frames, device=device)
         if "contrast" in draws:
-            _mean_luma[(clips * frames,)](x_u8_BTCHW, means, *first, *layout, *LUMA, **chosen, BLOCK=_BLOCK)
+            _mean_luma[(clips * frames,)](
+                x_u8_BTCHW, mean_lumas, *early_draws, *layout, *LUMA, **early_flags, BLOCK=_BLOCK
+            )
         _photograph[clips * frames, triton.cdiv(size, _BLOCK)](
-            x_u8_BTCHW, target, means, draws.get("flipped", none), *first, *rest, *scale, *layout, *LUMA,
-            FLIP="flipped" in draws, **chosen, CONTRAST="contrast" in draws, SATURATION="saturation" in draws,
-            HUE="hue" in draws, BLOCK=_BLOCK,
+            x_u8_BTCHW, target, mean_lumas, draws.get("flipped", unused), *early_draws, *late_draws,
+            *mean_and_std, *layout, *LUMA, FLIP="flipped" in draws, **early_flags,
+            CONTRAST="contrast" in draws, SATURATION="saturation" in draws, HUE="hue" in draws, BLOCK=_BLOCK,
         )  # fmt: skip
     else:
-        order = constant(tuple(known.mirrored or range(channels)), device, torch.int32)
-        negated = tuple(float(number in known.negated) for number in range(channels))
+        order = constant(tuple(view_info.mirrored or range(channels)), device, torch.int32)
+        negated = tuple(float(number in view_info.negated) for number in range(channels))
         _plain[clips * frames, triton.cdiv(size * channels, _BLOCK)](
-            x_u8_BTCHW, target, draws.get("flipped", none), order, constant(negated, device, torch.float32),
-            *scale, *layout, known.zero, CHANNELS=channels, FLIP="flipped" in draws, BLOCK=_BLOCK,
+            x_u8_BTCHW, target, draws.get("flipped", unused), order, constant(negated, device, torch.float32),
+            *mean_and_std, *layout, view_info.zero, CHANNELS=channels, FLIP="flipped" in draws, BLOCK=_BLOCK,
         )  # fmt: skip
     result: Tensor = target.unflatten(1, (clip.blocks, clip.frames_per_block)).permute(0, 1, 5, 2, 3, 4)
     return result

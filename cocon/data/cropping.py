@@ -1,4 +1,4 @@
-"""Where in a frame a crop lies."""
+"""Places crops within a frame."""
 
 import math
 from collections.abc import Sequence
@@ -9,7 +9,7 @@ import numpy as np
 from cocon.config.schema import Clip
 from cocon.errors import ConfigError
 
-#: of a crop, down and across: (0, 0) is the upper left one, (1, 1) the lower right one
+#: Relative position of a crop (vertical, horizontal): (0, 0) is the upper left, (1, 1) the lower right.
 Position = Sequence[float] | np.ndarray
 
 
@@ -23,18 +23,24 @@ class Crop:
     width: int
 
     def of(self, frames_THWC: np.ndarray) -> np.ndarray:
-        """The view of ``frames_THWC`` inside the rectangle, (T, height, width, C)."""
+        """Return the part of the frames inside the rectangle, (T, height, width, C), without copying."""
         return frames_THWC[:, self.top : self.top + self.height, self.left : self.left + self.width]
 
 
 def crop_size(clip: Clip, view: str) -> int:
-    """Side of the crop of a view, px; 1 of a view that is no picture."""
+    """Return the side of a view's crop in px, or 1 if the view has no pictures."""
     crops: dict[str, int] = dict(clip.crop.items())
     return crops.get(view, 1)
 
 
 def crop_at(height: int, width: int, size: int, position: Position) -> Crop:
-    """The square crop at a position.
+    """Return the square crop at a relative position.
+
+    Args:
+        height: height of the frames, px.
+        width: width of the frames, px.
+        size: side of the crop, px.
+        position: where the crop lies, see :data:`Position`.
 
     Raises:
         ConfigError: when the frames are smaller than the crop.
@@ -48,9 +54,16 @@ def crop_at(height: int, width: int, size: int, position: Position) -> Crop:
 
 
 def resized_crop_at(height: int, width: int, position: Position, area: float, aspect: float) -> Crop:
-    """The crop of a part of the frame's area and with an aspect width / height, as far as the frame allows.
+    """Return a crop with the given area and aspect ratio, as far as the frame allows.
 
     It is meant to be scaled to a square, see :func:`cocon.data.clips.scaled`.
+
+    Args:
+        height: height of the frames, px.
+        width: width of the frames, px.
+        position: where the crop lies, see :data:`Position`.
+        area: fraction of the frame's area.
+        aspect: width / height of the crop.
     """
     pixels = area * height * width
     crop_height = min(height, max(1, round(math.sqrt(pixels / aspect))))
@@ -59,14 +72,17 @@ def resized_crop_at(height: int, width: int, position: Position, area: float, as
 
 
 def _placed(height: int, width: int, size: tuple[int, int], position: Position) -> Crop:
-    rooms = height - size[0], width - size[1]
-    top, left = (min(int(part * (room + 1)), room) for part, room in zip(position, rooms, strict=True))
+    """Return the crop of ``size`` (height, width) at a relative position in the frame."""
+    margins = height - size[0], width - size[1]
+    top, left = (
+        min(int(fraction * (margin + 1)), margin) for fraction, margin in zip(position, margins, strict=True)
+    )
     return Crop(top, left, *size)
 
 
 def centre_crop(height: int, width: int, size: int) -> Crop:
-    """The square crop in the middle."""
-    crop_at(height, width, size, (0.0, 0.0))
+    """Return the square crop of ``size`` px in the middle of a frame of ``height`` x ``width`` px."""
+    crop_at(height, width, size, (0.0, 0.0))  # raises a ConfigError if the crop does not fit
     return Crop((height - size) // 2, (width - size) // 2, size, size)
 
 

@@ -22,13 +22,14 @@ _MARGIN = 1.4
 _SMALLEST = 0.27
 #: a person who is less prominent than this fraction of a frame's main person is a bystander
 _BYSTANDER = 0.6
-#: with persons in fewer of a clip's frames, they are probably false detections
-_FOUND_IN = 0.25
-#: stored px of a mask that a box may shrink to, where that is less: a small subject is stored finely
+#: persons who appear in less than this fraction of a clip's frames are probably false detections
+_MIN_PRESENCE = 0.25
+#: a box around masks may always shrink to this side, px, because a small subject is stored at a high
+#: resolution
 _SMALLEST_PX = 36
-#: shards of a followed view, by those beside them: their tables are read once
-_BESIDE: WeakKeyDictionary[ShardSet, dict[str, ShardSet]] = WeakKeyDictionary()
-#: by video, the :func:`bounds` of the masks that were read so far, -1 for others: clips overlap
+#: cache of :func:`shards_of_box`, so that the tables of the followed view are read once
+_FOLLOWED_SHARDS: WeakKeyDictionary[ShardSet, dict[str, ShardSet]] = WeakKeyDictionary()
+#: cache of each video's mask :func:`bounds`, because clips overlap; -1 marks a frame not yet read
 _BOUNDS: WeakKeyDictionary[ShardSet, dict[str, np.ndarray]] = WeakKeyDictionary()
 
 
@@ -42,70 +43,74 @@ class Box(NamedTuple):
 
 
 def prominence(points_PJ3: np.ndarray) -> np.ndarray:
-    """How large and how certain each person of a frame is, (P,); keypoints are x, y and score."""
+    """Score each person of a frame by size and confidence, (P,); keypoints are x, y and score."""
     size_P = np.linalg.norm(points_PJ3[:, :, :2].std(1), axis=1)
     return np.asarray(points_PJ3[:, :, 2].mean(1) * np.sqrt(size_P))
 
 
 def box_around(keypoints: Sequence[np.ndarray], aspect: float, slack: float = 1.0) -> Box:
-    """A square around the main persons of a clip, cut to the frame; the whole frame if there is nobody.
+    """Return a square around a clip's main persons, cut to the frame; the whole frame if there is nobody.
 
     Args:
         keypoints: per frame (P, 17, 3): x and y as fractions of the frame, and the score.
         aspect: width / height of the frames.
         slack: factor by which the square is larger.
     """
-    size_2, found = np.array([aspect, 1.0]), []
+    size_2 = np.array([aspect, 1.0])
+    main_points = []
     for points_PJ3 in keypoints:
         if len(points_PJ3):
             if len(points_PJ3) > 1:
                 prominence_P = prominence(points_PJ3 * [aspect, 1, 1])
                 points_PJ3 = points_PJ3[prominence_P >= _BYSTANDER * prominence_P.max()]
-            found.append(points_PJ3.reshape(-1, 3))
-    if not found or len(found) < _FOUND_IN * len(keypoints):
+            main_points.append(points_PJ3.reshape(-1, 3))
+    if not main_points or len(main_points) < _MIN_PRESENCE * len(keypoints):
         return Box()
-    points_N3 = np.concatenate(found) * [aspect, 1, 1]
-    certain_N2 = points_N3[points_N3[:, 2] >= _quantile(points_N3[:, 2], 0.25), :2]
-    low_2, high_2 = _quantile(certain_N2, 0.02), _quantile(certain_N2, 0.98)
+    points_N3 = np.concatenate(main_points) * [aspect, 1, 1]
+    confident_N2 = points_N3[points_N3[:, 2] >= _quantile(points_N3[:, 2], 0.25), :2]
+    low_2 = _quantile(confident_N2, 0.02)
+    high_2 = _quantile(confident_N2, 0.98)
     return _square(low_2, high_2, size_2, _SMALLEST * size_2.min(), slack)
 
 
 def _quantile(x_N: np.ndarray, share: float) -> np.ndarray:
-    """As ``np.quantile`` along the first axis, which takes many times as long for so few values."""
-    ordered_N, place = np.sort(x_N, axis=0), share * (len(x_N) - 1)
-    below, above = ordered_N[math.floor(place)], ordered_N[math.ceil(place)]
-    return np.asarray(below + (above - below) * (place % 1))
+    """Return a quantile along the first axis; ``np.quantile`` is many times slower for so few values."""
+    ordered_N = np.sort(x_N, axis=0)
+    position = share * (len(x_N) - 1)
+    below = ordered_N[math.floor(position)]
+    above = ordered_N[math.ceil(position)]
+    return np.asarray(below + (above - below) * (position % 1))
 
 
 def bounds(masks_THW: np.ndarray) -> np.ndarray:
-    """Left, top, width and height of what each ``uint8`` mask shows, px, (T, 4); zeros for an empty one."""
+    """Return left, top, width and height of each ``uint8`` mask in px, (T, 4); zeros for an empty mask."""
     return np.array([cv2.boundingRect((mask_HW > 127).view(np.uint8)) for mask_HW in masks_THW])
 
 
 def box_around_masks(
     bounds_T4: np.ndarray, width: int, height: int, slack: float = 1.0, zoom: float = 1.0
 ) -> Box:
-    """A square around what the masks of a clip show, cut to the frame; the whole frame if they are empty.
+    """Return a square around the masks of a clip, cut to the frame; the whole frame if they are empty.
 
     Args:
         bounds_T4: see :func:`bounds`.
-        width: of the masks, px.
-        height: of the masks, px.
+        width: width of the masks, px.
+        height: height of the masks, px.
         slack: factor by which the square is larger.
         zoom: see :func:`zoom_of`.
     """
-    found_N4 = bounds_T4[bounds_T4[:, 2] > 0]
-    if not len(found_N4):
+    nonempty_N4 = bounds_T4[bounds_T4[:, 2] > 0]
+    if not len(nonempty_N4):
         return Box()
-    stray = len(found_N4) // 12  # a flash in one frame of a dozen does not widen the box
-    low_2 = np.sort(found_N4[:, :2], axis=0)[stray]
-    high_2 = np.sort(found_N4[:, :2] + found_N4[:, 2:], axis=0)[-1 - stray]
+    outliers = len(nonempty_N4) // 12  # a flash in one frame of a dozen does not widen the box
+    low_2 = np.sort(nonempty_N4[:, :2], axis=0)[outliers]
+    high_2 = np.sort(nonempty_N4[:, :2] + nonempty_N4[:, 2:], axis=0)[-1 - outliers]
     smallest = min(_SMALLEST * min(width, height) / zoom, _SMALLEST_PX)
     return _square(low_2, high_2, np.array([width, height]), smallest, slack)
 
 
 def _square(low_2: np.ndarray, high_2: np.ndarray, size_2: np.ndarray, smallest: float, slack: float) -> Box:
-    """The box around two corners (x, y) in a frame of this width and height, all in one unit."""
+    """Return the box around two corners (x, y) in a frame of ``size_2`` (width, height), in one unit."""
     side = slack * max(_MARGIN * (high_2 - low_2).max(), smallest)
     sides_2 = np.minimum(side, size_2)
     corner_2 = np.clip((low_2 + high_2 - sides_2) / 2, 0, size_2 - sides_2)
@@ -115,12 +120,12 @@ def _square(low_2: np.ndarray, high_2: np.ndarray, size_2: np.ndarray, smallest:
 def box_of_clip(
     shards: ShardSet, video_id: str, indices: np.ndarray, slack: float = 1.0, follows: str = "pose"
 ) -> Box:
-    """The box around the subjects in these frames, see :func:`box_around` and :func:`box_around_masks`.
+    """Return the box around a clip's subjects, see :func:`box_around` and :func:`box_around_masks`.
 
     Args:
-        shards: of any view. Those of the followed view have the same names, in its folder beside theirs.
+        shards: the shards of any view, see :func:`shards_of_box`.
         video_id: the video.
-        indices: its frames.
+        indices: frame numbers of the clip.
         slack: factor by which the box is larger.
         follows: the view that shows the subjects, ``Clip.follows``; empty: the box is the whole frame.
 
@@ -135,32 +140,40 @@ def box_of_clip(
         return Box()
     if follows == "pose":
         return box_around(followed.keypoints(video_id, indices), info.width / info.height, slack)
-    known = _BOUNDS.setdefault(followed, {})
-    if video_id not in known:
-        known[video_id] = np.full((info.frames, 4), -1, np.int16)
-    bounds_F4 = known[video_id]
-    if len(new := indices[bounds_F4[indices, 0] < 0]):
-        bounds_F4[new] = bounds(followed.read(video_id, new)[..., 0])
+    bounds_by_video = _BOUNDS.setdefault(followed, {})
+    if video_id not in bounds_by_video:
+        bounds_by_video[video_id] = np.full((info.frames, 4), -1, np.int16)
+    bounds_F4 = bounds_by_video[video_id]
+    unread = indices[bounds_F4[indices, 0] < 0]
+    if len(unread):
+        bounds_F4[unread] = bounds(followed.read(video_id, unread)[..., 0])
     zoom = zoom_of(followed, video_id)
     return box_around_masks(bounds_F4[indices].astype(int), info.width, info.height, slack, zoom)
 
 
 def zoom_of(shards: ShardSet, video_id: str) -> float:
-    """How many times larger than usual a video is stored, to give its subject the size that a model knows."""
-    info, usual = shards.videos[video_id], shards.shards[0].parameters.get("short_side")
-    return min(info.height, info.width) / usual if usual else 1.0
+    """Return how many times larger than usual a video is stored.
+
+    A video is rescaled to give its subject the size that a model was trained on.
+    """
+    info = shards.videos[video_id]
+    usual_side = shards.shards[0].parameters.get("short_side")
+    return min(info.height, info.width) / usual_side if usual_side else 1.0
 
 
 def shards_of_box(shards: ShardSet, view: str) -> ShardSet:
-    """The shards of the view that crops follow; the given ones if it is their own, or empty.
+    """Return the shards of the view that crops follow.
+
+    They have the same file names as ``shards`` and lie in a sibling folder named after ``view``. If
+    ``view`` is empty or is the view of ``shards``, these are returned themselves.
 
     Raises:
         ShardError: they are missing.
     """
     if view in ("", shards.view):
         return shards
-    known = _BESIDE.setdefault(shards, {})
-    if view not in known:
+    shards_by_view = _FOLLOWED_SHARDS.setdefault(shards, {})
+    if view not in shards_by_view:
         paths = [shard.path.absolute().parent.with_name(view) / shard.path.name for shard in shards.shards]
         if missing := [path for path in paths if not path.exists()]:
             what = "the persons need their keypoints" if view == "pose" else "the subject need its masks"
@@ -168,8 +181,8 @@ def shards_of_box(shards: ShardSet, view: str) -> ShardSet:
                 f"crops that follow {what}, and there is no shard {missing[0]}",
                 f"extract the view {view} as well, or set clip.framing to whole",
             )
-        known[view] = ShardSet(paths)
-    return known[view]
+        shards_by_view[view] = ShardSet(paths)
+    return shards_by_view[view]
 
 
 def cut_frames(
@@ -180,14 +193,23 @@ def cut_frames(
     chosen: np.ndarray | slice = slice(None),
     zoom: float = 1.0,
 ) -> np.ndarray:
-    """The box of stored frames, or of the ``chosen`` ones, as ``uint8`` (T, side, side, C).
+    """Cut a box out of stored frames and resize it to ``uint8`` (T, side, side, C).
 
-    Flow grows with the box's enlargement: a movement looks the same whether the subject is near or far. In
-    frames that were stored with a ``zoom`` (:func:`zoom_of`) it has grown by that already.
+    Flow grows with the box's enlargement: a movement looks the same whether the subject is near or far.
+
+    Args:
+        frames_THWC: stored frames.
+        view: name of the view.
+        box: the part to cut out.
+        side: side of the result, px.
+        chosen: which frames to use; by default all.
+        zoom: factor by which the stored frames and their flow are already enlarged, see :func:`zoom_of`.
     """
     height, width, channels = frames_THWC.shape[1:]
-    rows, columns = max(1, round(box.height * height)), max(1, round(box.width * width))
-    top, left = min(round(box.top * height), height - rows), min(round(box.left * width), width - columns)
+    rows = max(1, round(box.height * height))
+    columns = max(1, round(box.width * width))
+    top = min(round(box.top * height), height - rows)
+    left = min(round(box.left * width), width - columns)
     method = cv2.INTER_AREA if min(rows, columns) > side else cv2.INTER_LINEAR
     part_THWC = frames_THWC[chosen, top : top + rows, left : left + columns]
     squares = [cv2.resize(frame, (side, side), interpolation=method) for frame in part_THWC]
@@ -201,7 +223,17 @@ def cut_frames(
 
 
 def draw_keypoints(shards: ShardSet, video_id: str, indices: np.ndarray, box: Box, side: int) -> np.ndarray:
-    """The heatmaps of a box, ``uint8`` (T, side, side, 17): as sharp however small the box is."""
+    """Render the keypoints in a box as heatmaps, ``uint8`` (T, side, side, 17).
+
+    They are rendered at the final size, so they stay sharp however small the box is.
+
+    Args:
+        shards: the shards of the pose view.
+        video_id: the video.
+        indices: the T frame numbers.
+        box: the part of the frame to render.
+        side: side of the result, px.
+    """
     keypoints = shards.keypoints(video_id, indices)
     points_NJ3 = (np.concatenate(keypoints) - [box.left, box.top, 0]) / [box.width, box.height, 1]
     sigma = shards.of_video(video_id).parameters["sigma"]

@@ -28,16 +28,22 @@ class FrameCache:
 
     def __init__(self, shards: dict[str, ShardSet], limit_bytes: int) -> None:
         self.shards = shards
-        self._limit_bytes, self._used_bytes = limit_bytes, 0
+        self._limit_bytes = limit_bytes
+        self._used_bytes = 0
         self._videos = {view: shard_set.videos for view, shard_set in shards.items()}
         self._frames: dict[tuple[str, str], np.ndarray] = {}
 
     def frames_of(self, view: str, video_id: str) -> int:
-        """Number of frames of a video."""
+        """Return the number of frames of a video."""
         return self._videos[view][video_id].frames
 
     def read(self, view: str, video_id: str, indices: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        """Decoded frames that contain the requested ones.
+        """Return decoded frames that include the requested ones.
+
+        Args:
+            view: name of the view.
+            video_id: the video.
+            indices: frame numbers, which may repeat.
 
         Returns:
             ``uint8`` frames (F, H, W, C), not to be written to, and for each of the ``indices`` its row.
@@ -46,11 +52,12 @@ class FrameCache:
         if key in self._frames:
             return self._frames[key], indices
         info = self._videos[view][video_id]
-        size = info.frames * info.height * info.width * VIEWS[view].channels
-        loading = sys.modules.get("torch.utils.data")  # without it, this is no worker of a loader
-        worker = loading and loading.get_worker_info()
-        if self._used_bytes + size <= self._limit_bytes // (worker.num_workers if worker else 1):
-            self._used_bytes += size
+        video_bytes = info.frames * info.height * info.width * VIEWS[view].channels
+        torch_data = sys.modules.get("torch.utils.data")  # always imported in a loader's worker
+        worker = torch_data and torch_data.get_worker_info()
+        worker_count = worker.num_workers if worker else 1
+        if self._used_bytes + video_bytes <= self._limit_bytes // worker_count:
+            self._used_bytes += video_bytes
             self._frames[key] = self.shards[view].read(video_id, np.arange(info.frames))
             return self._frames[key], indices
         needed, rows = np.unique(indices, return_inverse=True)
@@ -58,26 +65,27 @@ class FrameCache:
 
 
 class ClipReader:
-    """Reads what the crops of a clip are cut from: stored frames, or their box as squares.
+    """Reads the frames that a clip's crops are cut from: as stored, or with their box resized to a square.
 
     Args:
         shards: the shards by view.
-        clip: its framing and its crops.
+        clip: the framing and the crop sizes.
         cache_bytes: memory for decoded frames, see :class:`FrameCache`.
     """
 
     def __init__(self, shards: dict[str, ShardSet], clip: Clip, cache_bytes: int = 0) -> None:
-        self.shards, self.clip = shards, clip
+        self.shards = shards
+        self.clip = clip
         self._cache = FrameCache(shards, cache_bytes)
 
     def frames_of(self, view: str, video_id: str) -> int:
-        """Number of frames of a video."""
+        """Return the number of frames of a video."""
         return self._cache.frames_of(view, video_id)
 
     def read(
         self, video_id: str, indices: np.ndarray, slack: bool, framed: np.ndarray | None = None
     ) -> dict[str, tuple[np.ndarray, np.ndarray]]:
-        """By view what :meth:`FrameCache.read` returns.
+        """Return for each view the frames and their rows, as :meth:`FrameCache.read` does.
 
         Args:
             video_id: the video.
@@ -93,14 +101,15 @@ class ClipReader:
         factor = _SLACK if slack else 1.0
         needed, rows = np.unique(indices, return_inverse=True)
         followed = self.shards.get(self.clip.follows) or next(iter(self.shards.values()))
-        placing = needed if framed is None else np.unique(framed)
-        box, found = box_of_clip(followed, video_id, placing, factor, self.clip.follows), {}
+        box_frames = needed if framed is None else np.unique(framed)
+        box = box_of_clip(followed, video_id, box_frames, factor, self.clip.follows)
+        frames_by_view = {}
         for view, shards in self.shards.items():
             side = round(factor * crop_size(self.clip, view))
             if VIEWS[view].content == "heatmaps":
-                found[view] = draw_keypoints(shards, video_id, needed, box, side), rows
+                frames_by_view[view] = draw_keypoints(shards, video_id, needed, box, side), rows
             else:
-                frames_FHWC, places = self._cache.read(view, video_id, needed)
+                frames_FHWC, needed_rows = self._cache.read(view, video_id, needed)
                 zoom = zoom_of(shards, video_id) if self.clip.follows == "mask" else 1.0
-                found[view] = cut_frames(frames_FHWC, view, box, side, places, zoom), rows
-        return found
+                frames_by_view[view] = cut_frames(frames_FHWC, view, box, side, needed_rows, zoom), rows
+        return frames_by_view

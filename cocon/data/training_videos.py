@@ -13,8 +13,8 @@ from cocon.shards import ShardSet
 
 #: of the videos that select an epoch, at most one in this many is a held-out query
 _QUERY_SHARE = 4
-#: batches of videos; with more, the search for held-out videos takes too long
-_PLENTY = 100
+#: with videos for more batches than this, :func:`check_batches` skips the slow search for held-out groups
+_ENOUGH_BATCHES = 100
 
 
 @dataclass(frozen=True)
@@ -86,7 +86,7 @@ class BestEpochVideos:
 
 
 def choosing_videos(videos: Sequence[Video], selection: Selection, count: int, seed: int) -> BestEpochVideos:
-    """At most ``count`` labelled training videos, chosen by a hash of their names.
+    """Pick at most ``count`` labelled videos for selecting the best epoch, by a hash of their ids.
 
     No label of a video that is a test video in any split of the manifest is used. Queries are the videos
     held out for validation, at most a quarter of all; if none of them is usable, all videos. A video whose
@@ -95,36 +95,45 @@ def choosing_videos(videos: Sequence[Video], selection: Selection, count: int, s
     Args:
         videos: the manifest.
         selection: what is trained on and what is held out.
-        count: how many.
-        seed: decides which.
+        count: largest number of videos to pick.
+        seed: decides which videos are picked.
 
     Raises:
         DatasetError: there are fewer than two classes, or every class is in one group only.
     """
     usable = {*selection.train, *selection.validation}
-    labelled = {v.id: v for v in videos if v.id in usable and v.label and TEST not in v.splits.values()}
+    labelled = {
+        video.id: video
+        for video in videos
+        if video.id in usable and video.label and TEST not in video.splits.values()
+    }
     ids = sorted_by_hash(labelled, str(seed))
     held_out = set(selection.validation)
-    queries = [name for name in ids if name in held_out][: max(1, count // _QUERY_SHARE)]
-    chosen = queries + [name for name in ids if name not in held_out][: count - len(queries)]
-    groups_of: dict[str, set[str]] = {}
+    held_out_ids = [name for name in ids if name in held_out]
+    training_ids = [name for name in ids if name not in held_out]
+    queries = held_out_ids[: max(1, count // _QUERY_SHARE)]
+    chosen = queries + training_ids[: count - len(queries)]
+    groups_by_label: dict[str, set[str]] = {}
     for name in chosen:
-        groups_of.setdefault(labelled[name].label, set()).add(group_of(labelled[name]))
-    found = {name for name in chosen if len(groups_of[labelled[name].label]) > 1}
-    groups = sorted(set().union(*groups_of.values()))
-    if len(groups_of) < 2 or not found:
+        groups_by_label.setdefault(labelled[name].label, set()).add(group_of(labelled[name]))
+    possible_queries = {name for name in chosen if len(groups_by_label[labelled[name].label]) > 1}
+    groups = sorted(set().union(*groups_by_label.values()))
+    if len(groups_by_label) < 2 or not possible_queries:
         raise DatasetError(
             "best_by: probe needs labelled training videos of two classes or more, and a class with videos "
-            f"of two groups; there are {len(chosen)} labelled ones, of {len(groups_of)} classes and "
+            f"of two groups; there are {len(chosen)} labelled ones, of {len(groups_by_label)} classes and "
             f"{len(groups)} groups (videos that are tested in any split do not count)",
             "set pretraining.best_by to validation_loss, or result to last, or label training videos",
         )
-    class_numbers = {label: number for number, label in enumerate(sorted(groups_of))}
+    class_numbers = {label: number for number, label in enumerate(sorted(groups_by_label))}
     group_numbers = {name: number for number, name in enumerate(groups)}
+    queries = [name for name in queries if name in possible_queries]
+    if not queries:
+        queries = [name for name in chosen if name in possible_queries]
     return BestEpochVideos(
-        {name: class_numbers[labelled[name].label] for name in chosen},
-        {name: group_numbers[group_of(labelled[name])] for name in chosen},
-        [name for name in queries if name in found] or [name for name in chosen if name in found],
+        labels={name: class_numbers[labelled[name].label] for name in chosen},
+        groups={name: group_numbers[group_of(labelled[name])] for name in chosen},
+        queries=queries,
     )
 
 
@@ -140,7 +149,7 @@ def check_batches(
     Unusable videos are not known yet, so this finds only certain failures.
 
     Args:
-        videos: those of the lists, or of the manifest.
+        videos: all videos, from the data set's lists or from the manifest.
         split: the split that is pretrained on.
         pretraining: batches, and the part of the videos that is held out.
         seed: decides which groups are held out.
@@ -152,26 +161,27 @@ def check_batches(
     """
     candidates = pretraining_videos(videos, split)
     if pretraining.reads_labels:
-        choosing_videos(videos, Selection([v.id for v in candidates], [], {}), pretraining.best_videos, seed)
-    batches = {
+        selection = Selection(train=[video.id for video in candidates], validation=[], left_out={})
+        choosing_videos(videos, selection, pretraining.best_videos, seed)
+    batch_sizes = {
         stage: getattr(pretraining, stage).contrasted_clips(count) for stage, count in processes.items()
     }
-    if len(candidates) > _PLENTY * max(batches.values()):
+    if len(candidates) > _ENOUGH_BATCHES * max(batch_sizes.values()):
         return
     held_out = _held_out_groups(candidates, pretraining.validation_fraction, seed)
-    left = sum(group_of(video) not in held_out for video in candidates)
-    for stage, batch in batches.items():
-        if left < batch:
-            without = f", {len(candidates) - left} held out," if held_out else ""
+    remaining = sum(group_of(video) not in held_out for video in candidates)
+    for stage, batch_size in batch_sizes.items():
+        if remaining < batch_size:
+            held_out_note = f", {len(candidates) - remaining} held out," if held_out else ""
             key = "global_batch_size" if getattr(pretraining, stage).global_batch_size else "batch_size"
             raise DatasetError(
-                f"{left} training videos{without} do not fill one batch of {batch} clips",
+                f"{remaining} training videos{held_out_note} do not fill one batch of {batch_size} clips",
                 f"lower pretraining.{stage}.{key}, use fewer processes, or add videos",
             )
 
 
 def group_of(video: Video) -> str:
-    """The group of a video; one that has none is a group of its own."""
+    """Return the group of a video; one that has none is a group of its own."""
     return video.group or video.id
 
 
@@ -190,7 +200,7 @@ def sorted_by_hash(names: Iterable[str], key: str) -> list[str]:
 
 
 def _held_out_groups(videos: list[Video], fraction: float, seed: int) -> set[str]:
-    """Whole groups, until they hold ``fraction`` of the videos; at least one group stays for training."""
+    """Pick whole groups until they hold ``fraction`` of the videos, leaving at least one for training."""
     if fraction == 0:
         return set()
     sizes = Counter(group_of(video) for video in videos)

@@ -11,7 +11,7 @@ from cocon.config.schema import Clip
 
 
 def stride_of(length: int, clip: Clip) -> float:
-    """The distance between the sampled frames of a video of ``length`` frames, in frames."""
+    """Return the distance between the sampled frames of a video of ``length`` frames, in frames."""
     if length >= clip.frames * clip.stride:
         return float(clip.stride)
     return 0.9 * (length - 1) / clip.frames
@@ -20,26 +20,31 @@ def stride_of(length: int, clip: Clip) -> float:
 def clip_frames(
     length: int, clip: Clip, generator: np.random.Generator | None = None, place: tuple[int, int] = (1, 2)
 ) -> np.ndarray:
-    """The frame numbers of one clip.
+    """Return the frame numbers of one clip.
 
     Args:
         length: frames of the video.
         clip: number of blocks, frames per block and stride.
         generator: draws the first frame evenly from all that leave room for the clip.
-        place: without a generator, where in that room the clip starts: numerator and denominator.
+        place: without a generator, the clip starts at this fraction (numerator, denominator) of the latest
+            possible start; the default centres it.
 
     Returns:
         ``int64`` (N * K,), never decreasing, all in 0 .. length - 1.
     """
     offsets = np.floor(np.arange(clip.frames) * stride_of(length, clip)).astype(np.int64)
-    room = length - 1 - int(offsets[-1])
-    start = room * place[0] // place[1] if generator is None else int(generator.integers(room + 1))
+    last_start = length - 1 - int(offsets[-1])
+    if generator is None:
+        numerator, denominator = place
+        start = last_start * numerator // denominator
+    else:
+        start = int(generator.integers(last_start + 1))
     frames: np.ndarray = start + offsets
     return frames
 
 
 def eval_windows(length: int, clip: Clip) -> list[np.ndarray]:
-    """The clips that are averaged when a whole video is evaluated.
+    """Return the clips that are averaged when a whole video is evaluated.
 
     Windows of N blocks overlap by half; the last one lies flush with the end of the video, so that every
     frame at the clip's stride is seen. There is always at least one window.
@@ -52,6 +57,6 @@ def eval_windows(length: int, clip: Clip) -> list[np.ndarray]:
         return [np.zeros(clip.frames, np.int64)]
     positions = np.floor(np.arange(int((length - 1) / stride) + 1) * stride).astype(np.int64)
     step = max(1, clip.blocks // 2 * clip.frames_per_block)
-    last = len(positions) - clip.frames
-    starts = [*range(0, last, step), last]
-    return [positions[first : first + clip.frames] for first in starts]
+    last_start = len(positions) - clip.frames
+    starts = [*range(0, last_start, step), last_start]
+    return [positions[start : start + clip.frames] for start in starts]

@@ -20,13 +20,13 @@ _EMPTY = -1  # marks an empty row
 
 
 def clip_features(z_BNDSS: Tensor) -> Tensor:
-    """One vector per clip (B, D): the mean of its N instances, L2-normalised."""
+    """Return one vector per clip (B, D): the mean of its N instances, L2-normalised."""
     h_MD = instance_features(z_BNDSS)
     return F.normalize(h_MD.unflatten(0, z_BNDSS.shape[:2]).mean(1), dim=1)
 
 
 def module_name(view: str) -> str:
-    """The name of a view within a module of torch, where a point would mean a part of it."""
+    """Return a view's name in a form that torch accepts for modules and buffers: without dots."""
     return view.replace(".", ":")
 
 
@@ -50,11 +50,11 @@ class ClipQueue(nn.Module):
             self.register_buffer(module_name(view), torch.zeros(size, features))
 
     def of(self, view: str) -> Tensor:
-        """The vectors of a view (Q, D), newest first; empty rows are zero."""
+        """Return the vectors of a view (Q, D), newest first; empty rows are zero."""
         return self.get_buffer(module_name(view))
 
     def filled(self) -> Tensor:
-        """Which rows hold a clip, (Q,)."""
+        """Return a mask of the rows that hold a clip, (Q,)."""
         return self.videos_Q != _EMPTY
 
     @torch.no_grad()
@@ -71,6 +71,7 @@ class ClipQueue(nn.Module):
 
 
 def _push(rows: Tensor, new: Tensor) -> None:
+    """Insert new rows at the front, in place, and drop as many of the oldest."""
     rows.copy_(torch.cat([new, rows])[: len(rows)])
 
 

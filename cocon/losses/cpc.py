@@ -17,13 +17,14 @@ from torch.autograd.function import once_differentiable
 from cocon.config.schema import Loss
 from cocon.machine.distributed import rank_and_world_size
 
-SLICE, GPU_SLICE = 2**20, 2**24
-"""Number of scores computed at a time (4 MB in float32; on a GPU 64 MB, for fewer kernels), at least one
-row."""
+#: Number of scores computed at a time on a CPU (4 MB in float32). A slice has at least one row.
+SLICE = 2**20
+#: Number of scores computed at a time on a GPU (64 MB), where larger slices launch fewer kernels.
+GPU_SLICE = 2**24
 
 
 def location_rows(p_BPDSS: Tensor, z_BPDSS: Tensor) -> tuple[Tensor, Tensor]:
-    """Predictions and features as one row per (clip, predicted block, location), (R, D) each.
+    """Reshape predictions and features to one row per (clip, predicted block, location), (R, D) each.
 
     Raises:
         ValueError: if the shapes differ.
@@ -53,7 +54,8 @@ def cpc_term(p_RD: Tensor, z_CD: Tensor, loss: Loss) -> tuple[Tensor, Tensor]:
         The loss, a mean over this process's rows, and the fraction of rows whose right candidate scores
         highest (top-1 accuracy, no gradient).
     """
-    first = rank_and_world_size()[0] * len(p_RD)
+    rank, _ = rank_and_world_size()
+    first = rank * len(p_RD)
     return matching_cross_entropy(p_RD, z_CD, loss.temperature, first)
 
 
@@ -74,36 +76,41 @@ def matching_cross_entropy(
     Returns:
         The loss, and the fraction of queries whose own candidate scores highest (no gradient).
     """
-    learning = torch.is_grad_enabled() and (queries_RD.requires_grad or candidates_CD.requires_grad)
-    arguments = queries_RD, candidates_CD, temperature, first, learning
+    needs_grad = torch.is_grad_enabled() and (queries_RD.requires_grad or candidates_CD.requires_grad)
+    arguments = queries_RD, candidates_CD, temperature, first, needs_grad
     loss, accuracy = _MatchingCrossEntropy.apply(*arguments)  # type: ignore[no-untyped-call]
     return loss, accuracy
 
 
 class _MatchingCrossEntropy(torch.autograd.Function):
+    """Computes the loss and its gradients slice by slice in ``forward``; ``backward`` only scales them."""
+
     @staticmethod
     def forward(
-        ctx: Any, queries: Tensor, candidates: Tensor, temperature: float, first: int, learning: bool
+        ctx: Any, queries: Tensor, candidates: Tensor, temperature: float, first: int, needs_grad: bool
     ) -> tuple[Tensor, Tensor]:
-        rows, scaled = len(queries), queries / temperature
+        rows = len(queries)
+        scaled = queries / temperature
         targets = torch.arange(first, first + rows, device=queries.device)
         losses = queries.new_empty(rows)
         hits = torch.empty_like(targets, dtype=torch.bool)
-        grad_queries = torch.empty_like(queries) if learning else None
-        grad_candidates = torch.zeros_like(candidates) if learning else None
-        step = max(1, (SLICE if queries.device.type == "cpu" else GPU_SLICE) // len(candidates))
-        for begin in range(0, rows, step):
-            part = slice(begin, begin + step)
+        grad_queries = torch.empty_like(queries) if needs_grad else None
+        grad_candidates = torch.zeros_like(candidates) if needs_grad else None
+        scores_per_slice = SLICE if queries.device.type == "cpu" else GPU_SLICE
+        rows_per_slice = max(1, scores_per_slice // len(candidates))
+        for begin in range(0, rows, rows_per_slice):
+            part = slice(begin, begin + rows_per_slice)
             scores = scaled[part] @ candidates.t()
-            highest, found = scores.max(1)
-            torch.eq(found, targets[part], out=hits[part])
-            own = scores.diagonal(first + begin)
-            torch.sub(highest, own, out=losses[part])
+            highest, predicted = scores.max(1)
+            torch.eq(predicted, targets[part], out=hits[part])
+            target_scores = scores.diagonal(first + begin)  # shares its memory with scores
+            torch.sub(highest, target_scores, out=losses[part])
             total = scores.sub_(highest[:, None]).exp_().sum(1)
             losses[part].add_(total.log())
             if grad_queries is not None and grad_candidates is not None:
-                scores.div_(total[:, None])  # the softmax; less 1 at the own candidate it is the gradient
-                own.sub_(1)
+                # The gradient of the scores is their softmax, minus 1 at the target.
+                scores.div_(total[:, None])
+                target_scores.sub_(1)
                 torch.mm(scores, candidates, out=grad_queries[part])
                 grad_candidates.addmm_(scores.t(), scaled[part])
         if grad_queries is not None and grad_candidates is not None:

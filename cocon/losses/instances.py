@@ -11,7 +11,7 @@ AVERAGED = 3
 
 
 def instance_features(z_BNDSS: Tensor) -> Tensor:
-    """One vector per block: features pooled over space, L2-normalised; (M, D) with M = B * N.
+    """Return one vector per block: features pooled over space, L2-normalised; (M, D) with M = B * N.
 
     While a map has more than :data:`AVERAGED` locations on a side, the maxima of 2x2 windows take its place,
     which halves it; an odd side is padded by 1 first, and so rounded up. The rest is averaged. For S = 2, 4

@@ -21,11 +21,11 @@ def nce_term(clips: ClipVectors, loss: Loss) -> dict[str, tuple[Tensor, Tensor]]
     ln((C - 1) / positives) of C clips.
 
     Args:
-        clips: every video has two or more.
+        clips: the batch, with two clips or more of every video.
         loss: ``contrast_temperature`` is tau.
 
     Returns:
-        By view the loss, and the fraction of clips whose nearest candidate is a positive (no gradient).
+        For each view the loss, and the fraction of clips whose nearest candidate is a positive (no gradient).
     """
     masks = batch_masks(clips.videos_B, clips.videos_C)
     return {
@@ -35,13 +35,17 @@ def nce_term(clips: ClipVectors, loss: Loss) -> dict[str, tuple[Tensor, Tensor]]
 
 
 def batch_masks(videos_B: Tensor, videos_C: Tensor) -> tuple[Tensor, Tensor]:
-    """Which clips of all processes are of the same video as each clip of this process (B, C), the clip itself
-    excluded; and which are not the clip itself (B, C).
+    """Return masks (B, C) of the positives and of the candidates of each clip of this process.
+
+    The candidates are the C clips of all processes, except the clip itself. The positives are the
+    candidates from the same video.
     """
-    first = rank_and_world_size()[0] * len(videos_B)
+    rank, _ = rank_and_world_size()
+    first = rank * len(videos_B)
     rows_B = torch.arange(first, first + len(videos_B), device=videos_B.device)
     others_BC = rows_B[:, None] != torch.arange(len(videos_C), device=videos_B.device)
-    return (videos_B[:, None] == videos_C) & others_BC, others_BC
+    same_video_BC = videos_B[:, None] == videos_C
+    return same_video_BC & others_BC, others_BC
 
 
 def multi_instance_loss(
