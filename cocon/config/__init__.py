@@ -1,8 +1,10 @@
-"""The typed configuration, and the documents (nested dictionaries) that it is made of.
+"""The typed configuration, and helpers for the documents (nested dictionaries) that it is read from.
 
-Begin at ``load``. It gets the keys and lines of files from ``reading``, has ``schema`` validate them, with
-``typed`` for what a word means, says by ``problems`` what is wrong, and adds the defaults that a project
-keeps. ``keys_read`` then picks what each job depends on, and ``ignored`` names the keys that none does.
+- ``load`` is the entry point. It merges the files and applies the defaults that a project keeps.
+- ``reading`` parses YAML, and records the line of each key.
+- ``typed`` converts the text of a value to the type of its key.
+- ``schema`` validates the result, and ``problems`` turns its errors into sentences.
+- ``keys_read`` picks the keys that each job depends on, and ``ignored`` reports those that none reads.
 """
 
 from collections.abc import Mapping
@@ -14,24 +16,24 @@ PROGRAM = Path(__file__).resolve().parents[1] / "program"
 
 
 def merged(*documents: Mapping[str, Any]) -> dict[str, Any]:
-    """One document with the keys of all; sections are merged recursively, and the last value counts."""
+    """Merge documents recursively. If several have a key, the last value wins."""
     result: dict[str, Any] = {}
     for document in documents:
         for key, value in document.items():
-            known = result.get(key)
-            if isinstance(value, Mapping) and isinstance(known, Mapping):
-                result[key] = merged(known, value)
+            existing = result.get(key)
+            if isinstance(value, Mapping) and isinstance(existing, Mapping):
+                result[key] = merged(existing, value)
             else:
                 result[key] = value
     return result
 
 
 def flat(document: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
-    """The values of a document by their dotted keys."""
-    found: dict[str, Any] = {}
+    """Flatten a document to dotted keys, so that ``{"a": {"b": 1}}`` becomes ``{"a.b": 1}``."""
+    values: dict[str, Any] = {}
     for key, value in document.items():
         if isinstance(value, Mapping):
-            found |= flat(value, f"{prefix}{key}.")
+            values |= flat(value, f"{prefix}{key}.")
         else:
-            found[f"{prefix}{key}"] = list(value) if isinstance(value, tuple) else value
-    return found
+            values[f"{prefix}{key}"] = list(value) if isinstance(value, tuple) else value
+    return values

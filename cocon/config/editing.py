@@ -1,4 +1,4 @@
-"""Changes one value in a YAML file of the user's; comments and all other text stay."""
+"""Changes one value in a user's YAML file, and preserves its comments and all other text."""
 
 import json
 from collections.abc import Sequence
@@ -13,35 +13,44 @@ from cocon.text.tables import read_text
 
 
 def set_value(file: Path, keys: Sequence[str], value: Any) -> bool:
-    """Replace the value below some keys, or add the last key to its section.
+    """Replace the value of a key, or add the key to its section.
+
+    Args:
+        file: the YAML file.
+        keys: the names of the enclosing sections, followed by the key.
+        value: any value that JSON can express.
 
     Returns:
-        Whether the file has that section; otherwise it is left as it is.
+        Whether the file has that section. If not, it is left unchanged.
     """
-    text, (*parents, key) = read_text(file, ConfigError), keys
+    text = read_text(file, ConfigError)
+    *parents, key = keys
     node = yaml.compose(text)
     for parent in parents:
-        node = _values_of(node).get(parent)
-    if not isinstance(node, yaml.MappingNode) or not (values := _values_of(node)):
+        node = _children(node).get(parent)
+    if not isinstance(node, yaml.MappingNode) or not (values := _children(node)):
         return False
     written = json.dumps(value, ensure_ascii=False)
     if key in values:
-        start, end = values[key].start_mark.index, _end_of(values[key])
-        written = " " * (start == end) + written  # behind the colon of an empty value
+        start = values[key].start_mark.index
+        end = _end_offset(values[key])
+        if start == end:  # an empty value begins right after the colon
+            written = " " + written
     else:
-        first = node.value[0][0].start_mark
-        start = end = first.index
-        written = f"{key}: {written}" + (", " if node.flow_style else "\n" + " " * first.column)
+        first_key, _ = node.value[0]
+        start = end = first_key.start_mark.index
+        separator = ", " if node.flow_style else "\n" + " " * first_key.start_mark.column
+        written = f"{key}: {written}{separator}"
     write_text(file, text[:start] + written + text[end:])
     return True
 
 
-def _end_of(node: yaml.Node) -> int:
-    """A block reaches up to the next key; its text ends with its last value."""
+def _end_offset(node: yaml.Node) -> int:
+    """Return where a node's last value ends. A block's own end mark would reach to the next key."""
     while isinstance(node, yaml.CollectionNode) and not node.flow_style:
         node = node.value[-1][1] if isinstance(node, yaml.MappingNode) else node.value[-1]
     return int(node.end_mark.index)
 
 
-def _values_of(node: yaml.Node | None) -> dict[str, yaml.Node]:
+def _children(node: yaml.Node | None) -> dict[str, yaml.Node]:
     return {key.value: value for key, value in node.value} if isinstance(node, yaml.MappingNode) else {}

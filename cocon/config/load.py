@@ -37,9 +37,9 @@ log = logging.getLogger(__name__)
 
 
 def first_file(workdir: Path = Path()) -> Path:
-    """The ``config.yaml`` of a working folder; if it has none, the program's."""
-    own = workdir / "config.yaml"
-    return own if own.exists() else PROGRAM / own.name
+    """Return the working folder's ``config.yaml`` if it exists, and otherwise the bundled one."""
+    local_file = workdir / "config.yaml"
+    return local_file if local_file.exists() else PROGRAM / local_file.name
 
 
 def load_settings(
@@ -49,7 +49,14 @@ def load_settings(
     *,
     lenient: bool = False,
 ) -> Config:
-    """What the workflow in a folder makes of further files and single changes; see :func:`load_config`."""
+    """Return the configuration that the workflow would use in a folder.
+
+    Args:
+        workdir: the working folder.
+        files: further files, as for ``--configfile``.
+        changes: single settings, as for ``--config``.
+        lenient: see :func:`load_config`.
+    """
     paths = [first_file(workdir), *files]
     return load_config(
         *paths, overrides=merged(*map(as_snakemake_reads, paths), changes or {}), lenient=lenient
@@ -57,15 +64,18 @@ def load_settings(
 
 
 def load_config(*paths: Path, overrides: Mapping[str, Any] | None = None, lenient: bool = False) -> Config:
-    """Read and validate ``config.yaml``, and the files on top of it; :func:`stacked` says how.
+    """Read, merge and validate configuration files.
 
-    With ``lenient``, a data set or an ablation with a fault is set aside, and stops only those who need it
-    (``Config.check``). Unknown keys and values of a wrong type are errors all the same.
+    Args:
+        paths: ``config.yaml`` and the files that override it.
+        overrides: see :func:`stacked`.
+        lenient: whether to set a faulty data set or ablation aside, so that it stops only the targets that
+            need it (``Config.check``). Unknown keys and wrong types are errors in any case.
 
     Raises:
         ConfigError: with every problem, its line and the nearest known key.
     """
-    name = " + ".join(map(_shown, paths))
+    name = " + ".join(map(_display_name, paths))
     log.debug("reading %s", name)
     document, places = stacked(paths, overrides)
     config = validated(Config, document, name, places, lenient=lenient)
@@ -73,11 +83,12 @@ def load_config(*paths: Path, overrides: Mapping[str, Any] | None = None, lenien
         if os.path.lexists(part) and not part.is_dir():
             fault = f"{name}: 'results' is {config.results}, but {part} is a file"
             raise ConfigError(fault, "give the name of a folder")
-    for dataset in list(config.datasets) if lenient else ():
-        try:
-            release_of(config.results / dataset)
-        except CoConError as error:
-            config.set_aside(f"datasets.{dataset}", error)
+    if lenient:
+        for dataset in list(config.datasets):
+            try:
+                release_of(config.results / dataset)
+            except CoConError as error:
+                config.set_aside(f"datasets.{dataset}", error)
     apply_stored_backends(config, lenient=lenient)
     return with_kept_defaults(config, paths, lenient=lenient)
 
@@ -85,7 +96,7 @@ def load_config(*paths: Path, overrides: Mapping[str, Any] | None = None, lenien
 def stacked(
     paths: Sequence[Path], overrides: Mapping[str, Any] | None = None
 ) -> tuple[dict[str, Any], dict[str, str]]:
-    """The merged document of several files, and the place of each of its dotted keys.
+    """Merge several files, and return the document and the file and line of each dotted key.
 
     Later files override earlier ones, key by key, and all of them override what they include. The keys of
     included files come last, so that the first data set is one of the files themselves.
@@ -98,29 +109,31 @@ def stacked(
     Raises:
         ConfigError: when a file cannot be read.
     """
-    files = [_read(path, _shown(path)) for path in paths]
+    files = [_read(path, _display_name(path)) for path in paths]
     document = merged(*(file.document for file in files))
-    included = [each for file in files for each in file.included()]
+    included = [included_file for file in files for included_file in file.included()]
     if overrides is not None:
-        theirs = merged(*map(as_snakemake_reads, paths))
-        # a template, a part of the files for a module, or keys are gone
-        if merged(theirs, overrides) != overrides:
-            document = theirs = {}
-        changes = different(overrides, theirs)
+        snakemake_document = merged(*map(as_snakemake_reads, paths))
+        # The overrides lack keys of the files, as after a template or in a module. They then replace the
+        # files.
+        if merged(snakemake_document, overrides) != overrides:
+            document = snakemake_document = {}
+        changes = different(overrides, snakemake_document)
         document = merged(document, changes)
         command_line = _File(Path("--config"), "--config", changes, {})
         included += command_line.included(known=[name for file in files for name in file.includes])
-    below: dict[Path, _File] = {}
+    included_by_path: dict[Path, _File] = {}
     for file in included:
-        below.setdefault(file.path.resolve(), file)
+        included_by_path.setdefault(file.path.resolve(), file)
     places: dict[str, str] = {}
-    for file in [*below.values(), *files]:
+    for file in [*included_by_path.values(), *files]:
         replaced = tuple(f"{key}." for key in flat(file.document))
         places = {key: place for key, place in places.items() if not f"{key}.".startswith(replaced)}
         prefix = "" if [file] == files else f"{file.name}, "
         places |= {key: f"{prefix}line {line}" for key, line in file.lines.items()}
     # The document comes first for the order of the keys, and last for their values.
-    return merged(document, merged(*(file.document for file in below.values())), document), places
+    included_document = merged(*(file.document for file in included_by_path.values()))
+    return merged(document, included_document, document), places
 
 
 @dataclass(frozen=True)
@@ -139,7 +152,7 @@ class _File:
         return names if isinstance(names, list) and all(isinstance(name, str) for name in names) else []
 
     def included(self, known: Sequence[str] = ()) -> Iterator["_File"]:
-        """These files, but for known ones, from its own folder, the working folder or that of the program.
+        """Yield the included files, except the ``known`` ones.
 
         Raises:
             ConfigError: when one is missing, or includes others.
@@ -172,8 +185,8 @@ def _read(path: Path, name: str) -> _File:
     return _File(path, name, document or {}, lines)
 
 
-def _shown(path: Path) -> str:
-    """A file's name in errors: relative to the working folder, if it is inside."""
+def _display_name(path: Path) -> str:
+    """Return a file's name for messages: relative to the working folder, if it is inside that."""
     return os.path.relpath(path) if path.is_relative_to(Path.cwd()) else str(path)
 
 
@@ -185,7 +198,8 @@ def parse_settings(text: str, section: type[SectionT]) -> SectionT:
     Raises:
         ConfigError: when it is neither, or does not fit the section.
     """
-    name, prefix = "--settings", ""
+    name = "--settings"
+    prefix = ""
     if not text.strip() or text.lstrip().startswith("{"):
         document, lines = parse(text, name)
     elif os.path.isfile(text):
@@ -199,13 +213,16 @@ def parse_settings(text: str, section: type[SectionT]) -> SectionT:
         names = list(document["datasets"]) if isinstance(document["datasets"], dict) else []
         if len(names) != 1:
             raise ConfigError(f"{name} has {len(names)} data sets", "give the section of one of them")
-        document, prefix = document["datasets"][names[0]], f"datasets.{names[0]}."
-    places = {key.removeprefix(prefix): f"line {n}" for key, n in lines.items() if key.startswith(prefix)}
+        document = document["datasets"][names[0]]
+        prefix = f"datasets.{names[0]}."
+    places = {
+        key.removeprefix(prefix): f"line {line}" for key, line in lines.items() if key.startswith(prefix)
+    }
     return validated(section, document or {}, name, places)
 
 
 def dump_settings(section: BaseModel) -> str:
-    """The section as canonical JSON, as :func:`parse_settings` reads it back."""
+    """Serialise a section as canonical JSON, which :func:`parse_settings` reads back."""
     if isinstance(section, ViewExtraction):
         document = section.in_use()
     else:

@@ -1,4 +1,4 @@
-"""The manual of ``config.yaml``, made from the schema: every key as YAML, with its default and its meaning.
+"""Generates the reference of all configuration keys, with defaults and meanings, from the schema.
 
 The text is ``config/config.default.yaml``; ``docs/configuration.md`` has it below an introduction.
 """
@@ -16,19 +16,20 @@ from cocon.config.load import stacked
 from cocon.config.schema import Config, Recipe
 
 Node = dict[str, Any]
-#: columns of a line: of the schema, and of the manual
-_JSON_WIDTH, _WIDTH = 110, 118
-#: the schema, its definitions, a definition, its properties
-_LEVELS = 4
-#: tables of sections, and what their entries are called in the manual: empty: by their kind
-_ENTRIES = {
+#: The line widths of the JSON schema and of the manual.
+_JSON_WIDTH = 110
+_WIDTH = 118
+#: JSON is spread over lines on these levels: the schema, its definitions, a definition, its properties.
+_EXPANDED_LEVELS = 4
+#: The name of the example entry in each mapping of sections. If it is empty, each kind gets an example.
+_EXAMPLE_NAMES = {
     "datasets": "",
     "recipes": "r18_128",
     "ablations": "example",
     "views": "rgb",
 }
-#: so many keys that a section has in common with another are worth a line of their own
-_MANY = 3
+#: A section that shares this many keys with an earlier one refers to it instead of repeating them.
+_MIN_SHARED_KEYS = 3
 _COMPARED = ("small", "recordings", "recordings_cropped", "signals", "large")
 _TITLES = ("Top level", "Jobs", "Data sets", "Recipes", "Ablations")
 
@@ -129,7 +130,7 @@ has as well, with the same defaults. `config/config.default.yaml` is the same as
 
 
 def json_schema() -> Node:
-    """The schema of a configuration file.
+    """Return the JSON schema of a configuration file.
 
     Nothing is required at the top level, since a file may be one of several that are merged. Titles and
     defaults of whole sections are left out: they repeat other parts of the schema.
@@ -144,55 +145,57 @@ def json_schema() -> Node:
     return schema
 
 
-def _compact(value: Any, level: int = 0) -> str:
-    """JSON with one line for each key of a section; ``level`` is how many documents the value is in."""
+def _compact_json(value: Any, level: int = 0) -> str:
+    """Format JSON with one line per key of a section. ``level`` is the value's depth of nesting."""
     line = json.dumps(value, ensure_ascii=False)
-    if not isinstance(value, dict) or level == _LEVELS or len(line) <= _JSON_WIDTH:
+    if not isinstance(value, dict) or level == _EXPANDED_LEVELS or len(line) <= _JSON_WIDTH:
         return line
     indent = "\n" + " " * level
-    parts = [f"{json.dumps(key)}: {_compact(item, level + 1)}" for key, item in value.items()]
+    parts = [f"{json.dumps(key)}: {_compact_json(item, level + 1)}" for key, item in value.items()]
     return "{" + f"{indent} " + f",{indent} ".join(parts) + indent + "}"
 
 
 def schema_file() -> str:
-    """``workflow/schemas/config.schema.json``."""
-    return _compact(json_schema()) + "\n"
+    """Return the content of ``workflow/schemas/config.schema.json``."""
+    return _compact_json(json_schema()) + "\n"
 
 
 def default_file() -> str:
-    """``config/config.default.yaml``."""
-    return f"{_HEAD_OF_FILE}\n{_text()}\n"
+    """Return the content of ``config/config.default.yaml``."""
+    return f"{_HEAD_OF_FILE}\n{_all_keys_as_yaml()}\n"
 
 
 def page() -> str:
-    """``docs/configuration.md``."""
-    parts = zip(_TITLES, _text().split("\n\n"), strict=True)
+    """Return the content of ``docs/configuration.md``."""
+    parts = zip(_TITLES, _all_keys_as_yaml().split("\n\n"), strict=True)
     head = _HEAD_OF_PAGE.format(recipes=_table_of_recipes())
     return head + "".join(f"\n## {title}\n\n```yaml\n{part}\n```\n" for title, part in parts)
 
 
 def _table_of_recipes() -> str:
-    """A row for each key that a recipe for own videos changes, in Markdown."""
-    recipes, usual = Config.model_validate(stacked([PROGRAM / "config.yaml"])[0]).recipes, defaults_of()
+    """Return a Markdown table of the keys in which the recipes for users' videos differ from the defaults."""
+    document, _ = stacked([PROGRAM / "config.yaml"])
+    recipes = Config.model_validate(document).recipes
+    defaults = defaults_of()
     columns = [defaults_of(recipes[name]) for name in _COMPARED]
     rows = [["key", "default", *(f"`{name}`" for name in _COMPARED)], ["---"] * (2 + len(columns))]
     sections = list(Recipe.model_fields)
-    for key in sorted(merged(usual, *columns), key=lambda key: sections.index(key.partition(".")[0])):
-        default = usual.get(key)
-        cells = [_as_yaml(each[key]) if each.get(key, default) != default else "" for each in columns]
+    for key in sorted(merged(defaults, *columns), key=lambda key: sections.index(key.partition(".")[0])):
+        default = defaults.get(key)
+        cells = [_as_yaml(column[key]) if column.get(key, default) != default else "" for column in columns]
         if any(cells):
             rows.append([f"`{key}`", _as_yaml(default), *cells])
     return "\n".join(f"| {' | '.join(row)} |" for row in rows)
 
 
-def _text() -> str:
-    """All keys, with an empty line before each section of the top level."""
+def _all_keys_as_yaml() -> str:
+    """Return all keys as commented YAML, with an empty line before each top-level section."""
     schema = json_schema()
-    return "\n".join(_lines(_resolved(schema, schema["$defs"]), (), {}))
+    return "\n".join(_section_lines(_resolved(schema, schema["$defs"]), (), {}))
 
 
 def _resolved(node: Any, definitions: Node) -> Any:
-    """A part of the schema with the sections that it refers to; its own description overrides theirs."""
+    """Replace every ``$ref`` in a part of the schema by its definition. The part's own entries win."""
     if isinstance(node, list):
         return [_resolved(item, definitions) for item in node]
     if not isinstance(node, dict):
@@ -202,7 +205,7 @@ def _resolved(node: Any, definitions: Node) -> Any:
 
 
 class _Key(NamedTuple):
-    """A key that is no section, as the manual has it; the value is an example if one is required."""
+    """The manual's entry for a key that is not a section. A required key has an example as its value."""
 
     name: str
     value: str
@@ -210,8 +213,8 @@ class _Key(NamedTuple):
     required: bool
 
 
-def _lines(section: Node, path: tuple[str, ...], seen: dict[str, list[_Key]]) -> Iterator[str]:
-    """The lines of the keys of a section, except deprecated ones, and then of the sections within it.
+def _section_lines(section: Node, path: tuple[str, ...], seen: dict[str, list[_Key]]) -> Iterator[str]:
+    """Yield the lines for a section's keys, except deprecated ones, and then for its subsections.
 
     Args:
         section: its part of the schema.
@@ -220,90 +223,95 @@ def _lines(section: Node, path: tuple[str, ...], seen: dict[str, list[_Key]]) ->
     """
     indent = "  " * len(path)
     nodes = {name: node for name, node in section["properties"].items() if not node.get("deprecated")}
-    inner = {name: found for name, node in nodes.items() if (found := _as_section(name, node))}
-    keys = [_key(name, node) for name, node in nodes.items() if name not in inner]
+    subsections = {
+        name: subsection for name, node in nodes.items() if (subsection := _as_section(name, node))
+    }
+    keys = [_key(name, node) for name, node in nodes.items() if name not in subsections]
     yield from _lines_of_keys(keys, indent, seen)
     seen[".".join(path[-2:])] = keys
-    for name, node in inner.items():
+    for name, node in subsections.items():
         if not path:
             yield ""
-        lines = list(_lines(node, (*path, name), seen))
+        lines = list(_section_lines(node, (*path, name), seen))
         empty = all(line.lstrip().startswith("#") for line in lines)
         yield from _explained(f"{name}: {{}}" if empty else f"{name}:", _meaning(node), indent)
         yield from lines
 
 
 def _lines_of_keys(keys: list[_Key], indent: str, seen: dict[str, list[_Key]]) -> Iterator[str]:
-    """What an earlier section has as well is only named, and what is explained there is not again."""
-    meant = {(key.name, key.explanation) for key in keys}
-    explained = {other: meant & {(key.name, key.explanation) for key in seen[other]} for other in seen}
-    # By meanings, not by defaults: variants of a section refer to that one, and not to each other.
-    like = max(seen, key=lambda other: len(explained[other]), default="")
-    same = [key for key in seen.get(like, ()) if key in keys and not key.required]
-    if len(same) >= _MANY:
+    """Yield the lines for some keys, without repeating what earlier sections have listed or explained."""
+    meanings = {(key.name, key.explanation) for key in keys}
+    explained = {other: meanings & {(key.name, key.explanation) for key in seen[other]} for other in seen}
+    # Compare meanings and not defaults, so that variants refer to their base section and not to each other.
+    closest = max(seen, key=lambda other: len(explained[other]), default="")
+    same = [key for key in seen.get(closest, ()) if key in keys and not key.required]
+    if len(same) >= _MIN_SHARED_KEYS:
         names = ", ".join(key.name for key in same)
-        if {key.name for key in seen[like]} <= {key.name for key in keys}:
-            names = "all keys" if same == seen[like] else "every key that is not given below"
-        yield from _comment(f"as in {like}: {names}", indent)
+        if {key.name for key in seen[closest]} <= {key.name for key in keys}:
+            names = "all keys" if same == seen[closest] else "every key that is not given below"
+        yield from _comment(f"as in {closest}: {names}", indent)
         keys = [key for key in keys if key not in same]
     for key in keys:
-        again = any((key.name, key.explanation) in found for found in explained.values())
-        yield from _explained(f"{key.name}: {key.value}", "" if again else key.explanation, indent)
+        is_explained = any((key.name, key.explanation) in shared for shared in explained.values())
+        yield from _explained(f"{key.name}: {key.value}", "" if is_explained else key.explanation, indent)
 
 
 def _as_section(name: str, node: Node) -> Node | None:
-    """A section; a table of sections as one, with an example of each kind of entry; None of other keys."""
+    """Return a node as a section, or None for a plain key. A mapping of sections gets example entries."""
     if "properties" in node:
         return node
-    if name not in _ENTRIES or node["type"] != "object":
+    if name not in _EXAMPLE_NAMES or node["type"] != "object":
         return None
     (entry,) = node.get("patternProperties", {}).values() or [node["additionalProperties"]]
     kinds = entry.get("oneOf", [entry])
-    return node | {"properties": {_ENTRIES[name] or of["properties"]["kind"]["const"]: of for of in kinds}}
+    examples = {_EXAMPLE_NAMES[name] or kind["properties"]["kind"]["const"]: kind for kind in kinds}
+    return node | {"properties": examples}
 
 
 def _key(name: str, node: Node) -> _Key:
     value = node.get("default", node.get("const", node.get("examples", [None])[0]))
-    evident = "const" in node or _type_of(node) in ("true or false", "text")
-    allowed = "" if evident else f" [{_type_of(node)}]"
+    evident = "const" in node or _describe_type(node) in ("true or false", "text")
+    allowed = "" if evident else f" [{_describe_type(node)}]"
     return _Key(name, _as_yaml(value), _meaning(node) + allowed, "default" not in node)
 
 
 def _meaning(node: Node) -> str:
-    """The first paragraph of a description, without marks of code."""
+    """Return the first paragraph of a node's description, without backticks."""
     return " ".join(node["description"].partition("\n\n")[0].split()).replace("`", "")
 
 
-def _type_of(node: Node) -> str:
-    """What a value can be, in words."""
+def _describe_type(node: Node) -> str:
+    """Describe in words which values a node allows."""
     if "const" in node or "enum" in node:
         return _any_of(node.get("enum") or [node["const"]])
     if "anyOf" in node:
-        return " or ".join(map(_type_of, node["anyOf"]))
+        return " or ".join(map(_describe_type, node["anyOf"]))
     match node["type"]:
         case "integer":
-            return f"integer{_range(node)}"
+            return f"integer{_describe_range(node)}"
         case "number":
-            return f"number{_range(node)}"
+            return f"number{_describe_range(node)}"
         case "boolean":
             return "true or false"
         case "null":
             return "null"
         case "array" if "prefixItems" in node:
-            return f"list of {len(node['prefixItems'])}, each {_type_of(node['prefixItems'][0])}"
+            return f"list of {len(node['prefixItems'])}, each {_describe_type(node['prefixItems'][0])}"
         case "array":
-            return f"list, each {_type_of(node['items'])}"
+            return f"list, each {_describe_type(node['items'])}"
         case "object" if "patternProperties" in node:
             return "sections"
         case "object":
             if "propertyNames" not in node:
                 return f"for any name: {', '.join(node['additionalProperties']['properties'])}"
-            return f"for {_type_of(node['propertyNames'])}: {_type_of(node['additionalProperties'])}"
+            return (
+                f"for {_describe_type(node['propertyNames'])}: {_describe_type(node['additionalProperties'])}"
+            )
     return "path" if node.get("format") == "path" else "text"
 
 
 def _explained(line: str, text: str, indent: str) -> list[str]:
-    """A line with its explanation, if it has one: behind it, or, where that is too long, above it."""
+    """Return a line with a comment after it or, if that would be too long, above it."""
     together = f"{indent}{line}  # {text}"
     return [together] if text and len(together) <= _WIDTH else [*_comment(text, indent), indent + line]
 
@@ -318,16 +326,17 @@ def _any_of(values: list[Any]) -> str:
     return f"{', '.join(first)} or {last}" if first else last
 
 
-def _range(node: Node) -> str:
-    low, high = node.get("minimum"), node.get("maximum")
+def _describe_range(node: Node) -> str:
+    low = node.get("minimum")
+    high = node.get("maximum")
     if low is not None and high is not None:
         return f" {low:g} to {high:g}"
     words = {"minimum": "≥", "exclusiveMinimum": ">", "maximum": "≤", "exclusiveMaximum": "<"}
-    found = [f"{sign} {node[name]:g}" for name, sign in words.items() if name in node]
-    return " " + ", ".join(found) if found else ""
+    bounds = [f"{sign} {node[name]:g}" for name, sign in words.items() if name in node]
+    return " " + ", ".join(bounds) if bounds else ""
 
 
 def _as_yaml(value: Any) -> str:
-    """A value as YAML, in one line."""
+    """Format a value as one line of YAML."""
     text = yaml.safe_dump(value, default_flow_style=True, allow_unicode=True, width=10_000, sort_keys=False)
     return text.removesuffix("\n").removesuffix("\n...")

@@ -15,7 +15,7 @@ SectionT = TypeVar("SectionT", bound=BaseModel)
 _Path = tuple[int | str, ...]
 
 #: pydantic's words in messages, and plainer ones
-_WORDS = {
+_PLAINER_WORDS = {
     "a valid tuple": "a list",
     "^(input|list|tuple|string) should": "must",
     " after validation": "",
@@ -32,14 +32,14 @@ _WORDS = {
 def validated(
     section: type[SectionT], document: Any, name: str, places: Mapping[str, str], *, lenient: bool = False
 ) -> SectionT:
-    """The section that a document describes.
+    """Validate a document, and return it as a section.
 
     Args:
-        section: that the document is to be.
-        document: that was read.
-        name: of its files.
-        places: where each dotted key stands, for instance "line 3".
-        lenient: a configuration sets aside what does not fit together, and keeps the error for later.
+        section: the class of the section.
+        document: the parsed settings.
+        name: the names of its files, for messages.
+        places: the location of each dotted key, such as "line 3".
+        lenient: whether a configuration sets inconsistent parts aside, and keeps their errors for later.
 
     Raises:
         ConfigError: with a line for each finding of pydantic.
@@ -54,16 +54,17 @@ def validated(
         errors = invalid.errors(include_url=False)
     except UnicodeEncodeError as refused:  # pydantic cannot pass on a sentence that quotes such a name
         raise ConfigError(f"{name} has a name that is not in UTF-8: {refused.object!a}") from None
-    found: dict[str, str] = {}
+    line_by_subject: dict[str, str] = {}
     for error in errors:
-        if _says_nothing_new(error, errors):
+        if _is_redundant(error, errors):
             continue
         line = _sentence(error, section, document, places)
         subject, must_be, kind = line.partition(" must be ")
-        if must_be and subject in found:  # one of several types: a number, or a word
-            line = f"{found[subject].partition(' (it is ')[0]} or {kind}"
-        found[subject] = line
-    raise _error(name, list(found.values()))
+        # Merge the errors for the alternatives of a union, such as a number or a word.
+        if must_be and subject in line_by_subject:
+            line = f"{line_by_subject[subject].partition(' (it is ')[0]} or {kind}"
+        line_by_subject[subject] = line
+    raise _error(name, list(line_by_subject.values()))
 
 
 def _error(name: str, lines: Sequence[str]) -> ConfigError:
@@ -72,22 +73,24 @@ def _error(name: str, lines: Sequence[str]) -> ConfigError:
 
 
 def _located(fault: str, places: Mapping[str, str]) -> str:
-    """A sentence that begins with a key, with the place of that key before it."""
+    """Prefix a sentence that begins with a key with that key's location."""
     return _where(fault.partition(" ")[0].rstrip(":"), places) + fault
 
 
-def _says_nothing_new(error: Any, errors: Sequence[Any]) -> bool:
-    """Whether a finding about the length of a list follows from another one."""
-    path, others = error["loc"], (other["loc"] for other in errors)
+def _is_redundant(error: Any, errors: Sequence[Any]) -> bool:
+    """Return whether an error about the length of a list merely follows from another error."""
+    path = error["loc"]
+    others = (other["loc"] for other in errors)
     if error["type"] == "missing" and isinstance(path[-1], int):  # there is one for each missing value
         return (*path[:-1], path[-1] + 1) in others
-    # Wrong values are not counted.
+    # pydantic does not count invalid items, and so also reports their list as too short.
     return error["type"] == "too_short" and any(other[:-1] == path for other in others)
 
 
 def _sentence(error: Any, section: type[BaseModel], document: Any, places: Mapping[str, str]) -> str:
-    """One line for one finding of pydantic."""
-    kind, value = error["type"], error["input"]
+    """Convert one of pydantic's errors to a line for the user."""
+    kind = error["type"]
+    value = error["input"]
     message: str = error["msg"].removeprefix("Value error, ")
     path = _in_document(error["loc"], document)
     if not path and kind == "value_error":  # a check of several sections: it begins with the key
@@ -95,16 +98,17 @@ def _sentence(error: Any, section: type[BaseModel], document: Any, places: Mappi
     if kind.startswith("union_tag_"):
         path = (*path, error["ctx"]["discriminator"].strip("'"))
     key = ".".join(map(str, path)) or "(the whole file)"
-    where, beside = _where(key, places), _fields_at(section, path[:-1])
-    known = sorted({name for name, _ in beside})
-    fields = [field for name, field in beside if (name,) == path[-1:]]
+    where = _where(key, places)
+    siblings = _fields_at(section, path[:-1])
+    known = sorted({name for name, _ in siblings})
+    fields = [field for name, field in siblings if (name,) == path[-1:]]
     match kind:
         case "extra_forbidden":
-            if owner := next((name for name, field in beside if _belongs_into(field, path[-1], value)), ""):
+            if owner := next((name for name, field in siblings if _belongs_into(field, path[-1], value)), ""):
                 return f"{where}unknown key '{key}'; indent it below '{owner}:'"
             near = difflib.get_close_matches(str(path[-1]), known, n=1, cutoff=0.5)
-            meant = f"did you mean '{near[0]}'?" if near else f"known keys: {', '.join(known)}"
-            return f"{where}unknown key '{key}'; {meant}"
+            advice = f"did you mean '{near[0]}'?" if near else f"known keys: {', '.join(known)}"
+            return f"{where}unknown key '{key}'; {advice}"
         case "missing" if isinstance(error["loc"][-1], str):
             return f"{where}'{key}' is missing"
         case "missing" | "too_long":
@@ -113,7 +117,12 @@ def _sentence(error: Any, section: type[BaseModel], document: Any, places: Mappi
         case "union_tag_not_found" | "union_tag_invalid":
             tags = ", ".join(str(tag) for field in fields for tag in get_args(field.annotation))
             tag = value.get(path[-1])
-            state = f"is {tag!r}" if tag else "is empty" if path[-1] in value else "is missing"
+            if tag:
+                state = f"is {tag!r}"
+            elif path[-1] in value:
+                state = "is empty"
+            else:
+                state = "is missing"
             return f"{where}'{key}' {state}; it can be: {tags}"
         case "dict_type" | "model_type" | "model_attributes_type":
             if fields and _is_name(section, path):
@@ -125,13 +134,14 @@ def _sentence(error: Any, section: type[BaseModel], document: Any, places: Mappi
             meaning = next((field.description for field in fields), "")
             return f"{where}'{key}' cannot be {value!r}; it is: {meaning}"
     message = message[:1].lower() + message[1:]
-    for pydantics, ours in _WORDS.items():
-        message = re.sub(pydantics, ours, message)
+    for pattern, replacement in _PLAINER_WORDS.items():
+        message = re.sub(pattern, replacement, message)
     if isinstance(value, Unclear):
-        message, value = value.reason, value.value
+        message = value.reason
+        value = value.value
     shown = f" (it is {repr(value)[:200]})" if isinstance(value, str | int | float) else ""
-    mark = "" if message.startswith("must ") else ":"
-    return f"{where}'{key}'{mark} {message}{shown}"
+    colon = "" if message.startswith("must ") else ":"
+    return f"{where}'{key}'{colon} {message}{shown}"
 
 
 def _in_document(path: _Path, document: Any) -> _Path:
@@ -150,38 +160,38 @@ def _in_document(path: _Path, document: Any) -> _Path:
 
 
 def _where(key: str, places: Mapping[str, str]) -> str:
-    """The place of a dotted key, or of the section or list that contains it."""
+    """Return the location of a dotted key, or of the nearest section or list around it, as a prefix."""
     while key and key not in places:
         key = key.rpartition(".")[0]
     return f"{places[key]}: " if key else ""
 
 
 def _fields_in(annotation: Any) -> list[tuple[str, FieldInfo]]:
-    """The keys of all sections that an annotation can hold, with their fields."""
+    """Return the keys and fields of all sections that a type annotation can hold."""
     if isinstance(annotation, type) and issubclass(annotation, RootModel):
         return _fields_in(annotation.model_fields["root"].annotation)
     if isinstance(annotation, type) and issubclass(annotation, BaseModel):
         return [(field.alias or name, field) for name, field in annotation.model_fields.items()]
-    return [each for argument in get_args(annotation) for each in _fields_in(argument)]
+    return [entry for argument in get_args(annotation) for entry in _fields_in(argument)]
 
 
 def _fields_at(section: type[BaseModel], path: _Path) -> list[tuple[str, FieldInfo]]:
-    """The keys that can stand at ``path`` below ``section``, of all alternatives."""
+    """Return the keys and fields that are allowed at ``path`` below a section, in any alternative."""
     fields = _fields_in(section)
     for step in path:
-        below = [each for name, field in fields if name == step for each in _fields_in(field.annotation)]
+        below = [entry for name, field in fields if name == step for entry in _fields_in(field.annotation)]
         fields = below or fields  # otherwise the step is a free name (of a data set, a recipe)
     return fields
 
 
 def _is_name(section: type[BaseModel], path: _Path) -> bool:
-    """Whether the last step is a name that the user chose: of a data set, a recipe."""
+    """Return whether a path ends in a name that the user has chosen, such as that of a data set."""
     tables = [name for name, field in _fields_at(section, path[:-2]) if get_origin(field.annotation) is dict]
     return len(path) > 1 and path[-2] in tables
 
 
 def _belongs_into(field: FieldInfo, key: int | str, value: Any) -> bool:
-    """Whether an unknown key, with its value, would fit into a section beside it."""
+    """Return whether an unknown key and its value would fit into a sibling section."""
     keys = {name for name, _ in _fields_in(field.annotation)}
     if get_origin(field.annotation) is dict:  # its keys are names: of data sets, of recipes
         return isinstance(value, Mapping) and bool(value) and set(value) <= keys

@@ -1,7 +1,8 @@
-"""Reads YAML and JSON as people mean them: a word is text, and its key decides what the text means.
+"""Parses YAML and JSON without guessing types, and records the line of every key.
 
-YAML 1.1 makes a date of ``2024-05-01``, ``False`` of ``no``, 8 of ``010`` and 172,800 of ``48:00:00``. Here
-only an empty value, ``null`` and ``~`` are no text. What a key makes of its text: :mod:`cocon.config.typed`.
+YAML 1.1 would read ``2024-05-01`` as a date, ``no`` as False, ``010`` as 8 and ``48:00:00`` as 172,800. Here
+every scalar stays text, except an empty value, ``null`` and ``~``. :mod:`cocon.config.typed` then converts
+the text to the type of its key.
 """
 
 import json
@@ -15,28 +16,31 @@ import yaml
 from cocon.errors import ConfigError
 from cocon.text.tables import read_text
 
-#: in a configuration, each as often as aliases repeat it
+#: The largest number of values in a configuration, after aliases are expanded.
 MAX_VALUES = 100_000
-#: of a text; PyYAML needs seconds for so many
+#: The largest size of a configuration. PyYAML needs seconds for this much.
 MAX_BYTES = 1_000_000
 
-_NULL, _MERGE = (f"tag:yaml.org,2002:{name}" for name in ("null", "merge"))
-_KNOWN = {f"tag:yaml.org,2002:{name}" for name in ("str", "int", "float", "bool", "timestamp", "seq", "map")}
-#: blanks that are not " ", and marks without width: YAML takes them for letters
+_NULL = "tag:yaml.org,2002:null"
+_MERGE = "tag:yaml.org,2002:merge"
+_KNOWN_TAGS = {
+    f"tag:yaml.org,2002:{name}" for name in ("str", "int", "float", "bool", "timestamp", "seq", "map")
+}
+#: Unusual and zero-width spaces, which YAML takes for letters.
 _ODD_BLANK = "[\u00a0\u00ad\u2000-\u200f\u202f\u205f\u2060\u3000\ufeff]"
-_QUOTES = "“”„‟‘’‚‛"
+_CURLY_QUOTES = "“”„‟‘’‚‛"
 
-#: what a line has that YAML refuses: cause and advice
+#: Patterns in a line that YAML refuses, each with the cause and a hint.
 _CAUSES = {
     r"^\s*```": ("a mark of Markdown", "delete the lines with ```"),
     r"^\s*//": ("a comment that begins with //", "begin it with #"),
     r"\t": ("a tab", "write blanks in its place: YAML does not take tabs"),
     _ODD_BLANK: ("a non-breaking space, or another blank of a web page", "write it again, as a plain one"),
-    f"[{_QUOTES}]": ("a curly quotation mark", "write a straight one"),
+    f"[{_CURLY_QUOTES}]": ("a curly quotation mark", "write a straight one"),
     r"^\s*[\w.-]+:[^\s/\\]": ("no blank after the colon", "write 'key: value'"),
     r'"[^"]*\\': ("a backslash between double quotation marks", r"write single ones: 'C:\videos'"),
 }
-#: what PyYAML says, and what it means
+#: Phrases in PyYAML's errors, each with the cause and a hint.
 _PROBLEMS = {
     "mapping values": (
         "a second ': ', or too many blanks in front",
@@ -51,7 +55,7 @@ _PROBLEMS = {
 
 
 class _Loader(yaml.SafeLoader):
-    """Every plain word is text, but for those of null and the key ``<<``."""
+    """A loader that resolves no implicit types except null and the merge key ``<<``."""
 
     yaml_implicit_resolvers: dict[str, Any] = {}  # noqa: RUF012 (PyYAML's)
 
@@ -61,7 +65,7 @@ _Loader.add_implicit_resolver(_MERGE, re.compile("<<$"), ["<"])
 
 
 def read_file(path: Path, name: str) -> tuple[Any, dict[str, int]]:
-    """What :func:`parse` returns, of a file.
+    """Read a file and :func:`parse` it.
 
     Raises:
         ConfigError: also when the file is in another encoding.
@@ -71,24 +75,24 @@ def read_file(path: Path, name: str) -> tuple[Any, dict[str, int]]:
 
 
 def parse(text: str, name: str) -> tuple[Any, dict[str, int]]:
-    """The document in a text, and the line of each of its dotted keys (``views.0``), counted from 1.
+    """Return the document in a text, and the line number of each dotted key, such as ``views.0``.
 
     Args:
         text: YAML or JSON.
-        name: of its file, for errors.
+        name: the name of its file, for errors.
 
     Raises:
         ConfigError: with the line and the cause.
     """
     _check_size(len(text), name)
-    nodes = _Nodes(name)
+    nodes = _DocumentBuilder(name)
     try:
         return nodes.value(_composed(text)), nodes.lines
     except yaml.YAMLError as error:
         try:
             return json.loads(text), {}  # JSON may have tabs, and escapes that YAML lacks
         except ValueError:
-            line, cause, hint = _cause(error, text)
+            line, cause, hint = _diagnose(error, text)
             raise ConfigError(f"{name} is not valid YAML: line {line} has {cause}", hint) from None
     except RecursionError:
         raise ConfigError(f"{name} is nested too deeply") from None
@@ -96,7 +100,7 @@ def parse(text: str, name: str) -> tuple[Any, dict[str, int]]:
 
 @lru_cache(maxsize=16)
 def _composed(text: str) -> yaml.Node | None:
-    """A run reads its files several times, and PyYAML needs 0.1 s for config.yaml. Nobody changes a node."""
+    """Parse YAML into nodes, which must not be changed. It is cached, as config.yaml takes 0.1 s."""
     node: yaml.Node | None = yaml.compose(text, _Loader)
     return node
 
@@ -109,7 +113,7 @@ def _check_size(size: int, name: str) -> None:
         )
 
 
-class _Nodes:
+class _DocumentBuilder:
     """Makes a document of YAML's nodes, and notes the line of each key and item."""
 
     def __init__(self, name: str) -> None:
@@ -118,12 +122,12 @@ class _Nodes:
         self._count = 0
 
     def value(self, node: yaml.Node | None, prefix: str = "", above: tuple[yaml.Node, ...] = ()) -> Any:
-        """What a node stands for: a mapping, a list, text or None.
+        """Convert a node to a mapping, a list, a text or None.
 
         Args:
-            node: of the tree; an alias (*) is the node of its anchor (&).
-            prefix: of the dotted keys in it.
-            above: the nodes that it is in.
+            node: a node of the tree. An alias (*) is the same node as its anchor (&).
+            prefix: the prefix of the dotted keys within it.
+            above: its ancestors.
         """
         self._count += 1
         if node is None or node.tag == _NULL:
@@ -132,7 +136,7 @@ class _Nodes:
             raise self._error(node, "the value of an anchor (&) contains itself", "write it out")
         if self._count > MAX_VALUES:
             raise self._error(node, f"aliases (*) make more than {MAX_VALUES:,} values", "use fewer")
-        if node.tag not in _KNOWN:
+        if node.tag not in _KNOWN_TAGS:
             raise self._error(node, f"the tag '{node.tag}' has no meaning here", "write a plain value")
         if isinstance(node, yaml.MappingNode):
             return self._mapping(node, prefix, (*above, node))
@@ -143,19 +147,19 @@ class _Nodes:
         return self._text(node)
 
     def _mapping(self, node: yaml.Node, prefix: str, above: tuple[yaml.Node, ...]) -> dict[str, Any]:
-        own: dict[str, tuple[yaml.Node, yaml.Node]] = {}
+        entries: dict[str, tuple[yaml.Node, yaml.Node]] = {}
         for key, value in node.value:
             if not isinstance(key, yaml.ScalarNode):
                 raise self._error(key, "a key is a list or a mapping")
             if re.match(_ODD_BLANK, key.value):
                 raise self._error(key, f"the line has {_CAUSES[_ODD_BLANK][0]}", _CAUSES[_ODD_BLANK][1])
             name = self._text(key)
-            if name in own:
+            if name in entries:
                 raise self._error(key, f"'{name}' is given twice", "keep one of the two")
-            own[name] = key, value
+            entries[name] = key, value
         document: dict[str, Any] = {}
-        # what << takes over comes first, and own keys override it
-        for name, (key, value) in sorted(own.items(), key=lambda entry: entry[1][0].tag != _MERGE):
+        # The keys merged in by << come first, so that the mapping's own keys override them.
+        for name, (key, value) in sorted(entries.items(), key=lambda entry: entry[1][0].tag != _MERGE):
             if key.tag != _MERGE:
                 self.lines[prefix + name] = key.start_mark.line + 1
                 document[name] = self.value(value, f"{prefix}{name}.", above)
@@ -167,11 +171,11 @@ class _Nodes:
         return document
 
     def _text(self, node: yaml.ScalarNode) -> str:
-        """The text as it was typed; halves of a character that JSON escapes one by one are joined."""
+        """Return a scalar's text as it was typed, with JSON's surrogate pairs joined."""
         text: str = node.value
         if node.style is None:
             text = re.sub(f"^{_ODD_BLANK}+|{_ODD_BLANK}+$", "", text)
-            if text[:1] in _QUOTES:
+            if text[:1] in _CURLY_QUOTES:
                 raise self._error(node, f"{text[0]} is no quotation mark of YAML", "write a straight one")
         return text.encode("utf-16", "surrogatepass").decode("utf-16", "surrogatepass")
 
@@ -179,15 +183,15 @@ class _Nodes:
         return ConfigError(f"{self.name}, line {node.start_mark.line + 1}: {fault}", hint)
 
 
-def _cause(error: yaml.YAMLError, text: str) -> tuple[int, str, str]:
-    """The line of a fault that PyYAML found, its cause, and what to do."""
+def _diagnose(error: yaml.YAMLError, text: str) -> tuple[int, str, str]:
+    """Return the line, the likely cause and a hint for one of PyYAML's errors."""
     if isinstance(error, yaml.reader.ReaderError):
         line = text.count("\n", 0, error.position) + 1
         return line, f"a character that YAML does not allow, U+{ord(text[error.position]):04X}", "delete it"
     assert isinstance(error, yaml.MarkedYAMLError)
     lines = [mark.line for mark in (error.problem_mark, error.context_mark) if mark]
     rows = [*text.splitlines(), ""]
-    # text that goes on in the next line
+    # YAML reads such a line as text that continues, and reports the fault one line later.
     if re.match(rf"\s*(//|[\w.-]+:({_ODD_BLANK}|[^\s/\\]))", rows[lines[0] - 1]):
         lines.insert(0, lines[0] - 1)
     for line in lines:
@@ -196,5 +200,6 @@ def _cause(error: yaml.YAMLError, text: str) -> tuple[int, str, str]:
                 return line + 1, cause, hint
     for words, (cause, hint) in _PROBLEMS.items():
         if words in str(error.problem):
-            return lines[0 if words in ("<block", "another document") else -1] + 1, cause, hint
+            line = lines[0] if words in ("<block", "another document") else lines[-1]
+            return line + 1, cause, hint
     return lines[0] + 1, f"text that means something else ({error.problem})", "put it between quotation marks"

@@ -1,5 +1,5 @@
-"""The settings of projects that an earlier release has made.
+"""Keeps the settings of projects that were made by an earlier release.
 
-``releases`` names that release, and ``defaults`` the values that they keep. ``recipes/`` has the recipes
-of each release, and ``marks`` reads the comments in old copies of ``config.yaml``.
+``releases`` finds that release, and ``defaults`` applies its values. ``recipes/`` records how the recipes
+changed in each release, and ``marks`` reads the comments in old copies of ``config.yaml``.
 """

@@ -1,8 +1,9 @@
-"""Defaults that changed from one release to another: a project keeps those that it was made with.
+"""Gives an existing project the defaults of the release that it was made with.
 
-The defaults of the schema that changed stand here. The recipes of ``config.yaml`` are frozen in ``recipes/``,
-a file per release. Users edit and copy ``config.yaml``, so its key ``release`` names the frozen recipes that
-it began as: a value that still equals theirs is the program's, and any other is the user's.
+The former defaults of the schema are listed here. The recipes of ``config.yaml`` are frozen in ``recipes/``,
+in one file per release. Users edit and copy ``config.yaml``, so its key ``release`` says which recipes it
+started with. A value that still equals the frozen one counts as a default, and any other as the user's
+choice.
 """
 
 import functools
@@ -22,11 +23,11 @@ from cocon.config.schema import Config, Recipe
 from cocon.errors import ConfigError
 from cocon.versions import __version__
 
-#: by dotted key
+#: Settings by dotted key.
 Values = dict[str, Any]
 
 RECIPES = Path(__file__).with_name("recipes")
-#: defaults of the keys of a recipe, by the last release that had them
+#: The former defaults of a recipe's keys, by the last release that had them.
 FORMER: dict[str, Values] = {
     "0.1.0": {
         "extraction.rgb.codec": "dct",
@@ -38,7 +39,7 @@ FORMER: dict[str, Values] = {
     "0.7.0": {"evaluation.keep_views": False},
     "0.9.0": {**WITHOUT_GLOBAL_BATCH},
 }
-#: the same for the keys of a data set, as far as its kind has them
+#: The former defaults of a data set's keys. Each applies only to the kinds that have the key.
 FORMER_LISTING: dict[str, Values] = {
     "0.4.0": {"ranges": False, "all_formats": False, "literal_labels": True},
     "0.5.0": {"from_picture": True},
@@ -49,20 +50,23 @@ _UNSET = object()
 
 
 def with_kept_defaults(config: Config, files: Sequence[Path] = (), *, lenient: bool = False) -> Config:
-    """The configuration; :meth:`Config.recipe_of` then has the defaults that each data set was made with.
+    """Give each data set the defaults of its release, in place, and return the configuration.
 
     Args:
-        config: with the defaults of today.
-        files: that it was read from, the last one on top.
-        lenient: set a data set aside in place of an error.
+        config: the configuration with the current defaults.
+        files: the files that it was read from. Later ones override earlier ones.
+        lenient: whether to set a faulty data set aside instead of raising an error.
 
     Raises:
         ConfigError: the user's values do not fit those that a data set keeps.
     """
     for name, section in list(config.datasets.items()):
-        if name not in config.datasets or (release := release_for(config, name)) == __version__:
+        if name not in config.datasets:  # it was set aside together with one that it depends on
             continue
-        former = _until(release, FORMER_LISTING)
+        release = release_for(config, name)
+        if release == __version__:
+            continue
+        former = _former_defaults(release, FORMER_LISTING)
         unset = former.keys() & type(section).model_fields.keys() - section.model_fields_set
         config.datasets[name] = section.model_copy(update={key: former[key] for key in unset})
         try:
@@ -75,36 +79,45 @@ def with_kept_defaults(config: Config, files: Sequence[Path] = (), *, lenient: b
 
 
 def recipe_as_of(release: str, config: Config, name: str, files: Sequence[Path]) -> Recipe:
-    """A recipe with the values of a release, wherever nobody but the program has set a key.
+    """Return a recipe in which every key that the user has not set has the value of a release.
+
+    Args:
+        release: a version such as "0.8.0".
+        config: the configuration with the current defaults.
+        name: the name of the recipe.
+        files: the files that the configuration was read from.
 
     Raises:
-        ConfigError: the user's values do not fit those.
+        ConfigError: the user's values conflict with those of the release.
     """
     document = config.recipes[name].model_dump(mode="json", by_alias=True, exclude_unset=True)
     values = flat(document)
-    _put(document, _before_shipped(release, name, values, files))
-    _put(document, before_marks(release, name, values, marks_in(files)))
+    _set_dotted_keys(document, _former_recipe_values(release, name, values, files))
+    _set_dotted_keys(document, before_marks(release, name, values, marks_in(files)))
     given = flat(document)
-    _put(document, {key: value for key, value in _until(release, FORMER).items() if key not in given})
+    _set_dotted_keys(
+        document, {key: value for key, value in _former_defaults(release, FORMER).items() if key not in given}
+    )
     return validated(Recipe, document, f"the recipe {name}, with the defaults of {release},", {})
 
 
 def recipe_of_release(release: str) -> Recipe:
-    """All defaults of a release."""
+    """Return the recipe that consists of a release's schema defaults."""
     document: dict[str, Any] = {}
-    _put(document, _until(release, FORMER))
+    _set_dotted_keys(document, _former_defaults(release, FORMER))
     return Recipe.model_validate(document)
 
 
 def unrecorded(release: str) -> Values:
-    """What a result was made with where its record lacks a key."""
+    """Return the values to assume for the keys that the record of a release's result lacks."""
     # A record without one of these keys is older than it, also after --new-defaults.
     return defaults_of(recipe_of_release(release)) | {"evaluation.keep_views": False} | WITHOUT_GLOBAL_BATCH
 
 
 def kept_keys(config: Config, dataset: str) -> dict[str, tuple[Any, Any]]:
-    """The keys of a data set's recipe that keep a former default: that one, and the one of today."""
-    kept, today = (defaults_of(config.recipe_of(dataset, kept_defaults=keep)) for keep in (True, False))
+    """Return the kept and the current default of each key in which they differ for a data set."""
+    kept = defaults_of(config.recipe_of(dataset))
+    today = defaults_of(config.recipe_of(dataset, kept_defaults=False))
     # A switch that is off may be left out of a document.
     values = {key: (kept.get(key, False), today.get(key, False)) for key in today | kept}
     if today["evaluation.ensemble_views"] != "weighted":  # nothing reads it
@@ -132,43 +145,53 @@ def frozen_recipes(release: str) -> dict[str, Values]:
     return {}
 
 
-def _before_shipped(release: str, name: str, values: Values, files: Sequence[Path]) -> Values:
-    """What those values of a recipe that are still as they were shipped were in an earlier release."""
-    found: Values = {}
+def _former_recipe_values(release: str, name: str, values: Values, files: Sequence[Path]) -> Values:
+    """Return an earlier release's values for the keys of a recipe that the user has not changed."""
+    former_values: Values = {}
     for file in files:
         document, lines = read_file(file, str(file))
         given = flat(document or {})
-        found = {key: value for key, value in found.items() if f"recipes.{name}.{key}" not in given}
+        # This file overrides what earlier files have set.
+        former_values = {
+            key: value for key, value in former_values.items() if f"recipes.{name}.{key}" not in given
+        }
         if not given.get("release") or number(given["release"]) <= number(release):
             continue
-        shipped, former = frozen_recipes(given["release"]), frozen_recipes(release)
+        shipped = frozen_recipes(given["release"])
+        former = frozen_recipes(release)
         for source in sorted(shipped.keys() & former.keys()):
             for key in shipped[source] | former[source]:
-                today, then = shipped[source].get(key, _UNSET), former[source].get(key, _UNSET)
-                if values.get(key, _UNSET) == today != then and (
-                    source == name if name in shipped else _is_alias(name, source, key, lines)
-                ):
-                    found[key] = then
-    return found
+                shipped_value = shipped[source].get(key, _UNSET)
+                former_value = former[source].get(key, _UNSET)
+                if shipped_value == former_value or values.get(key, _UNSET) != shipped_value:
+                    continue
+                comes_from_source = source == name if name in shipped else _is_alias(name, source, key, lines)
+                if comes_from_source:
+                    former_values[key] = former_value
+    return former_values
 
 
 def _is_alias(name: str, source: str, key: str, lines: Mapping[str, int]) -> bool:
-    """Whether a recipe has a key, or lacks it, by an alias of another recipe: ``own: {<<: *small}``."""
+    """Return whether a recipe inherits a key, or its absence, by an alias: ``own: {<<: *small}``."""
     while key and f"recipes.{source}.{key}" not in lines:
         key = key.rpartition(".")[0]
     return bool(key) and lines.get(f"recipes.{name}.{key}") == lines[f"recipes.{source}.{key}"]
 
 
-def _until(release: str, table: Mapping[str, Values]) -> Values:
-    """The former defaults that a release had; of one that changed twice since, the earlier."""
-    later = sorted((until for until in table if number(release) <= number(until)), key=number, reverse=True)
-    return {key: value for until in later for key, value in table[until].items()}
+def _former_defaults(release: str, table: Mapping[str, Values]) -> Values:
+    """Return the defaults of a release that have changed since. The earliest applicable entry wins."""
+    values: Values = {}
+    for last_release in sorted(table, key=number, reverse=True):
+        if number(release) <= number(last_release):
+            values |= table[last_release]
+    return values
 
 
-def _put(document: dict[str, Any], values: Values) -> None:
-    """Set keys of a document, or remove them."""
+def _set_dotted_keys(document: dict[str, Any], values: Values) -> None:
+    """Set keys of a nested document in place. The value ``_UNSET`` removes a key."""
     for key, value in values.items():
-        section, (*parents, last) = document, key.split(".")
+        section = document
+        *parents, last = key.split(".")
         for parent in parents:
             section = section.setdefault(parent, {})
         if value is _UNSET:

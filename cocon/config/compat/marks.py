@@ -1,6 +1,6 @@
-"""Users' copies of the ``config.yaml`` of 0.3.0 to 0.7.0, whose comments say which values are defaults.
+"""Reads the comments that mark defaults in users' copies of the ``config.yaml`` of 0.3.0 to 0.7.0.
 
-In ``fps: 10  # default since 0.3.0`` the value is the program's, so an older project keeps its own.
+In ``fps: 10  # default since 0.3.0``, the value is not the user's choice, so an older project keeps its own.
 """
 
 import re
@@ -14,7 +14,8 @@ from cocon.errors import ConfigError
 from cocon.text.tables import read_text
 
 _MARK = re.compile(r"# default since (\d+(\.\d+)*)")
-#: the last release with a value, its key, that value and the next. Complete: later files have no marks.
+#: Each row has the last release with the old value, the key, the old value and the new one. The list is
+#: final, because later files have no marks.
 _CHANGES: tuple[tuple[str, str, Any, Any], ...] = (
     ("0.2.0", "extraction.fps", 0.0, 10.0),
     ("0.2.0", "extraction.rgb.codec", "dct", "jpeg"),
@@ -60,22 +61,30 @@ _CHANGES: tuple[tuple[str, str, Any, Any], ...] = (
 
 
 def marks_in(files: Sequence[Path]) -> dict[str, str]:
-    """By dotted key, the release in the mark of the line that gives its value, also by an alias."""
+    """Return the release in each key's ``# default since`` comment, by dotted key. Aliases are followed."""
     lines: dict[str, str] = {}
     for file in files:
-        text = dict(enumerate(read_text(file, ConfigError).splitlines(), 1))
-        lines |= {key: text.get(line, "") for key, line in read_file(file, str(file))[1].items()}
-    return {key: found[1] for key, line in lines.items() if (found := _MARK.search(line))}
+        text_by_line = dict(enumerate(read_text(file, ConfigError).splitlines(), 1))
+        _, line_numbers = read_file(file, str(file))
+        lines |= {key: text_by_line.get(line, "") for key, line in line_numbers.items()}
+    return {key: match[1] for key, line in lines.items() if (match := _MARK.search(line))}
 
 
 def before_marks(
     release: str, recipe: str, values: Mapping[str, Any], marks: Mapping[str, str]
 ) -> dict[str, Any]:
-    """What the marked ones among the values of a recipe were in a release, by dotted key."""
-    found: dict[str, Any] = {}
+    """Return the values that the marked keys of a recipe had in a release, by dotted key.
+
+    Args:
+        release: the release that the project was made with.
+        recipe: the name of the recipe.
+        values: its current values, by dotted key.
+        marks: the result of :func:`marks_in`.
+    """
+    former: dict[str, Any] = {}
     for until, key, before, after in reversed(_CHANGES):  # newest first: a key may have several rows
         # A value behind an older mark is the user's, even if it equals a later default.
         since = marks.get(f"recipes.{recipe}.{key}", "0")
-        if number(release) <= number(until) < number(since) and found.get(key, values.get(key)) == after:
-            found[key] = before
-    return found
+        if number(release) <= number(until) < number(since) and former.get(key, values.get(key)) == after:
+            former[key] = before
+    return former

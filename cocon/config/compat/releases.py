@@ -1,8 +1,8 @@
-"""Which release has made the results of a data set.
+"""Finds and records the release that the results of a data set were made with.
 
-``<results>/<data set>/defaults.yaml`` names it, as a lock file does for packages. A new data set is of
-today's release; without the file, so is an old one. Results of 0.1.0 and 0.2.0 have no such file: their table
-of videos tells.
+``<results>/<data set>/defaults.yaml`` names it, as a lock file does for packages. Without that file, the
+current release applies. Results of 0.1.0 and 0.2.0 never had the file, and are recognised by their table of
+videos.
 """
 
 from pathlib import Path
@@ -15,7 +15,7 @@ from cocon.files import write_text
 from cocon.versions import __version__
 
 FILE = "defaults.yaml"
-#: what is chosen for a new project by looking at its videos, and the first release that did
+#: The automatic choices for a new project, each with the first release that made it.
 _CHOSEN_SINCE = {
     "use_unlabelled": "0.6.0",
     "subjects": "0.6.0",
@@ -30,20 +30,21 @@ _CHOSEN_SINCE = {
 
 
 def number(release: str) -> tuple[int, ...]:
-    """A release in a form that can be compared."""
+    """Convert a version to a tuple of integers, by which 0.10.0 sorts after 0.9.0."""
     return tuple(map(int, str(release).split(".")))
 
 
 def is_chosen(what: str, folder: Path) -> bool:
-    """Whether a choice is made for the results in a folder.
+    """Return whether the release of the results in a folder makes an automatic choice.
 
-    ``fit`` writes its settings at every call: a choice that their release did not make would replace them.
+    ``fit`` writes its settings at every call. A choice from a later release would change them, and the
+    results would be computed again.
     """
     return number(release_of(folder)) >= number(_CHOSEN_SINCE[what])
 
 
 def release_of(folder: Path) -> str:
-    """The release whose defaults count for the results of a data set, in their folder.
+    """Return the release whose defaults apply to the results in a data set's folder.
 
     Raises:
         CoConError: the file that names it is damaged.
@@ -69,13 +70,13 @@ def release_of(folder: Path) -> str:
 
 
 def _tables(folder: Path) -> list[Path]:
-    """The tables of videos among results; a project that is not evaluated yet may have no manifest."""
+    """Return the tables of videos among the results. Before an evaluation there may be no manifest."""
     patterns = ("manifest*.csv", "pretraining*.csv", "logs/extract/*.videos.csv")
     return [table for pattern in patterns for table in sorted(folder.glob(pattern))]
 
 
 def keep_release(folder: Path, release: str = __version__) -> None:
-    """Note the release whose defaults count, unless it is noted."""
+    """Record the release of the results in a folder, unless one is recorded already."""
     if not (folder / FILE).exists():
         write_text(
             folder / FILE,
@@ -85,7 +86,7 @@ def keep_release(folder: Path, release: str = __version__) -> None:
 
 
 def release_for(config: Config, dataset: str) -> str:
-    """The release whose defaults count for a data set; a new one follows the shards or encoders it reads."""
+    """Return the release of a data set. A new one inherits that of the shards or encoders that it reads."""
     names = (dataset, config.owner_of_shards(dataset), config.trained_on(dataset))
     folders = [config.results / name for name in names]
     begun = (folder for folder in folders if (folder / FILE).exists() or _tables(folder))

@@ -1,4 +1,4 @@
-"""What all sections share: their base, and the types of their keys."""
+"""The base class of all sections of the configuration, and the types that their keys share."""
 
 import re
 from collections import Counter
@@ -24,7 +24,7 @@ _NAME = r"^[A-Za-z0-9][A-Za-z0-9_.-]*$"
 _NAME_LENGTH = 40
 
 
-def _name(value: Any) -> Any:
+def _check_name(value: Any) -> Any:
     if isinstance(value, str) and not (re.fullmatch(_NAME, value) and len(value) <= _NAME_LENGTH):
         raise ValueError(
             f"a name has at most {_NAME_LENGTH} characters, A-Z, a-z, 0-9, '_', '-' and '.', and begins with "
@@ -33,7 +33,7 @@ def _name(value: Any) -> Any:
     return value
 
 
-def _place(value: Any) -> Any:
+def _check_folder_path(value: Any) -> Any:
     if isinstance(value, str | Path) and not re.fullmatch(r"[^-{}<>\x00-\x1f][^{}<>\x00-\x1f]*", str(value)):
         raise ValueError(
             "a folder that Snakemake and its commands write to must not be empty, begin with '-', or have "
@@ -43,7 +43,7 @@ def _place(value: Any) -> Any:
 
 
 def by_kind(key: str) -> BeforeValidator:
-    """For alternatives that a key tells apart: letter case and blanks do not matter."""
+    """Return a validator that ignores case and surrounding spaces in the discriminator of a union."""
 
     def lower(value: Any) -> Any:
         kind = value.get(key) if isinstance(value, Mapping) else None
@@ -53,13 +53,13 @@ def by_kind(key: str) -> BeforeValidator:
 
 
 #: a folder that is part of the paths of rules
-Place = Annotated[Path, BeforeValidator(_place)]
-#: of a data set, a recipe, an ablation, a protocol or a split
-Name = Annotated[str, Field(pattern=_NAME, max_length=_NAME_LENGTH), BeforeValidator(_name)]
+Place = Annotated[Path, BeforeValidator(_check_folder_path)]
+#: The name of a data set, a recipe, an ablation, a protocol or a split.
+Name = Annotated[str, Field(pattern=_NAME, max_length=_NAME_LENGTH), BeforeValidator(_check_name)]
 
 
 def completed_by(usual: Mapping[str, Any]) -> BeforeValidator:
-    """For a dictionary by view: views that it does not name have their usual values."""
+    """Return a validator that fills the missing views of a dictionary with their usual values."""
 
     def completed(value: Any) -> Any:
         return {**usual, **value} if isinstance(value, Mapping) else value
@@ -76,9 +76,9 @@ class Section(BaseModel):
     """Base of all sections: immutable; an unknown key, a name twice in a list, and NaN are errors.
 
     Attributes:
-        deprecated: keys that are read, and that no new project needs; the reference leaves them out.
-        as_default: values that are left out of documents of settings, as defaults are, so that results that
-            were made with them stay.
+        deprecated: keys that only existing projects need. The reference leaves them out.
+        as_default: further values that count as defaults when settings are compared, so that results which
+            were made with them stay valid.
     """
 
     model_config = ConfigDict(
@@ -89,10 +89,10 @@ class Section(BaseModel):
 
     @property
     def idle(self) -> dict[str, str]:
-        """Keys that nothing reads because of the values of others, and why."""
+        """The keys that have no effect because of the values of other keys, each with the reason."""
         return {}
 
-    # not a validator of the fields: pydantic has none for the keys that alternatives are told apart by
+    # This validates the whole model, because pydantic allows no field validator on a discriminator.
     @model_validator(mode="before")
     @classmethod
     def _as_meant(cls, data: Any) -> Any:
@@ -120,14 +120,16 @@ class ViewExtraction(Section):
     @property
     def idle(self) -> dict[str, str]:
         """The sub-sections of backends and other methods that are not used."""
-        return {
-            name: f"{key} is {chosen}"
-            for key, field in type(self).model_fields.items()
-            if isinstance(chosen := getattr(self, key), str)
-            for name in get_args(field.annotation)
-            if name != chosen and isinstance(getattr(self, name, None), Section)
-        }
+        reasons = {}
+        for key, field in type(self).model_fields.items():
+            chosen = getattr(self, key)
+            if not isinstance(chosen, str):
+                continue
+            for name in get_args(field.annotation):
+                if name != chosen and isinstance(getattr(self, name, None), Section):
+                    reasons[name] = f"{key} is {chosen}"
+        return reasons
 
     def in_use(self) -> dict[str, Any]:
-        """The settings as a JSON document, without the sub-sections that are not used."""
+        """Return the settings as a JSON document, without the unused sub-sections."""
         return self.model_dump(mode="json", by_alias=True, exclude=set(self.idle))

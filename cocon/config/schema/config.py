@@ -1,4 +1,4 @@
-"""The whole of ``config.yaml``: its top level, recipes and ablations, and what must fit together."""
+"""The top level of ``config.yaml``, its recipes and ablations, and the checks across sections."""
 
 from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
@@ -22,7 +22,7 @@ from cocon.registry.pretrainings import PRESETS, PRETRAININGS, RANDOM, WITHOUT_S
 from cocon.registry.published_models import view_name
 from cocon.registry.views import SKELETON, view_named, views_of_observed
 
-#: endings of the names of rules, which are those of targets with a data set's name: pretrain_stage1
+#: A data set with one of these names would have a target named like a rule, such as pretrain_stage1.
 _NAMES_OF_RULES = {"stage1", "persons", "shards", "backends", "pairs"}
 
 
@@ -152,9 +152,10 @@ class Config(Section):
 
     @model_validator(mode="after")
     def _fits_together(self, info: ValidationInfo) -> Self:
-        """Each check relies on those before it, so only the first fault is named; it begins with its key.
+        """Check that the sections are consistent, and raise the first fault, since later checks rely on it.
 
-        With a context, which makes an error of such a text, what a fault stops is set aside instead.
+        In lenient mode, the validation context converts a fault's text to an error. The affected data sets
+        and ablations are then set aside instead.
         """
         self._listed = dict(self.datasets)
         for check in (_unknown_names, _faults_of_trainings, _faults_of_data_sets, _clashes):
@@ -166,7 +167,7 @@ class Config(Section):
         return self
 
     def set_aside(self, key: str, error: CoConError) -> None:
-        """Remove ``datasets.NAME``, ``ablations.NAME`` or ``paper``, and all that needs it, for an error."""
+        """Disable ``datasets.NAME``, ``ablations.NAME`` or ``paper`` and its dependants for an error."""
         if key in self._faults:
             return
         self._faults[key] = error
@@ -199,7 +200,7 @@ class Config(Section):
         return self._variants[dataset].original if dataset in self._variants else dataset
 
     def faulty(self, section: str) -> list[str]:
-        """The names of the ``datasets`` or ``ablations`` that were set aside."""
+        """Return the names in the section ``datasets`` or ``ablations`` that were set aside."""
         return [key.removeprefix(f"{section}.") for key in self._faults if key.startswith(f"{section}.")]
 
     @property
@@ -213,42 +214,50 @@ class Config(Section):
         return self._chosen_backends
 
     def views_of(self, dataset: str) -> list[str]:
-        """The views of a data set's videos: its own, as far as they are among all views; all if none is."""
+        """Return the views of a data set's videos, or none if it has only tracks or sensors.
+
+        These are the top-level views that the data set lists too, or all of them if it lists none of them.
+        """
         if any(view.files is None for view in self.observed_of(dataset).values()):
             return []
-        own = self.datasets[dataset].views
-        return [view for view in self.views if view in own] or list(self.views)
+        listed = self.datasets[dataset].views
+        return [view for view in self.views if view in listed] or list(self.views)
 
     def observed_of(self, dataset: str) -> dict[str, ObservedView]:
-        """The tracks and sensors of a data set, in the order of their names."""
+        """Return the tracks and sensors of a data set, sorted by name."""
         section = self.datasets[dataset]
         return dict(sorted(section.observed.items())) if isinstance(section, FolderDataset) else {}
 
     def observed_views_of(self, dataset: str, *, in_training: bool = False) -> list[str]:
-        """The views that are computed from these: for the model or, ``in_training``, for pretraining."""
+        """Return the views computed from tracks and sensors. ``in_training`` adds training-only ones."""
         sources = [
-            name for name, own in self.observed_of(dataset).items() if in_training or not own.training_only
+            name
+            for name, observed in self.observed_of(dataset).items()
+            if in_training or not observed.training_only
         ]
         return [view for source in sources for view in views_of_observed(source)]
 
     def encoded_views_of(self, dataset: str, *, in_training: bool = False) -> list[str]:
-        """All views of a data set that have an encoder, likewise."""
+        """Return the views of a data set that have an encoder. ``in_training`` adds training-only ones."""
         views = [*self.views_of(dataset), *self.observed_views_of(dataset, in_training=in_training)]
         return [view for view in views if view_named(view).is_encoded]
 
     def published_views_of(self, dataset: str) -> dict[str, str]:
-        """The pretrained models of a data set, as it names them, by the name of their view."""
+        """Return the source of each of a data set's pretrained models, by the name of its view."""
         return {view_name(source): source for source in self.datasets[dataset].published_models}
 
     def frozen_views_of(self, dataset: str) -> list[str]:
-        """The views of a data set that are evaluated and not trained: the skeleton and pretrained models."""
-        skeleton = self.recipe_of(dataset).evaluation.skeleton and "pose" in self.views_of(dataset)
-        return [*([SKELETON] if skeleton else []), *self.published_views_of(dataset)]
+        """Return the views that are evaluated but not trained: the skeleton and pretrained models."""
+        views = list(self.published_views_of(dataset))
+        if self.recipe_of(dataset).evaluation.skeleton and "pose" in self.views_of(dataset):
+            views.insert(0, SKELETON)
+        return views
 
     def recipe_of(self, dataset: str, *, kept_defaults: bool = True) -> Recipe:
-        """The recipe that a data set is processed with; without the view to follow, crops are whole.
+        """Return the recipe that a data set is processed with.
 
-        Without ``kept_defaults``, the one that it would get with the defaults of today.
+        If crops would follow a view that the data set lacks, they show the whole picture. Without
+        ``kept_defaults``, the recipe has the current defaults instead of those of the data set's release.
         """
         recipe = self.recipes[self.datasets[dataset].recipe]
         recipe = self._kept.get(dataset, recipe) if kept_defaults else recipe
@@ -274,33 +283,38 @@ class Config(Section):
         self._kept[dataset] = recipe
 
     def owner_of_shards(self, dataset: str) -> str:
-        """The data set whose shards a data set reads: another one of the same videos, or itself."""
+        """Return the data set whose shards a data set reads: its ``shards_of``, or itself."""
         return self.datasets[dataset].shards_of or dataset
 
     def shard_count(self, dataset: str) -> int:
-        """Shards per view that a data set reads."""
+        """Return the number of shards per view that a data set reads."""
         return self.datasets[self.owner_of_shards(dataset)].shards
 
     def max_failed_fraction(self, dataset: str) -> float:
-        """The part of a shard's videos that may fail: of ``jobs``, else of the recipe."""
+        """Return the fraction of a shard's videos that may fail, from ``jobs`` or else from the recipe."""
         if "max_failed_fraction" in self.jobs.extract.model_fields_set:
             return self.jobs.extract.max_failed_fraction
         return self.recipe_of(dataset).extraction.max_failed_fraction
 
     def trained_on(self, dataset: str) -> str:
-        """The data set whose encoders are evaluated on a data set: another one, or itself."""
+        """Return the data set whose encoders a data set evaluates: its ``pretrain_on``, or itself."""
         return self.datasets[dataset].pretrain_on or dataset
 
 
 class _Fault(NamedTuple):
-    """A sentence that begins with its key, and the keys of what it stops; None: everything."""
+    """An inconsistency in the configuration.
+
+    Attributes:
+        text: a sentence that begins with the faulty key.
+        stops: the keys of the data sets or ablations that it affects, or None if it affects all.
+    """
 
     text: str
     stops: list[str] | None
 
 
 def _references(config: Config) -> Iterator[tuple[str, str, str]]:
-    """Who refers to a data set, by which key, and the name of that data set."""
+    """Yield every reference to a data set as (referring section, its key, name of the data set)."""
     yield from (("paper", "paper", name) for name in config.paper)
     for name, ablation in config.ablations.items():
         yield f"ablations.{name}", f"ablations.{name}.dataset", ablation.dataset
@@ -310,10 +324,11 @@ def _references(config: Config) -> Iterator[tuple[str, str, str]]:
 
 
 def _unknown_names(config: Config) -> Iterator[_Fault]:
-    """Recipes and data sets that are referred to, and do not exist."""
+    """Yield the references to recipes and data sets that do not exist."""
     for name, dataset in config.datasets.items():
         if dataset.recipe not in config.recipes:
-            key, known = f"datasets.{name}", ", ".join(sorted(config.recipes))
+            key = f"datasets.{name}"
+            known = ", ".join(sorted(config.recipes))
             yield _Fault(f"{key}.recipe: no recipe '{dataset.recipe}' (there are: {known})", [key])
     for user, key, name in _references(config):
         if name not in config.datasets:
@@ -327,24 +342,31 @@ def _faults_of_data_sets(config: Config) -> Iterator[_Fault]:
 
 
 def _misfits(config: Config, name: str) -> Iterator[str]:
-    """What a data set needs of the shards and the encoders that it reads, and they do not have."""
-    dataset, key, views = config.datasets[name], f"datasets.{name}", config.views_of(name)
-    other, source = config.owner_of_shards(name), config.trained_on(name)
-    owner, recipe = config.datasets[other], config.recipes[dataset.recipe]
+    """Yield the mismatches between a data set and the shards and encoders that it reads."""
+    dataset = config.datasets[name]
+    key = f"datasets.{name}"
+    views = config.views_of(name)
+    other = config.owner_of_shards(name)
+    source = config.trained_on(name)
+    owner = config.datasets[other]
+    recipe = config.recipes[dataset.recipe]
     if owner.shards_of or owner.kind != dataset.kind:
         yield f"{key}.shards_of: '{other}' must be of the kind {dataset.kind}, with its own shards"
     if isinstance(owner, DemoDataset) and isinstance(dataset, DemoDataset):
-        mine, others = dataset.rendered_as(), owner.rendered_as()
-        if different := [each for each in mine if mine[each] != others[each]]:
+        ours = dataset.rendered_as()
+        theirs = owner.rendered_as()
+        if different := [setting for setting in ours if ours[setting] != theirs[setting]]:
             yield f"{key}.shards_of: '{other}' has another {different[0]}, so other videos"
     if lacking := set(views) - set(config.views_of(other)):
         yield f"{key}.shards_of: '{other}' lacks the view {min(lacking)}"
     if lacking := set(views) - set(config.views_of(source)):
         yield f"{key}: its view {min(lacking)} is not pretrained on '{source}'"
-    is_source = any(each.pretrain_on == name for each in config.datasets.values())
+    is_source = any(section.pretrain_on == name for section in config.datasets.values())
     if config.observed_of(name) and recipe.evaluation.of_clips:
         yield f"{key}.observed: the recipe '{dataset.recipe}' evaluates clips; choose the recipe 'recordings'"
-    for view in views if recipe.clip.framing == "centre" else ():  # other framings scale their crops
+    if recipe.clip.framing != "centre":  # other framings scale their crops
+        return
+    for view in views:
         crop = recipe.clip.crop[view]
         stored = getattr(config.recipes[owner.recipe].extraction, view).short_side
         if crop > stored and not (is_source and recipe.pretraining.scales_all_crops_of(view)):
@@ -356,8 +378,9 @@ def _misfits(config: Config, name: str) -> Iterator[str]:
 
 
 def _faults_of_published_models(config: Config, name: str) -> Iterator[str]:
-    """Models whose views would have the same name, or no shards."""
-    key, other = f"datasets.{name}.published_models", config.owner_of_shards(name)
+    """Yield faults for pretrained models whose views would have the same name, or no shards."""
+    key = f"datasets.{name}.published_models"
+    other = config.owner_of_shards(name)
     taken: dict[str, str] = {}
     for source in config.datasets[name].published_models:
         view = view_name(source)
@@ -369,7 +392,7 @@ def _faults_of_published_models(config: Config, name: str) -> Iterator[str]:
 
 
 def _trained(config: Config, *, unnamed: bool) -> Iterator[tuple[str, str, list[str]]]:
-    """Recipe and name of every pretraining that is evaluated, and the keys of who evaluates it.
+    """Yield each evaluated pretraining as (recipe, name, keys of the sections that evaluate it).
 
     ``unnamed`` includes the ablations that compare all pretrainings because they name none.
     """
@@ -378,16 +401,17 @@ def _trained(config: Config, *, unnamed: bool) -> Iterator[tuple[str, str, list[
             recipe = config.datasets[ablation.dataset].recipe
             yield from ((recipe, name, [f"ablations.{key}"]) for name in ablation.pretrainings)
     for recipe, settings in config.recipes.items():
-        users = [f"datasets.{name}" for name, each in config.datasets.items() if each.recipe == recipe]
+        users = [f"datasets.{name}" for name, dataset in config.datasets.items() if dataset.recipe == recipe]
         for protocol in settings.evaluation.protocols:
             yield from ((recipe, name, users) for name in settings.evaluation.evaluated_by(protocol))
 
 
 def _faults_of_trainings(config: Config) -> Iterator[_Fault]:
-    """Batches that do not hold whole videos, and stages whose lengths do not add up."""
-    # not what a later version has added to the pretrainings of all ablations
+    """Yield faults for batches that do not hold whole videos, and for stages with mixed units of length."""
+    # A pretraining that a later release adds to the default of ablations must not cause a fault.
     for recipe, name, users in _trained(config, unnamed=False):
-        batch, clips = config.recipes[recipe].pretraining.stage2.batch_size, PRETRAININGS[name].clips
+        batch = config.recipes[recipe].pretraining.stage2.batch_size
+        clips = PRETRAININGS[name].clips
         if batch % clips:
             text = (
                 f"recipes.{recipe}.pretraining.stage2.batch_size: {name} compares {clips} clips of each "
@@ -404,16 +428,16 @@ def _faults_of_trainings(config: Config) -> Iterator[_Fault]:
 
 
 def _clashes(config: Config) -> Iterator[_Fault]:
-    """Names that the rules of all data sets share: those of targets, and of own protocols."""
+    """Yield faults for names of data sets and custom protocols that would collide in the rules."""
     for name in config.listed_datasets:
         if name in _NAMES_OF_RULES or name.startswith(("stage2", "pairs_")):
             yield _Fault(f"datasets.{name}: a step of the workflow has this name; choose another one", None)
     kinds: dict[str, str] = {}
     for name, recipe in config.recipes.items():
-        for protocol, own in recipe.evaluation.own.items():
-            if kinds.setdefault(protocol, own.like) != own.like:
+        for protocol, variant in recipe.evaluation.own.items():
+            if kinds.setdefault(protocol, variant.like) != variant.like:
                 text = (
-                    f"recipes.{name}.evaluation.own.{protocol} is like {own.like}, that of another "
+                    f"recipes.{name}.evaluation.own.{protocol} is like {variant.like}, that of another "
                     f"recipe like {kinds[protocol]}; give them different names"
                 )
                 yield _Fault(text, None)

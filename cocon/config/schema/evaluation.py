@@ -129,38 +129,38 @@ class Evaluation(BuiltIn):
 
     @property
     def chosen(self) -> str:
-        """What pretrain_<name> trains and export_<name> exports: cocon if it is listed, else the last."""
+        """The pretraining of pretrain_<name> and export_<name>: cocon if it is listed, else the last."""
         return main_of([name for name in self.pretrainings if name in PRESETS])
 
     @property
     def delivered(self) -> str:
-        """The encoders of the model: the same, but never others than those that are evaluated."""
+        """The pretraining in the saved model. It is like :attr:`chosen`, but always an evaluated one."""
         presets = [name for name in self.pretrainings if name in PRESETS]
         return main_of(presets or sorted(self.pretrainings))  # stage1 rather than random
 
     def kind(self, protocol: str) -> str:
-        """The built-in protocol that a protocol is, or is like."""
+        """Return the built-in protocol that a protocol is, or is a variant of."""
         return self.own[protocol].like if protocol in self.own else protocol
 
     def reads_steps(self, protocol: str) -> bool:
-        """Whether a protocol evaluates the time steps of recordings, and not clips."""
+        """Return whether a protocol evaluates the time steps of recordings instead of clips."""
         return PROTOCOLS[self.kind(protocol)].reads == STEPS
 
     @property
     def of_clips(self) -> bool:
-        """Whether clips are classified; not if all protocols are of time steps."""
+        """Whether clips are classified, which they are unless all protocols evaluate time steps."""
         return not (self.protocols and all(map(self.reads_steps, self.protocols)))
 
     def fuses_features(self, protocol: str) -> bool:
-        """Whether the ensemble of a protocol reads the views' features, not their scores."""
+        """Return whether a protocol's ensemble combines the views' features instead of their scores."""
         return PROTOCOLS[self.kind(protocol)].fuses_features(self.ensemble_views)
 
     def evaluated_by(self, protocol: str) -> tuple[PretrainingName, ...]:
-        """The encoders that a protocol evaluates."""
+        """Return the pretrainings that a protocol evaluates."""
         on_frames = PROTOCOLS[self.kind(protocol)].reads == FRAMES
         return self.finetune_pretrainings if on_frames else self.pretrainings
 
     def section(self, protocol: str) -> Section:
-        """A protocol's settings: Linear, Retrieval or Finetune, or what is derived from them."""
+        """Return the settings of a built-in or custom protocol."""
         section: Section = self.own[protocol] if protocol in self.own else getattr(self, protocol)
         return section

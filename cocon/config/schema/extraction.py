@@ -13,10 +13,13 @@ from cocon.registry.backends import BACKENDS
 
 #: backends that can live in an environment of their own: those that need more than OpenCV
 _OWN = tuple(
-    name for of in BACKENDS.values() for name, entry in of.items() if entry.package or entry.gpu != "never"
+    name
+    for backends in BACKENDS.values()
+    for name, entry in backends.items()
+    if entry.package or entry.gpu != "never"
 )
 MAX_FAILED_FRACTION = 0.05
-#: the keys for all views; also keywords of the extractors' ``extract`` and, unless off, parameters of a shard
+#: The keys that apply to all views. They are passed to ``extract`` and, unless off, stored in each shard.
 DECODING = ("fps", "brighten", "as_displayed", "skip_unchanged", "scale_early", "fill_gaps")
 
 if TYPE_CHECKING:
@@ -80,6 +83,6 @@ class Extraction(Section):
     )
 
     def in_use(self, views: Iterable[str]) -> dict[str, Any]:
-        """What the shards of these views depend on, as a JSON document."""
-        of_views = {view: getattr(self, view).in_use() for view in views}
-        return {key: getattr(self, key) for key in DECODING} | of_views
+        """Return the settings that the shards of these views depend on, as a JSON document."""
+        view_settings = {view: getattr(self, view).in_use() for view in views}
+        return {key: getattr(self, key) for key in DECODING} | view_settings

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 else:
     FlowBackend = Literal[tuple(BACKENDS["flow"])]
 
-# What keys of several methods mean.
+# The descriptions of keys that several methods have.
 _LAMBDA = "weight of the data term, relative to the total variation"
 _THETA = "coupling of the flow and its auxiliary copy, without unit; smaller: tighter"
 _SCALES = "levels of the image pyramid, at most"
@@ -117,7 +117,7 @@ class FlowExtraction(ViewExtraction):
     raft: RaftParameters = RaftParameters()
 
     def in_use(self) -> dict[str, Any]:
-        """As for every view; a ``reference_fps`` of 0 is off, and so is left out."""
+        """Return the settings in use as a JSON document, without ``reference_fps`` while it is 0."""
         document = super().in_use()
         if not self.reference_fps:
             del document["reference_fps"]

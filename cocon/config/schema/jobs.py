@@ -20,8 +20,8 @@ _THREADS = "CPU cores of a job"
 _MEMORY = "memory of a job, MB, for a scheduler; doubled, then tripled on a retry"
 
 
-def _null(description: str, without: int, per_gpu: int) -> str:
-    """A description with the defaults."""
+def _with_defaults(description: str, without: int, per_gpu: int) -> str:
+    """Append to a description the defaults without a GPU and per GPU."""
     return f"{description}; null: {without}, or {per_gpu} for each of its GPUs"
 
 
@@ -32,27 +32,27 @@ class Job(Section):
 
 
 class GpuJob(Job):
-    """What one job of a stage asks for that uses a GPU where there is one.
+    """Resources for a job that uses a GPU if there is one.
 
     Attributes:
-        without_gpu: threads by default.
-        per_gpu: likewise, for each GPU: decoding, loading and packing keep up with it.
-        memory: MB by default; twice that for each GPU, for its driver and for processes that load data.
+        without_gpu: the default number of threads without a GPU.
+        per_gpu: the default number of threads per GPU, enough to keep it supplied with data.
+        memory: the default memory in MB. Each GPU needs twice that, for its driver and data loaders.
     """
 
     without_gpu: ClassVar[int] = 1
     per_gpu: ClassVar[int] = 4
     memory: ClassVar[int] = 4000
 
-    threads: PositiveInt | None = Field(None, description=_null(_THREADS, without_gpu, per_gpu))
-    memory_mb: PositiveInt | None = Field(None, description=_null(_MEMORY, memory, 2 * memory))
+    threads: PositiveInt | None = Field(None, description=_with_defaults(_THREADS, without_gpu, per_gpu))
+    memory_mb: PositiveInt | None = Field(None, description=_with_defaults(_MEMORY, memory, 2 * memory))
 
     def threads_with(self, gpus: int) -> int:
-        """Threads of a job, or of the part on one node, that has so many GPUs."""
+        """Return the number of threads for a job with this many GPUs on a node."""
         return self.threads or gpus * self.per_gpu or self.without_gpu
 
     def memory_with(self, gpus: int) -> int:
-        """Memory, MB, likewise."""
+        """Return the memory in MB for a job with this many GPUs on a node."""
         return self.memory_mb or self.memory * max(1, 2 * gpus)
 
 
@@ -83,7 +83,7 @@ class PretrainingJob(GpuJob, Running, Probing):
 
     @property
     def idle(self) -> dict[str, str]:
-        """The key of the probe, where there is none."""
+        """The keys without effect because probing is off."""
         return {} if self.probe_every else {"probe_videos": "probe_every is 0"}
 
     @property
@@ -99,8 +99,8 @@ class TogetherJob(PretrainingJob):
     per_gpu: ClassVar[int] = 8
     memory: ClassVar[int] = 8000
 
-    threads: PositiveInt | None = Field(None, description=_null(_THREADS, without_gpu, per_gpu))
-    memory_mb: PositiveInt | None = Field(None, description=_null(_MEMORY, memory, 2 * memory))
+    threads: PositiveInt | None = Field(None, description=_with_defaults(_THREADS, without_gpu, per_gpu))
+    memory_mb: PositiveInt | None = Field(None, description=_with_defaults(_MEMORY, memory, 2 * memory))
 
 
 class RenderingJob(Job):

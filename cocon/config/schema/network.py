@@ -61,12 +61,11 @@ class Network(Section):
     )
 
     @model_validator(mode="after")
-    def _encoders_read_it(self) -> Self:
+    def _check_encoder_keys(self) -> Self:
         given = [("", self.encoder, self.model_fields_set)]
-        for view, own in self.views.items():
-            given.append(
-                (f"views.{view}.", own.encoder or self.encoder, {key for key, value in own if value})
-            )
+        for view, overrides in self.views.items():
+            set_keys = {key for key, value in overrides if value}
+            given.append((f"views.{view}.", overrides.encoder or self.encoder, set_keys))
         for where, encoder, keys in given:
             entry = ENCODERS[encoder]
             for key in SHAPE:
@@ -92,17 +91,19 @@ class Network(Section):
         return self
 
     @model_serializer(mode="wrap")
-    def _what_is_read(self, handler: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        """Without the keys that the encoder does not read."""
+    def _without_unread_keys(self, handler: SerializerFunctionWrapHandler) -> dict[str, Any]:
+        """Serialise the section without the keys that the encoder does not read or that are off."""
         document: dict[str, Any] = handler(self)
         unread = {key for key in SHAPE if key not in self.entry.reads}
-        unread |= {"weights"} if self.weights == "random" else set()
-        unread |= set() if self.keypoint_encoder else {"keypoint_encoder"}
+        if self.weights == "random":
+            unread.add("weights")
+        if not self.keypoint_encoder:
+            unread.add("keypoint_encoder")
         return {key: value for key, value in document.items() if key not in unread}
 
     @property
     def entry(self) -> EncoderEntry:
-        """What is known about its encoder."""
+        """The encoder's entry in the registry."""
         return ENCODERS[self.encoder]
 
     @property
@@ -111,13 +112,16 @@ class Network(Section):
         return self.entry.titled(self.layers)
 
     def of(self, view: str) -> "Network":
-        """The network of one view, by itself; what its encoder does not read has its default."""
-        own = self.views[view].model_dump(exclude_none=True) if view in self.views else {}
-        if view == "pose" and self.keypoint_encoder and "layers" not in own:
-            own.setdefault("encoder", KEYPOINT_MLP)
+        """Return the settings of one view's network. Keys that its encoder does not read get defaults."""
+        overrides = self.views[view].model_dump(exclude_none=True) if view in self.views else {}
+        if view == "pose" and self.keypoint_encoder and "layers" not in overrides:
+            overrides.setdefault("encoder", KEYPOINT_MLP)
         if view_named(view).is_observed:
-            own = {"encoder": TCN}
-        read = ENCODERS[own.get("encoder", self.encoder)].reads
-        settings = {**dict(self), **own, "views": {}, "keypoint_encoder": False}
-        settings |= {} if view == "rgb" else {"weights": "random"}
-        return Network(**{key: value for key, value in settings.items() if key not in SHAPE or key in read})
+            overrides = {"encoder": TCN}
+        keys_read = ENCODERS[overrides.get("encoder", self.encoder)].reads
+        settings = {**dict(self), **overrides, "views": {}, "keypoint_encoder": False}
+        if view != "rgb":
+            settings["weights"] = "random"
+        return Network(
+            **{key: value for key, value in settings.items() if key not in SHAPE or key in keys_read}
+        )

@@ -15,7 +15,7 @@ else:
     PoseBackend = Literal[tuple(BACKENDS["pose"])]
 
 _BACKEND = "the method; each with options has a section of its name"
-#: that the network finds in a picture, at most
+#: The largest number of persons that MoveNet finds in a picture.
 MOVENET_PERSONS = 6
 
 
@@ -74,7 +74,7 @@ class MovenetParameters(Section):
 
 
 def _without_unused_follow(movenet: dict[str, Any]) -> None:
-    """Shards from before that option have no such key."""
+    """Remove ``follow`` while it is off, since shards that predate the option have no such key."""
     if not movenet.get("follow"):
         movenet.pop("follow", None)
 
@@ -115,7 +115,7 @@ class MaskExtraction(ViewExtraction):
     detectron2: PanopticParameters = PanopticParameters()
 
     def in_use(self) -> dict[str, Any]:
-        """As for every view; ``follow`` and ``motion`` are left out while they have their defaults."""
+        """Return the settings in use, without ``follow`` and ``motion`` while they have their defaults."""
         document = super().in_use()
         _without_unused_follow(document.get("selfie", {}).get("movenet", {}))
         if self.motion.preset == "exact":
@@ -168,7 +168,7 @@ class PoseExtraction(ViewExtraction):
     one_euro: OneEuroParameters = OneEuroParameters()
 
     def in_use(self) -> dict[str, Any]:
-        """As for every view; ``smoothing`` and ``follow`` are left out while they are off."""
+        """Return the settings in use, without ``smoothing`` and ``follow`` while they are off."""
         document = super().in_use()
         _without_unused_follow(document.get("movenet", {}))
         if self.smoothing == "none":

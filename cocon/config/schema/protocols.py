@@ -87,12 +87,12 @@ class Finetune(Length, Training):
     @property
     def idle(self) -> dict[str, str]:
         """The keys of other schedules and optimisers."""
-        found = super().idle
+        reasons = super().idle
         if self.schedule != "step":
-            found["milestones"] = f"schedule is {self.schedule}"
+            reasons["milestones"] = f"schedule is {self.schedule}"
         if self.optimiser != "sgd":
-            found["momentum"] = f"optimiser is {self.optimiser}"
-        return found
+            reasons["momentum"] = f"optimiser is {self.optimiser}"
+        return reasons
 
 
 class FinetuneDpc(Finetune):
@@ -142,7 +142,7 @@ SECTIONS: dict[str, type[Section]] = {name: globals()[entry.section] for name, e
 
 
 def sections_of(names: Iterable[str]) -> dict[str, tuple[type[Section], Section]]:
-    """Keys of a section that has those of some protocols within it, for ``create_model``.
+    """Return the fields for ``create_model`` that give a section one sub-section per protocol.
 
     A section comes after the one that it is derived from, so that the manual can refer to that one.
     """
@@ -159,8 +159,8 @@ class Own(Section):
     like: str = Field(description="the built-in protocol that it is a variant of")
 
 
-def _own(name: str) -> Any:
-    """The section of the protocols that are like a built-in one: it, with the key ``like``."""
+def _variant_class(name: str) -> Any:
+    """Create the class for users' variants of a built-in protocol: its section, plus the key ``like``."""
     bases: Any = (SECTIONS[name], Own)
     like: Any = (Literal[name], Field(description=Own.model_fields["like"].description))
     return create_model(
@@ -177,4 +177,6 @@ if TYPE_CHECKING:
     OwnProtocol = Own
 else:
     Protocol = Literal[tuple(PROTOCOLS)]
-    OwnProtocol = Annotated[reduce(or_, map(_own, PROTOCOLS)), Field(discriminator="like"), by_kind("like")]
+    OwnProtocol = Annotated[
+        reduce(or_, map(_variant_class, PROTOCOLS)), Field(discriminator="like"), by_kind("like")
+    ]

@@ -94,7 +94,7 @@ class Length(Section):
 
     @property
     def idle(self) -> dict[str, str]:
-        """What only counts beside ``steps``."""
+        """The keys without effect because the length is given in epochs."""
         return {} if self.epochs is None else {"min_epochs": "epochs is given"}
 
     @model_validator(mode="before")
@@ -103,11 +103,13 @@ class Length(Section):
         if not isinstance(data, Mapping):
             return data
         given = {key: value for key, value in data.items() if key not in _LENGTHS or value is not None}
-        if not given.keys() >= _LENGTHS:
-            return {**given, "epochs": None} if "steps" in given else given
-        raise ValueError(
-            "epochs and steps exclude each other: leave one of them out (null, where another file has it)"
-        )
+        if given.keys() >= _LENGTHS:
+            raise ValueError(
+                "epochs and steps exclude each other: leave one of them out (null, where another file has it)"
+            )
+        if "steps" in given:
+            given["epochs"] = None  # replaces the section's default
+        return given
 
     @model_validator(mode="after")
     def _has_one(self) -> Self:
@@ -117,12 +119,12 @@ class Length(Section):
 
     @model_serializer(mode="wrap")
     def _what_is_given(self, handler: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        """Without the one that is not given."""
+        """Serialise the section with only the one of ``epochs`` and ``steps`` that is set."""
         document: dict[str, Any] = handler(self)
         return {key: value for key, value in document.items() if key not in _LENGTHS or value is not None}
 
     def whole_epochs(self, steps: int) -> int:
-        """Number of epochs, when each has so many steps of the optimiser."""
+        """Return the number of epochs, given the optimiser's steps per epoch."""
         if self.epochs is not None:
             return self.epochs
         assert self.steps is not None
@@ -133,7 +135,7 @@ class Training(Running):
     """How networks are trained; pretraining and fine-tuning share these keys."""
 
     deprecated: ClassVar[frozenset[str]] = frozenset(Running.model_fields)
-    #: as they once were for all; on a CPU they are what the defaults are
+    #: These were the defaults in earlier releases. On a CPU they act like the current defaults.
     as_default: ClassVar[Mapping[str, Any]] = {"amp": "off", "channels_last_3d": False}
 
     weight_decay: WeightDecay = 1e-5
@@ -168,5 +170,5 @@ class Training(Running):
         return self
 
     def warmup(self, steps: int) -> float:
-        """Length of the warm-up in epochs, when each has so many steps of the optimiser."""
+        """Return the length of the warm-up in epochs, given the optimiser's steps per epoch."""
         return self.warmup_steps / steps if self.warmup_steps else self.warmup_epochs
