@@ -301,6 +301,8 @@ def _describe_type(node: Node) -> str:
             return f"list, each {_describe_type(node['items'])}"
         case "object" if "patternProperties" in node:
             return "sections"
+        case "object" if node["additionalProperties"].get("items") == {}:
+            return "for any key: list"
         case "object":
             if "propertyNames" not in node:
                 return f"for any name: {', '.join(node['additionalProperties']['properties'])}"
