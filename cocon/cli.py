@@ -15,7 +15,7 @@ from cocon.versions import __version__
 
 log = logging.getLogger(__name__)
 
-#: the commands by the heading under which ``--help`` lists them
+#: The commands by the heading under which ``--help`` lists them.
 _GROUPS = {
     "daily use": {
         "run": "train on a folder of videos: writes a model and a report",
@@ -49,7 +49,7 @@ _GROUPS = {
         "export": "write encoders, their settings and a model card into one folder",
     },
 }
-#: steps of ablations and of timelines, wrappers of jobs and a tool of developers; only the manual lists them
+#: Internal commands, which only the manual lists: steps of the workflow, job wrappers and a developer tool.
 _UNLISTED = (
     "relations",
     "neighbours",

@@ -39,7 +39,7 @@ _EXTRAS = {
 EXTRA_OF = {package: extra for extra, packages in _EXTRAS.items() for package in packages}
 """The extra that provides each package, by import name. It is empty for the core dependencies."""
 
-#: how to get the module pkg_resources, which later versions of setuptools do not have
+#: How to get the module pkg_resources, which later versions of setuptools do not have.
 PKG_RESOURCES = "pip install 'setuptools<82'"
 _INSTALL = {"pkg_resources": PKG_RESOURCES}
 _WITHOUT_WHEEL = {"ai_edge_litert": "pip install ai-edge-litert; there is no build for macOS on Intel chips"}

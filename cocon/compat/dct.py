@@ -21,14 +21,14 @@ _ANNEX_K_CHROMA = """
     17 18 24 47 99 99 99 99   18 21 26 66 99 99 99 99   24 26 56 99 99 99 99 99
     47 66 99 99 99 99 99 99   99 99 99 99 99 99 99 99   99 99 99 99 99 99 99 99
     99 99 99 99 99 99 99 99   99 99 99 99 99 99 99 99"""
-#: a coefficient that needs more than 8 bits
+#: A coefficient that needs more than 8 bits.
 _WIDE = np.dtype([("index", "<u4"), ("value", "<i2")])
 
 _kernel = njit(cache=True, nogil=True, fastmath=True)
 _f4 = np.float32
 _i2 = np.int16
 _C1, _C2, _C3, _C5, _C6, _C7 = (_f4(math.cos(k * math.pi / 16)) for k in (1, 2, 3, 5, 6, 7))
-#: red from Cr, green from Cb and Cr, blue from Cb (JFIF, ITU-R BT.601)
+#: Red from Cr, green from Cb and Cr, blue from Cb (JFIF, ITU-R BT.601).
 _RED_V = _f4(1.402)
 _GREEN_U = _f4(-0.344136)
 _GREEN_V = _f4(-0.714136)

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-#: folder with the Snakefile, config.yaml, config/ and profiles/; in a clone it has links to them
+#: Folder with the Snakefile, config.yaml, config/ and profiles/; in a clone it has links to them.
 PROGRAM = Path(__file__).resolve().parents[1] / "program"
 
 

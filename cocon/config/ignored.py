@@ -39,9 +39,9 @@ def _is_set(section: Section, key: str, prefix: str) -> bool:
     if key not in section.model_fields_set or (key in _SHIPPED and prefix.startswith(_FOLDER_RECIPES)):
         return False
     inner = getattr(section, key)
-    return not isinstance(inner, Section) or any(
-        _is_set(inner, inner_key, prefix) for inner_key in inner.model_fields_set
-    )
+    if not isinstance(inner, Section):
+        return True
+    return any(_is_set(inner, inner_key, prefix) for inner_key in inner.model_fields_set)
 
 
 def _idle_keys(section: Section, prefix: str) -> Iterator[str]:

@@ -73,7 +73,7 @@ def load_config(*paths: Path, overrides: Mapping[str, Any] | None = None, lenien
             need it (``Config.check``). Unknown keys and wrong types are errors in any case.
 
     Raises:
-        ConfigError: with every problem, its line and the nearest known key.
+        ConfigError: a file is invalid. The message lists every problem with its line.
     """
     name = " + ".join(map(_display_name, paths))
     log.debug("reading %s", name)

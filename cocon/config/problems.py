@@ -42,7 +42,7 @@ def validated(
         lenient: whether a configuration sets inconsistent parts aside, and keeps their errors for later.
 
     Raises:
-        ConfigError: with a line for each finding of pydantic.
+        ConfigError: the document is invalid. The message has a line for each problem.
     """
 
     def error_for(fault: str) -> ConfigError:

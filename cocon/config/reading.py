@@ -82,7 +82,7 @@ def parse(text: str, name: str) -> tuple[Any, dict[str, int]]:
         name: the name of its file, for errors.
 
     Raises:
-        ConfigError: with the line and the cause.
+        ConfigError: the text is invalid. The message gives the line and the cause.
     """
     _check_size(len(text), name)
     nodes = _DocumentBuilder(name)

@@ -15,7 +15,7 @@ from cocon.config.schema.config import Ablation, Variant
 from cocon.errors import ConfigError
 from cocon.files import fingerprint
 
-#: new values by dotted key of a recipe
+#: New values by dotted key of a recipe.
 Changes = Mapping[str, Any]
 _NAME_LENGTH = 60  # of the readable part of a variant's name
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from types import NoneType, UnionType
 from typing import Annotated, Any, Literal, Union, get_args, get_origin
 
-#: words that turn a number off, too: `probe_every: off` is 0
+#: Words that turn a number off, too: `probe_every: off` is 0.
 _OFF = ("no", "false", "off")
 #: hours:minutes[:seconds], or with days in front, as schedulers have it
 _TIME = re.compile(r"(?:(\d+)-)?(\d+):(\d\d)(?::(\d\d))?")

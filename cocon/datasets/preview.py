@@ -20,7 +20,7 @@ _TILE_WIDTH = 640
 _CAPTION_HEIGHT = 26
 _MAX_TILES = 100
 _MAX_LISTED_RECORDINGS = 5
-#: RGB, by Okabe and Ito: colour-blind readers tell them apart
+#: RGB, by Okabe and Ito: colour-blind readers tell them apart.
 _COLOURS = ((230, 159, 0), (86, 180, 233), (0, 158, 115), (240, 228, 66), (204, 121, 167))
 _WHITE = (255, 255, 255)
 

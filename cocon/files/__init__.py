@@ -54,7 +54,7 @@ def atomic_path(path: Path) -> Iterator[Path]:
 
     Raises:
         OutputError: ``path`` is not writable, see :func:`check_output`.
-        OSError: with the final name, when the disk is full; also where a library in the block hides that.
+        OSError: the disk is full, even if a library in the block hides that. It names ``path``.
     """
     check_output(path)
     final = Path(os.path.realpath(path))
@@ -97,7 +97,7 @@ def full_disk_named(path: Path, temporary: Path | None = None) -> Iterator[None]
         temporary: its name while it is written.
 
     Raises:
-        OSError: with ``path``, also where a library in the block hides the cause.
+        OSError: the disk is full, even if a library in the block hides that.
     """
     try:
         yield

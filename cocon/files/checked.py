@@ -168,7 +168,7 @@ def check_finite(what: str, ids: Sequence[str], values_ND: np.ndarray, hint: str
         hint: tells the user how to fix the error.
 
     Raises:
-        DatasetError: with the first video whose numbers are not finite.
+        DatasetError: a video has NaN or infinity among its values.
     """
     bad_N = ~np.isfinite(values_ND).all(axis=tuple(range(1, values_ND.ndim)))
     if bad_N.any():

@@ -25,15 +25,15 @@ from cocon.versions import __version__
 
 log = logging.getLogger(__name__)
 
-#: seconds without a byte after which a connection counts as broken
+#: Seconds without a byte after which a connection counts as broken.
 TIMEOUT = 60
-#: attempts in a row without a new byte before an address is given up
+#: Attempts in a row without a new byte before an address is given up.
 ATTEMPTS = 4
-#: seconds before the second attempt; doubled for each further one
+#: Seconds before the second attempt; doubled for each further one.
 PAUSE = 2.0
-#: seconds that a server has for its answer if there is another source
+#: Seconds that a server has for its answer if there is another source.
 PATIENCE = 4.0
-#: bytes that are asked for again when a download resumes, to recognise the file
+#: Bytes that are asked for again when a download resumes, to recognise the file.
 OVERLAP = 256
 _BLOCK_BYTES = 1 << 20
 _AGENT = {"User-Agent": f"cocon/{__version__}"}

@@ -13,7 +13,7 @@ from pathlib import Path
 
 log = logging.getLogger(__name__)
 
-#: errors of flock on Lustre without ``-o flock``, on NFS without lockd, and on some FUSE file systems
+#: Errors of flock on Lustre without ``-o flock``, on NFS without lockd, and on some FUSE file systems.
 _UNSUPPORTED = {errno.ENOSYS, errno.ENOLCK, errno.EOPNOTSUPP, errno.ENOTSUP, errno.EINVAL}
 _LOCAL = "cocon-locks"
 _warned: set[int] = set()

@@ -8,7 +8,7 @@ from pathlib import Path, PurePath
 
 from cocon.errors import DatasetError
 
-#: the usual suffixes of videos, in lower case
+#: The usual suffixes of videos, in lower case.
 VIDEO_SUFFIXES = (
     *(".3gp", ".asf", ".avi", ".flv", ".m2ts", ".m4v", ".mkv", ".mov", ".mp4"),
     *(".mpeg", ".mpg", ".mts", ".ogv", ".ts", ".vob", ".webm", ".wmv"),

@@ -86,7 +86,7 @@ class Furniture:
         self._corners = self.centres[:, None] + np.stack([x * cos + z * sin, y, z * cos - x * sin], -1)
 
     def corners(self, seconds: float) -> np.ndarray:
-        """(N, 8, 3) corners of the boxes after some time."""
+        """Return the corners (N, 8, 3) of the boxes after some time."""
         result: np.ndarray = self._corners + (self.velocities * seconds)[:, None]
         return result
 

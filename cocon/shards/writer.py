@@ -25,9 +25,9 @@ from cocon.shards.assemble import VideoSpool, assemble, read_index
 from cocon.shards.format import UNKNOWN, VERSION, Codec, FileState, VideoInfo, VideoRecord
 from cocon.shards.reader import Shard, verify
 
-#: the reason of a row without a file
+#: The reason that is recorded for a video whose file is missing.
 MISSING = "file is missing"
-#: parameters that are versions of programs, not settings
+#: Parameters that are versions of programs, not settings.
 VERSIONS = ("opencv",)
 _ROWS = "rows"
 _DATA = "data"

@@ -6,9 +6,9 @@ import sys
 from collections.abc import Iterator, Sequence
 from typing import TextIO
 
-#: control characters, line separators, overrides of the writing direction, bytes that are no UTF-8
+#: Control characters, line separators, overrides of the writing direction, bytes that are not UTF-8.
 _UNPRINTABLE = re.compile("[\x00-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff]")
-#: the name of standard output in errors
+#: The name of standard output in errors.
 STDOUT = "standard output"
 _SHORT_ESCAPES = {"\t": r"\t", "\n": r"\n", "\r": r"\r"}
 
@@ -16,7 +16,7 @@ _SHORT_ESCAPES = {"\t": r"\t", "\n": r"\n", "\r": r"\r"}
 def printable(text: object, keep: str = "") -> str:
     r"""Escape every character that a terminal would not show as itself.
 
-    Control characters become ``\x1b`` and the like, bytes of a file name that are no UTF-8 become ``\xff``.
+    Control characters become ``\x1b`` and the like, bytes of a file name that are not UTF-8 become ``\xff``.
     Everything else is unchanged, in any script.
 
     Args:
@@ -63,7 +63,7 @@ def _naming_stdout_in_errors() -> Iterator[None]:
 
 def _escaped(character: str) -> str:
     code = ord(character)
-    if 0xDC80 <= code <= 0xDCFF:  # surrogateescape: a byte that is no UTF-8
+    if 0xDC80 <= code <= 0xDCFF:  # surrogateescape: a byte that is not UTF-8
         code -= 0xDC00
     return _SHORT_ESCAPES.get(character) or (f"\\x{code:02x}" if code < 0x100 else f"\\u{code:04x}")
 

@@ -10,9 +10,9 @@ from typing import Any
 
 import av
 
-#: containers whose index lists every coded frame
+#: Containers whose index lists every coded frame.
 _INDEXED = ("mov", "avi")
-#: containers in which packets stand one behind the other, without counters or an index
+#: Containers in which packets follow each other directly, without counters or an index.
 _CONTIGUOUS = ("matroska", "flv")
 #: Cameras and editors drop a frame or two. Only a longer gap counts as damage.
 _TOLERATED_FRAMES = 2
@@ -25,7 +25,7 @@ _RIFF = struct.Struct("<4sI")
 _MATROSKA_SEGMENT = bytes.fromhex("18538067")
 #: In seconds. Encoders start the sound slightly before the picture, which nobody sees as a delay.
 _NEGLIGIBLE_DELAY = 0.1
-#: bytes at the beginning of a file that :class:`Declared` needs
+#: The number of bytes at the beginning of a file that :class:`Declared` needs.
 HEAD_BYTES = 128
 
 

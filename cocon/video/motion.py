@@ -15,7 +15,7 @@ from av.video.reformatter import VideoReformatter
 #: Sides in pixels. Frames are compared as grey thumbnails, block by block, so that small motion counts.
 _THUMBNAIL = 64
 _BLOCK = 4
-#: a repeat differs from the frame before it by less than this share of the changes around it (coding noise)
+#: A repeat differs from the frame before it by less than this share of the changes around it (coding noise).
 _NOISE = 0.35
 #: A picture that is shown for more seconds than this is a still scene, not a repeat.
 _LONGEST_REPEAT = 0.3
@@ -23,7 +23,7 @@ _LONGEST_REPEAT = 0.3
 _CADENCE = 0.2
 _LOOKAHEAD_SECONDS = 0.4
 _MAX_LOOKAHEAD_FRAMES = 24
-#: frames at the beginning of a video in which :class:`Repeats` counts
+#: The number of frames at the beginning of a video that :class:`Repeats` examines.
 _COUNTED = 120
 
 

@@ -24,7 +24,7 @@ from cocon.video.whole import MAX_PIXELS, WholeFrames, error_text, prepare
 _NO_VIDEO = ("_pipe", "image2", "tty")
 #: Only the suffix distinguishes a raw Motion JPEG stream from a photograph with thumbnails.
 _MOTION_JPEG = (".mjpeg", ".mjpg")
-#: there is no such file, or a link leads nowhere or to itself
+#: These errors mean that there is no such file, or that a link leads nowhere or to itself.
 _MISSING_ERRNOS = (errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ENAMETOOLONG)
 
 #: Large enough for the regions of one video, such as the wells of a plate, which are read in turn.

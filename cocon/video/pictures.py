@@ -12,7 +12,7 @@ import numpy as np
 from av.sidedata.sidedata import SideDataContainer, Type
 from av.video.reformatter import VideoReformatter
 
-#: transfer characteristics and colour primaries, as ITU-T H.273 numbers them
+#: Transfer characteristics and colour primaries, as ITU-T H.273 numbers them.
 _PQ = 16
 _HLG = 18
 _BT709 = 1

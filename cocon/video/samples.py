@@ -15,7 +15,7 @@ from cocon.video.footage import Footage
 from cocon.video.opening import VideoError, check_file
 from cocon.video.source import duration, frames_from
 
-#: a seek costs about as much as decoding so many frames
+#: A seek costs about as much as decoding this many frames.
 _FRAMES_PER_SEEK = 10
 #: At most this many pixels are decoded on the way from a keyframe to a requested time.
 _MAX_DECODED_PIXELS = 10_000_000

@@ -2,9 +2,9 @@
 
 import numpy as np
 
-#: boxes of the same person in two frames overlap by at least this ratio of intersection to union
+#: Boxes of the same person in two frames overlap by at least this ratio of intersection to union.
 _MIN_IOU = 0.2
-#: frames without detection after which a person is dropped
+#: Frames without detection after which a person is dropped.
 _PATIENCE = 15
 
 

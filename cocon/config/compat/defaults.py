@@ -95,9 +95,8 @@ def recipe_as_of(release: str, config: Config, name: str, files: Sequence[Path])
     _set_dotted_keys(document, _former_recipe_values(release, name, values, files))
     _set_dotted_keys(document, before_marks(release, name, values, marks_in(files)))
     given = flat(document)
-    _set_dotted_keys(
-        document, {key: value for key, value in _former_defaults(release, FORMER).items() if key not in given}
-    )
+    former = _former_defaults(release, FORMER)
+    _set_dotted_keys(document, {key: value for key, value in former.items() if key not in given})
     return validated(Recipe, document, f"the recipe {name}, with the defaults of {release},", {})
 
 

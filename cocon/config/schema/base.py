@@ -52,7 +52,7 @@ def by_kind(key: str) -> BeforeValidator:
     return BeforeValidator(lower)
 
 
-#: a folder that is part of the paths of rules
+#: A folder that is part of the paths of rules.
 Place = Annotated[Path, BeforeValidator(_check_folder_path)]
 #: The name of a data set, a recipe, an ablation, a protocol or a split.
 Name = Annotated[str, Field(pattern=_NAME, max_length=_NAME_LENGTH), BeforeValidator(_check_name)]

@@ -11,7 +11,7 @@ from cocon.config.schema.persons import MaskExtraction, PoseExtraction
 from cocon.config.schema.published import PublishedExtraction
 from cocon.registry.backends import BACKENDS
 
-#: backends that can live in an environment of their own: those that need more than OpenCV
+#: Backends that can live in an environment of their own: those that need more than OpenCV.
 _OWN = tuple(
     name
     for backends in BACKENDS.values()

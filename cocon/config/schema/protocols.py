@@ -137,7 +137,7 @@ class LinearSgd(Finetune):
     dropout: Dropout = 0.0
 
 
-#: the settings of every protocol, by its name; the table of protocols has the names of the classes above
+#: The settings of every protocol, by its name; the table of protocols has the names of the classes above.
 SECTIONS: dict[str, type[Section]] = {name: globals()[entry.section] for name, entry in PROTOCOLS.items()}
 
 

@@ -9,7 +9,7 @@ from cocon.config.schema.base import PositiveFloat, PositiveInt, Section
 
 _LENGTHS = {"epochs", "steps"}
 
-#: processes that load data
+#: The number of processes that load data.
 Workers = Annotated[int, Field(ge=0)] | Literal["auto"]
 
 
@@ -65,7 +65,7 @@ class Probing(Section):
     )
 
 
-#: keys of several sections, which have defaults of their own
+#: Keys of several sections, which have defaults of their own.
 Epochs = Annotated[
     PositiveInt | None,
     Field(description="passes over the training videos, one clip of each; null: steps are given"),

@@ -18,7 +18,7 @@ from cocon.files.videos import left_out_in_words, video_id, videos_below
 #: Matches the group in a name like UCF101's v_Biking_g05_c02.
 _GROUP = re.compile(r"(?:^|_)(g\d+)(?=_|$)")
 _DIGITS = re.compile(r"(\d+)")
-#: one group in so many is tested
+#: One group in this many is tested.
 _TEST_ONE_IN = 4
 #: Comparing the content of more videos would take too much time and memory.
 _MAX_COMPARED = 20_000

@@ -52,7 +52,7 @@ def check_one_label(videos: Sequence[Video], *, literal: bool) -> None:
         literal: the text of a cell is one label, whatever it is.
 
     Raises:
-        DatasetError: with the first such line, and the labels.
+        DatasetError: a video has several labels. The message names its line.
     """
     combined = {} if literal else combined_labels(video.label for video in videos)
     first_by_id: dict[str, Video] = {}

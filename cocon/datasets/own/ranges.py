@@ -39,7 +39,7 @@ def with_ranges(
         from_picture: whether times count from the first picture, and not as a player shows them.
 
     Raises:
-        DatasetError: with the line of a cell that is no time, or of an end that is not after its start.
+        DatasetError: a cell is not a time, or an end is not after its start.
     """
     from cocon.video import Span
 
@@ -91,7 +91,7 @@ def check_ends(videos: Iterable[Video]) -> None:
     """Check that ranges lie within their files, of which only the headers are read.
 
     Raises:
-        DatasetError: with the line of the first range that does not.
+        DatasetError: a range reaches beyond the end of its file.
     """
     lengths: dict[Path | str, float] = {}
     for video in videos:

@@ -25,7 +25,7 @@ def annotations_of(settings: FolderDataset) -> Reading | None:
     """Return the events in a data set's table, or None if it has no table or no times that are used.
 
     Raises:
-        DatasetError: with file and line, where something cannot be read or is in doubt.
+        DatasetError: an annotation cannot be read, or is ambiguous.
     """
     if not settings.table:
         return None

@@ -15,7 +15,7 @@ from cocon.datasets.own.scenes import colour_histogram, split_by_scenes
 from cocon.datasets.progress import READING, progress_of
 from cocon.video import Span, VideoError, duration, open_video
 
-#: copies are recognised by their first frames at this rate
+#: Copies are recognised by their first frames at this rate.
 _FPS = 10
 _FRAMES = 30
 #: The number of frames in a video's colour histogram.

@@ -22,7 +22,7 @@ _MIN_SCALE = 0.2
 _SAME_SCENE = 0.75
 #: The distance between videos of different classes is multiplied by this.
 _OTHER_CLASS = 1.5
-#: the weight of a pair is exp(-_DECAY * distance)
+#: The weight of a pair is exp(-_DECAY * distance).
 _DECAY = 4.0
 #: Videos with consecutive names count as related if they are more alike by this many standard deviations.
 _SIGNIFICANT = 3

@@ -26,7 +26,7 @@ _LIBRARY = "`apt install libarchive13`, or `conda install libarchive`"
 _MANUAL_HINT = (
     "or unpack the archive with unrar or 7-Zip and give the folder to `cocon data get NAME --from FOLDER`"
 )
-#: what the libraries raise for damaged, encrypted and unknown kinds of archives
+#: The errors that the libraries raise for damaged, encrypted and unknown kinds of archives.
 _DAMAGED = (
     *(OSError, EOFError, ValueError, LookupError, RuntimeError, MemoryError, OverflowError),
     *(zlib.error, lzma.LZMAError, struct.error, zipfile.BadZipFile, tarfile.TarError),

@@ -35,7 +35,7 @@ def _part(name: str, sha256: str) -> Part:
 
 
 _LISTS = _part("test_train_splits.rar", "229c94f845720d01eb3946d39f39292ea962d50a18136484aa47c1eba251d2b7")
-#: one rar that holds a rar per class
+#: One rar that holds a rar per class.
 _VIDEOS = _part("hmdb51_org.rar", "9e714a0d8b76104d76e932764a7ca636f929fff66279cda3f2e326fa912a328e")
 _DOWNLOAD = Download(
     re.compile(r"\w+_test_split[123]\.txt"), (_LISTS,), lambda fetch: [_VIDEOS], size=2_100_000_000

@@ -21,7 +21,7 @@ _ADVICE = (
 )
 #: 443 GB for the 299,758 clips of all three lists (github.com/cvdfoundation/kinetics-dataset/issues/15)
 _BYTES_PER_CLIP = 1_480_000
-#: Kay et al. name 400 classes; how many clips are left depends on when they were collected
+#: Kay et al. name 400 classes; how many clips are left depends on when they were collected.
 _OFFICIAL = Official(
     classes=400,
     may_lack=0.1,
@@ -39,7 +39,7 @@ _LISTS = tuple((Archive(f"{name}.csv", (f"{_CVDF}/annotations/{name}.csv",)),) f
 _REPLACEMENTS = Archive(
     "replacement_for_corrupted_k400.tgz", (f"{_CVDF}/replacement_for_corrupted_k400.tgz",)
 )
-#: the labels of the test list were not public for years: everyone reports on the validation list
+#: The labels of the test list were not public for years: everyone reports on the validation list.
 ROLE_OF_LIST = {"train": TRAIN, "val": TEST}
 COLUMNS: dict[str, tuple[str, ...]] = {"label": (), "youtube_id": (), "time_start": (), "time_end": ()}
 
