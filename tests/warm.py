@@ -53,8 +53,7 @@ _WORKFLOW = (
     "snakemake.executors.dryrun",
     "smart_open",
     "cocon.commands.summary",
-    "cocon.workflow.compat.records",
-    "cocon.workflow.tables",
+    "cocon.wiring.targets",
 )
 
 

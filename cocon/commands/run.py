@@ -280,7 +280,7 @@ def new_defaults(config: Config, targets: Sequence[str], *, keep: bool) -> Itera
     if not names:
         raise ConfigError("--new-defaults needs a data set", "name its folder, or a target such as eval_demo")
     files = [config.results / name / FILE for name in names]
-    before = {file: file.read_bytes() for file in files if file.exists()}
+    former = {file: (file.read_bytes(), file.stat()) for file in files if file.exists()}
     for file in files:
         file.unlink(missing_ok=True)
         keep_release(file.parent)
@@ -288,7 +288,12 @@ def new_defaults(config: Config, targets: Sequence[str], *, keep: bool) -> Itera
         yield
     finally:
         for file in [] if keep else files:
-            file.write_bytes(before[file]) if file in before else file.unlink()
+            if file in former:
+                content, state = former[file]
+                file.write_bytes(content)
+                os.utime(file, ns=(state.st_atime_ns, state.st_mtime_ns))
+            else:
+                file.unlink()
 
 
 def _parsed(arguments: Sequence[str]) -> tuple[Any, Any, argparse.Namespace]:
@@ -338,7 +343,7 @@ def _with_settings_of_targets(snakemake: Any, options: argparse.Namespace, choic
     if overrides := _differing_choices(config, targets, choices):
         options.config = [*(options.config or ()), f"datasets={json.dumps(overrides)}"]
         config = configuration()
-    if not CONFIG.exists():  # else the workflow takes files with recipes for the whole configuration
+    if not CONFIG.exists():  # rules out the reading of cocon.workflow.compat.standalone
         options.configfile = [own, *options.configfile]
     return config
 

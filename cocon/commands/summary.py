@@ -64,6 +64,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="folder with one folder per pretraining: failed trainings get a warning",
     )
     parser.add_argument(
+        "--given-encoders", action="store_true", help="note that the encoders were trained elsewhere"
+    )
+    parser.add_argument(
         "--audit", type=Path, help="what `cocon audit` wrote: adds the accuracies without duplicates"
     )
     parser.add_argument("--output", type=output_file, help="the .json to write (not with --show)")
@@ -94,6 +97,8 @@ def run(args: argparse.Namespace) -> None:
     ]
     setting = parse_settings(args.setting, Setting) if args.setting else None
     seen, notes = parse_settings(args.seen, Seen).root, notes_on(results, args.encoders)
+    if args.given_encoders:
+        notes.append("The encoders were trained elsewhere, and may have seen the test videos.")
     summary = Summary(results, seen, notes, setting, len(audit.label_issues), args.no_accuracy or "")
     write_summary(summary, args.output, args.csv)
     say(format_summary(summary))

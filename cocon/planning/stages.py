@@ -113,6 +113,8 @@ class Plan:
     def runs(self) -> Counter[str]:
         """The number of runs of each pretraining, including those that a stage 2 starts from."""
         evaluated = [] if self.encoders_from else [(cell.run, cell.pretraining) for cell in self.cells]
+        if self.config.datasets[self.dataset].encoders:
+            evaluated = [(run, pretraining) for run, pretraining in evaluated if pretraining == RANDOM]
         return Counter(pretraining for _, pretraining in with_starts(Paths(self.config), evaluated))
 
     @property

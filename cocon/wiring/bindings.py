@@ -6,10 +6,12 @@ from collections.abc import Callable, Collection
 from functools import cache
 from typing import Any
 
+from snakemake.io import ancient
+
 from cocon.wiring import checked
 from cocon.wiring.session import Session
 from cocon.workflow.input_folders import common_folder
-from cocon.workflow.jobs import Job
+from cocon.workflow.jobs import GIVEN_ENCODERS, Job
 
 RuleFunction = Callable[..., Any]
 """A function that Snakemake calls for each job, with its wildcards and, by name, its input or output."""
@@ -77,6 +79,8 @@ class Bindings:
             assert not undeclared, f"add {undeclared} to `reads` of the rule {function.__name__}"
             files = dict(job.inputs)
             files["shards"] = self.stored(job.inputs.get("shards", []))
+            if GIVEN_ENCODERS in job.depends:  # their content counts, and not the time of their copy
+                files |= {kind: ancient(files[kind]) for kind in files.keys() & {"encoder", "encoders"}}
             files["changed"] = reruns.marker_if_changed(job)
             if workflow.is_main_process and not workflow.touch:
                 files |= {kind: [] for kind in job.spare_inputs(reruns.is_forced)}

@@ -18,7 +18,7 @@ from snakemake.settings.types import RerunTrigger
 
 from cocon.text.terminal import printable
 from cocon.wiring.patches import internal, options, planning
-from cocon.workflow import backups
+from cocon.workflow import backups, given_encoders
 from cocon.workflow.compat.records import take_over
 from cocon.workflow.jobs import Job, read
 from cocon.workflow.project import Project
@@ -116,12 +116,22 @@ class Reruns:
         return [str(_MARKER)]
 
     def after_planning(self) -> None:
-        """Refuse a ``--forcerun`` without effect, and warn of the results of other code that will stay."""
+        """Refuse a plan that ignores ``--forcerun`` or loses foreign encoders, and warn of edited code."""
         dag = self._workflow.dag
         forced = self._workflow.dag_settings.forcerun
         if forced and not any(dag.needrun_jobs()):
             raise options.nothing_selected("--forcerun", map(str, forced))
+        if not self._workflow.touch and not any(dag.reason(node).forced for node in dag.needrun_jobs()):
+            pretrainings = [
+                node for node in dag.needrun_jobs() if node.rule.name.startswith("pretrain_stage")
+            ]
+            for _, job in self._with_jobs(pretrainings):
+                given_encoders.refuse_to_overwrite(self._project, job)
+        self._warn_of_edited_code()
 
+    def _warn_of_edited_code(self) -> None:
+        """Name the rules whose results stay, though their source code has changed."""
+        dag = self._workflow.dag
         folders: set[str] = set()
         rules_by_dataset = defaultdict(set)
         for node, job in self._with_jobs(node for node in dag.jobs if not dag.needrun(node)):

@@ -10,7 +10,7 @@ from cocon.config.load import load_config
 from cocon.config.schema import Config
 from cocon.config.under_snakemake import config_files
 from cocon.errors import ConfigError
-from cocon.workflow.compat.standalone import was_made_standalone
+from cocon.workflow.compat.standalone import count_differences, was_made_standalone
 
 
 def read_settings(workflow: Any, document: Mapping[str, Any]) -> tuple[Config, list[str]]:
@@ -29,9 +29,15 @@ def read_settings(workflow: Any, document: Mapping[str, Any]) -> tuple[Config, l
     standalone = _standalone_settings(workflow, files)
     try:
         config = load_config(*files, overrides=document, lenient=True)
-    except ConfigError:
+    except ConfigError as error:
         if standalone is None:
             raise
+        # Files that are only valid by themselves keep working, unless that would replace results.
+        if count_differences(standalone, list(standalone.datasets)):
+            hint = (
+                "if your file is a whole configuration, add --replace-workflow-config or name it config.yaml"
+            )
+            raise ConfigError(str(error), hint) from error
         config = standalone
     if standalone is not None and was_made_standalone(standalone, config):
         config = standalone

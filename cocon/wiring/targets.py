@@ -4,7 +4,7 @@ from typing import Any
 
 from cocon.wiring.bindings import Bindings
 from cocon.wiring.session import Session
-from cocon.workflow import ablations, encoders, extraction, model, tables, wildcards
+from cocon.workflow import ablations, encoders, extraction, given_encoders, model, tables, wildcards
 
 
 def inputs_by_target(session: Session, bindings: Bindings) -> dict[str, Any]:
@@ -31,6 +31,8 @@ def inputs_by_target(session: Session, bindings: Bindings) -> dict[str, Any]:
         targets[f"ablation_{name}"] = after_downloads(
             "ablation", ablation.dataset, ablations.target(project, name)
         )
+        if project.paths.given_encoders(ablation.dataset):
+            targets[f"ablation_{name}"] = bind(given_encoders.refuse_ablation, ablation=name)
     for name in wildcards.published(config):
         targets[f"get_{name}"] = [
             project.paths.received(name),

@@ -18,6 +18,7 @@ from cocon.errors import CoConError
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
 from cocon.training.source_code import network_code, training_code
 from cocon.versions import STAGES
+from cocon.workflow.given_encoders import check_given
 from cocon.workflow.jobs import IsForced, Job, changed_keys, nothing_forced
 from cocon.workflow.project import Project
 from cocon.workflow.training_data import TrainingData
@@ -167,6 +168,9 @@ def check_training(project: Project, dataset: str, pretrainings: Iterable[str]) 
         CoConError: the training videos do not fill a batch, or too many files are missing.
     """
     if set(pretrainings) == {RANDOM}:
+        return
+    if project.paths.given_encoders(dataset):
+        check_given(project, dataset, pretrainings)
         return
     source = project.config.trained_on(dataset)
     try:

@@ -30,6 +30,8 @@ from cocon.files import full_disk_named
 from cocon.training.source_code import CodeVersion, edited_folders
 
 FOLDER = "made"
+#: among the settings of a job: the checksums of the encoders that it reads, if they were trained elsewhere
+GIVEN_ENCODERS = "given encoders"
 #: seconds by which a record's file may be newer than its job's end, on slow file systems or with other clocks
 _CLOCK_TOLERANCE = 60
 
@@ -154,6 +156,8 @@ class Records:
         if not recorded:
             return []
         changes = differences(recorded, job.depends, self._defaults(job.dataset))
+        if recorded.get(GIVEN_ENCODERS) != job.depends.get(GIVEN_ENCODERS):  # also if only one has the key
+            return ["other encoders"]
         reasons = [in_words(key, *changes[key]) for key in _keys_to_name(changes, recorded)]
         if self.repeats_edited_code:
             reasons += [f"{folder} was edited" for folder in self.edited_code(job)]

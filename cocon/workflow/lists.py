@@ -237,6 +237,8 @@ class VideoLists:
         """
         config, splits = self.config, self.splits(dataset)
         source = config.trained_on(dataset)
+        if config.datasets[source].encoders:  # it is not known, as the summary says
+            return {}
         if config.datasets[source].kind != config.datasets[dataset].kind:
             return {}
         section, videos = config.datasets[source], self.pretrained(source)

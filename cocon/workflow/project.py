@@ -3,7 +3,8 @@
 import os
 import re
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -11,10 +12,11 @@ from cocon.classifiers.timelines.files import EVALUATION
 from cocon.config.keys_read import Document
 from cocon.config.schema import EACH, Config, DemoDataset
 from cocon.datasets.splits import ANY
+from cocon.files import sha256_of
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
 from cocon.registry.views import shards_of, view_named
 from cocon.shards.signals import SHARD
-from cocon.workflow.jobs import Inputs, Job, Records, cli_options
+from cocon.workflow.jobs import GIVEN_ENCODERS, Inputs, Job, Records, cli_options
 from cocon.workflow.lists import VideoLists
 
 
@@ -56,7 +58,7 @@ class Paths:
         settings = self.config.datasets[dataset]
         run = "" if seed is None else self.run_of(seed)
         own = settings.pretrain_split == EACH and self.config.trained_on(dataset) == dataset
-        if not own or pretraining == RANDOM or split == settings.first_split:
+        if not own or settings.encoders or pretraining == RANDOM or split == settings.first_split:
             return run
         return f"{run}split{split}/"
 
@@ -126,7 +128,9 @@ class Paths:
         return f"{self.dataset(dataset)}/.checked_{view}_{backend}"
 
     def encoder(self, dataset: str, run: str, pretraining: str, view: str) -> str:
-        """An encoder that was trained on a data set."""
+        """Return an encoder of a data set: one that is trained here, or one that was given."""
+        if pretraining != RANDOM and (folder := self.config.datasets[dataset].encoders):
+            return str(folder / pretraining / f"{view}.safetensors")
         return f"{self.run(dataset, run)}pretrain/{pretraining}/{view}.safetensors"
 
     def encoders(self, dataset: str, run: str, pretraining: str, views: Sequence[str]) -> list[str]:
@@ -135,7 +139,13 @@ class Paths:
 
     def trainings(self, dataset: str) -> str:
         """The folder of the encoders that are evaluated on a data set, with the logs of their trainings."""
-        return f"{self.dataset(self.config.trained_on(dataset))}/pretrain"
+        return str(
+            self.given_encoders(dataset) or f"{self.dataset(self.config.trained_on(dataset))}/pretrain"
+        )
+
+    def given_encoders(self, dataset: str) -> Path | None:
+        """Return the folder of the encoders that are evaluated on a data set, if they are given."""
+        return self.config.datasets[self.config.trained_on(dataset)].encoders
 
     def start(self, dataset: str, run: str, pretraining: str) -> list[str]:
         """The encoders that stage 2 of a preset starts from."""
@@ -247,6 +257,7 @@ class Project:
         self.lists = VideoLists(config, look)
         self.paths = Paths(config)
         self.records = Records(config.results)
+        self._checksum = cache(sha256_of)
 
     def job(
         self,
@@ -261,7 +272,19 @@ class Project:
         """The job that makes some files, with the options of its command as ``cli_options`` takes them."""
         paths = [paths] if isinstance(paths, str) else paths
         results = tuple(os.path.relpath(path, self.config.results) for path in paths)
-        return Job(results, inputs, depends, cli_options(**options), title, read_provenance)
+        job = Job(results, inputs, depends, cli_options(**options), title, read_provenance)
+        if given := self._given_encoders(job):
+            return replace(job, depends={**depends, GIVEN_ENCODERS: sorted(map(self._checksum, given))})
+        return job
+
+    def _given_encoders(self, job: Job) -> list[Path]:
+        """Return the encoders among a job's inputs that were trained elsewhere."""
+        files = job.inputs.get("encoder") or job.inputs.get("encoders")
+        if not files:
+            return []
+        folder = self.paths.given_encoders(job.dataset)
+        paths = map(Path, [files] if isinstance(files, str) else files)
+        return [path for path in paths if path.parent.parent == folder and path.is_file()]
 
     def manifest(self, dataset: str, split: str = ANY) -> str:
         """The table that an evaluation reads: of its split, or, for features, of the videos of any split."""

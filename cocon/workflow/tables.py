@@ -93,6 +93,7 @@ def paper_cells(project: Project, dataset: str) -> Job:
 
 def _summary(project: Project, path: str, dataset: str, cells: Sequence[Cell], **options: Any) -> Job:
     setting = setting_of(project.config, dataset).model_dump(mode="json", exclude_defaults=True)
+    options["given_encoders"] = bool(project.paths.given_encoders(dataset))
     inputs = {"metrics": [project.paths.metrics(dataset, *cell) for cell in cells]}
     depends = {"version": STAGES["summary"], "setting": setting, "metrics": sorted(c.name for c in cells)}
     if project.config.datasets[dataset].kind in TESTED_ON:

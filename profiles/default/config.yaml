@@ -1,4 +1,5 @@
-# Found by itself by a Snakefile in the folder above. Every entry can be overridden on the command line.
+# Snakemake reads this profile by itself. An option on the command line replaces the value that it has here.
+# To turn off an entry that is `true`, edit this file or give another one with --workflow-profile.
 
 # Snakemake reads your options and configuration before our rules, and ends with a traceback if it cannot. These say why.
 __use_yte__: true
@@ -13,7 +14,8 @@ __definitions__:
 #   - gpu=1
 # a job that was cut off is done again without asking
 rerun-incomplete: true
-# what makes a job run again: newer inputs, other settings, other inputs, another command
+# Newer inputs, other settings and other videos always repeat a job. Add `code`, and an edited rule, loss or
+# model does too.
 rerun-triggers:
   - mtime
   - params
@@ -31,5 +33,5 @@ quiet:
   - reason
 # a file that was touched counts as changed, however small it is
 max-checksum-file-size: 0
-# Snakemake's lock outlives a run that was killed; ours (see the Snakefile) does not
+# Snakemake's lock outlives a run that was killed; ours (cocon/workflow/locks.py) do not
 nolock: true

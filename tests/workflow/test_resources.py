@@ -1,8 +1,10 @@
 """How many GPUs jobs ask for."""
 
+from types import SimpleNamespace
+
 import pytest
 
-from cocon.workflow.resources import Gpus
+from cocon.workflow.resources import Gpus, scaled_by_videos
 from tests.workflow.conftest import FEW_VIDEOS, Workflow, config_with, document_with, write_table
 
 
@@ -82,3 +84,9 @@ def test_every_job_that_is_given_the_gpu_leases_one(workflow: Workflow) -> None:
     (without,) = (command for command in commands if " --gpus 1 " not in command)
     assert "made/shards/rgb/" in without, "decoding has no use for one"
     assert any("cocon model " in command for command in commands)
+
+
+@pytest.mark.parametrize(("videos", "minutes"), [(20, 60), (13_320, 60), (260_000, 312)])
+def test_probes_of_many_videos_get_more(videos: int, minutes: int) -> None:
+    project = SimpleNamespace(lists=SimpleNamespace(videos=lambda dataset: range(videos)))
+    assert scaled_by_videos(project, "mine", 60) == minutes

@@ -68,6 +68,9 @@ class _Dataset(Section):
         "", description="data set of the same videos whose shards are used; empty: its own"
     )
     pretrain_on: str = Field("", description="data set whose encoders are evaluated; empty: this one")
+    encoders: Place | None = Field(
+        None, description="the folder pretrain of another project, whose encoders replace the pretraining"
+    )
     evaluate_on: Literal["test", "validation"] = Field(
         "test",
         description="which videos are evaluated; choose validation while you compare settings, so that the "

@@ -29,10 +29,10 @@ def was_made_standalone(standalone: Config, layered: Config) -> bool:
         return False
     if any(name not in layered.datasets for name in datasets):
         return True
-    return _count_differences(standalone, datasets) <= _count_differences(layered, datasets)
+    return count_differences(standalone, datasets) <= count_differences(layered, datasets)
 
 
-def _count_differences(config: Config, datasets: list[str]) -> int:
+def count_differences(config: Config, datasets: list[str]) -> int:
     """Count the recorded settings of some data sets that have another value in a configuration."""
     count = 0
     for dataset in datasets:

@@ -1,0 +1,89 @@
+"""Checks encoders that were trained elsewhere, which the key ``encoders`` of a data set names."""
+
+import logging
+from collections.abc import Iterable
+from functools import cache
+from pathlib import Path
+
+from cocon.config import flat
+from cocon.config.compat.releases import number, release_of
+from cocon.config.keys_read import Document, clip_settings, network_settings
+from cocon.errors import CheckpointError, ConfigError
+from cocon.files.checked import parse_object, reading
+from cocon.registry.pretrainings import RANDOM, STAGE1
+from cocon.registry.views import view_named
+from cocon.workflow.jobs import Job
+from cocon.workflow.project import Project
+
+log = logging.getLogger(__name__)
+
+_HINT = "`encoders` takes a copy of the folder results/<name>/pretrain of another project"
+
+
+def check_given(project: Project, dataset: str, pretrainings: Iterable[str]) -> None:
+    """Check the given encoders that a target needs, and warn if they were trained with other settings.
+
+    Args:
+        project: the project.
+        dataset: the data set that they are evaluated on.
+        pretrainings: those that the target evaluates.
+
+    Raises:
+        CheckpointError: a file is missing, or holds something else.
+    """
+    for pretraining in sorted(set(pretrainings) - {RANDOM}):
+        for view in project.config.encoded_views_of(dataset):
+            _check_file(project, dataset, pretraining, view)
+
+
+@cache
+def _check_file(project: Project, dataset: str, pretraining: str, view: str) -> None:
+    from safetensors import safe_open
+
+    path = Path(project.paths.encoder(project.config.trained_on(dataset), "", pretraining, view))
+    if_missing = f"{_HINT}; list under `views` and `evaluation.pretrainings` only what it has"
+    with (
+        reading(path, "encoder", CheckpointError, missing=if_missing, damaged=_HINT),
+        safe_open(path, "numpy") as file,  # type: ignore[no-untyped-call, unused-ignore]
+    ):
+        metadata = parse_object((file.metadata() or {}).get("cocon", "{}"))
+    if [metadata.get(key) for key in ("kind", "pretraining", "view")] != ["encoder", pretraining, view]:
+        raise CheckpointError(f"{path} is no encoder of {view} that was pretrained by {pretraining}", _HINT)
+
+    recipe = project.config.recipe_of(dataset)
+    expected: Document = clip_settings(recipe.clip, [view]) | network_settings(recipe.network, [view])
+    if view_named(view).is_picture:
+        extraction = recipe.extraction.in_use([view])
+        expected["extraction"] = extraction | extraction[view]  # as a shard notes them
+    theirs = flat(metadata)
+    differing = [
+        f"{key} {theirs[key]} (here {value})"
+        for key, value in flat(expected).items()
+        if key in theirs and theirs[key] != value
+    ]
+    if differing:
+        log.warning(f"{path} was trained with other settings than the recipe's: {', '.join(differing)}")
+
+
+def refuse_ablation(ablation: str) -> None:
+    """Raise the ``ConfigError`` for an ablation whose data set has given encoders."""
+    raise ConfigError(
+        f"the ablation {ablation} compares trainings, and the encoders of its data set are given",
+        "choose a data set without the key `encoders`",
+    )
+
+
+def refuse_to_overwrite(project: Project, training: Job) -> None:
+    """Raise a ``ConfigError`` if a pretraining would replace encoders that this project has not made."""
+    records = project.records
+    predates_records = number(release_of(records.root / training.dataset)) < (0, 3)
+    if predates_records or records.path(training.results[0]).exists():
+        return
+    folder = (records.root / training.results[0]).parent
+    rule = "pretrain_stage1" if folder.name == STAGE1 else "pretrain_stage2"
+    if any((folder / f"{view}.safetensors").exists() for view in training.depends["views"]):
+        raise ConfigError(
+            f"the run would replace the encoders in {folder}, which were not trained in this project",
+            f"to evaluate them, move them to FOLDER/{folder.name}/ and set `encoders: FOLDER` for the data "
+            f"set {training.dataset}; to replace them, add `--forcerun {rule}`",
+        )
