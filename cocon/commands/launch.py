@@ -15,7 +15,7 @@ from cocon.machine.process_group import run_together
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Arguments of ``cocon launch``."""
+    """Declare the arguments of ``cocon launch``."""
     add = parser.add_argument
     add("--nodes", type=int, default=1, metavar="N", help="number of nodes (default %(default)s)")
     add("--processes", type=int, default=1, metavar="N", help="processes per node (default %(default)s)")
@@ -25,7 +25,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(args: argparse.Namespace) -> None:
-    """Run the command, and exit with its status; outside of SLURM a single process is this one.
+    """Run the command and exit with its status. Outside of SLURM, a single process replaces this one.
 
     Every process receives the signals itself, a run has all the remaining time to save its state, and its
     exit code 75 is passed on.

@@ -82,7 +82,7 @@ _RUNS_NOTHING = (
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """Arguments of ``cocon run``; ``others``, which it does not know, are Snakemake's."""
+    """Declare the arguments of ``cocon run``. Unknown ones go to Snakemake, as ``others``."""
     parser.allow_abbrev = False  # --config is not --configfile
     parser.formatter_class = argparse.RawDescriptionHelpFormatter
     parser.usage = "cocon run FOLDER|TARGET [options below] [options of Snakemake]"
@@ -175,10 +175,10 @@ def run(args: argparse.Namespace) -> None:
     config = _with_settings_of_targets(snakemake, options, choices)
     if options.cores is None and options.jobs is None and options.executor in (None, "local"):
         options.cores = snakemake.parse_cores("all")
-    of_recordings = any(
+    has_recordings = any(
         is_untrimmed(config.datasets[name]) for name in _data_sets_of(config, options.targets)
     )
-    if of_recordings and runs_jobs and options.executor in (None, "local") and not config.container:
+    if has_recordings and runs_jobs and options.executor in (None, "local") and not config.container:
         preload_jobs(["index", "events"])  # after a corrected table, their imports run beside the planning
     with contextlib.ExitStack() as running:
         if args.new_defaults:
@@ -194,7 +194,7 @@ def run(args: argparse.Namespace) -> None:
     if progress.stopped:
         raise KeyboardInterrupt
     if not done and (count := len(progress.failed)):
-        fault = f"{count} step{'s' * (count > 1)} failed, see above"
+        fault = "1 step failed, see above" if count == 1 else f"{count} steps failed, see above"
         raise CoConError(fault, "fix the cause; the same command resumes the run")
     if not done:
         raise _error("\n".join(progress.errors or progress.said), options.targets)
@@ -205,7 +205,7 @@ def run(args: argparse.Namespace) -> None:
 
 
 def _run_snakemake(snakemake: Any, options: argparse.Namespace, parser: Any) -> bool:
-    """Run Snakemake; whether it succeeded. It reports all errors itself, but those of its options."""
+    """Run Snakemake and return whether it succeeded. It reports errors itself, except in options."""
     from snakemake_interface_common.exceptions import InvalidPluginException, WorkflowError
 
     try:
@@ -225,7 +225,8 @@ def _say_outcome(config: Config, targets: Sequence[str], progress: Progress) -> 
         _warn_of_empty_views(config, name)
     for name in modelled:
         folder = config.results / name
-        model, project = shlex.quote(str(folder / "model")), shlex.quote(str(folder))
+        model = shlex.quote(str(folder / "model"))
+        project = shlex.quote(str(folder))
         say(f"\nmodel: {(folder / 'model').absolute()}")
         if f"eval_{name}" in targets and config.observed_views_of(name):
             _say_how_to_predict(config, name, model)
@@ -241,7 +242,9 @@ def _say_outcome(config: Config, targets: Sequence[str], progress: Progress) -> 
 
 
 def _say_how_to_predict(config: Config, name: str, model: str) -> None:
-    needed = [view for view, own in config.observed_of(name).items() if own.files and not own.training_only]
+    needed = [
+        view for view, source in config.observed_of(name).items() if source.files and not source.training_only
+    ]
     views = "".join(f" --view {view}=NEW_{view.upper()}" for view in needed)
     say(f"  draw timelines:       cocon predict NEW_FOLDER{views} --model {model} --timeline")
 
@@ -269,9 +272,9 @@ def new_defaults(config: Config, targets: Sequence[str], *, keep: bool) -> Itera
     """Let the defaults of this release count for the data sets of some targets.
 
     Args:
-        config: with the data sets.
+        config: the configuration.
         targets: for instance ``eval_demo``.
-        keep: also afterwards.
+        keep: whether they still count after the block; a dry run puts the former ones back.
 
     Raises:
         ConfigError: no target names a data set.
@@ -297,59 +300,63 @@ def new_defaults(config: Config, targets: Sequence[str], *, keep: bool) -> Itera
 
 
 def _parsed(arguments: Sequence[str]) -> tuple[Any, Any, argparse.Namespace]:
-    """The command line of Snakemake, its parser and the parsed options, those of profiles included."""
+    """Return Snakemake's module ``cli``, its parser, and the options of command line and profiles."""
     from snakemake import cli
 
-    said = io.StringIO()
+    stderr = io.StringIO()
     try:
-        with contextlib.redirect_stderr(said):
+        with contextlib.redirect_stderr(stderr):
             parser, options = cli.parse_args(["--snakefile", str(PROGRAM / "Snakefile"), *arguments])
     except SystemExit as end:
         if not end.code:  # --version
             raise
         if isinstance(end.code, str):  # of the profile, about a configuration file
             raise ConfigError(end.code.removeprefix("error: ")) from None
-        fault = said.getvalue().strip().rpartition("error: ")[2]
+        fault = stderr.getvalue().strip().rpartition("error: ")[2]
         raise ConfigError(fault, _OPTIONS) from None
     return cli, parser, options
 
 
 def _with_settings_of_targets(snakemake: Any, options: argparse.Namespace, choices: Choices) -> Config:
     """Replace folders of videos by targets, and add their settings to the options."""
-    own = first_file()
+    base_file = first_file()
 
     def configuration() -> Config:
-        """What the workflow will make of its own file, ``--configfile`` and ``--config``."""
+        """Load the configuration as the workflow will, with ``--configfile`` and ``--config``."""
         try:
             changed = snakemake.parse_config(options.config)
         except ValueError:
             raise ConfigError("--config takes KEY=VALUE", "for instance --config seed=1") from None
         return load_settings(files=options.configfile, changes=changed, lenient=True)
 
-    config, targets = configuration(), []
+    config = configuration()
+    targets = []
     for target in options.targets:
-        folder, name = Path(target), target.partition("_")[2]
-        meant = [target]
-        written: list[Path] = []
+        folder = Path(target)
+        name = target.partition("_")[2]
+        resolved_targets = [target]
+        settings_files: list[Path] = []
         if folder.is_dir() and not folder.resolve().is_relative_to(config.results.resolve()):
-            meant, written = describe_folder(folder, choices, config, [own, *options.configfile])
+            resolved_targets, settings_files = describe_folder(
+                folder, choices, config, [base_file, *options.configfile]
+            )
         elif name not in config.listed_datasets and Path(f"{name}.yaml").is_file():
-            written = [Path(f"{name}.yaml")]  # for a folder, by an earlier run
-        targets += meant
-        if written:
-            options.configfile = [*written, *options.configfile]
+            settings_files = [Path(f"{name}.yaml")]  # for a folder, by an earlier run
+        targets += resolved_targets
+        if settings_files:
+            options.configfile = [*settings_files, *options.configfile]
             config = configuration()
     options.targets = targets
     if overrides := _differing_choices(config, targets, choices):
         options.config = [*(options.config or ()), f"datasets={json.dumps(overrides)}"]
         config = configuration()
     if not CONFIG.exists():  # rules out the reading of cocon.workflow.compat.standalone
-        options.configfile = [own, *options.configfile]
+        options.configfile = [base_file, *options.configfile]
     return config
 
 
 def _differing_choices(config: Config, targets: Sequence[str], choices: Choices) -> dict[str, Any]:
-    """Say where options differ from existing settings; returns the overrides of this run, by data set.
+    """Warn of options that differ from stored settings, and return the overrides by data set.
 
     Another recipe would replace all results, so it takes a change of the settings; pretrained models do not.
     """
@@ -358,7 +365,8 @@ def _differing_choices(config: Config, targets: Sequence[str], choices: Choices)
     if not names and (choices.recipe or choices.table or choices.published_models is not None):
         log.warning("--table, --recipe and --published-models are ignored: no target names a data set")
     for name in names:
-        section, models = config.datasets[name], choices.published_models
+        section = config.datasets[name]
+        models = choices.published_models
         if choices.recipe not in (None, section.recipe):
             log.warning(
                 "--recipe %s is ignored: the settings of %s have `recipe: %s`; change it there",
@@ -400,13 +408,13 @@ def _differing_choices(config: Config, targets: Sequence[str], choices: Choices)
 
 
 def _data_sets_of(config: Config, targets: Sequence[str]) -> list[str]:
-    """The data sets that targets such as ``eval_demo`` name."""
+    """Return the data sets that targets such as ``eval_demo`` name."""
     names = dict.fromkeys(target.partition("_")[2] for target in targets)
     return [name for name in names if name in config.datasets]
 
 
 def _error(fault: str, targets: Sequence[str]) -> CoConError:
-    """The error for what Snakemake said when it could not plan."""
+    """Turn Snakemake's message about a failed planning into our error."""
     for target in targets:
         if f"No rule to produce {target.rstrip('/')} " in fault:
             return ConfigError(

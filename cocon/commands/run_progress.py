@@ -1,4 +1,4 @@
-"""What ``cocon run`` shows of Snakemake's jobs.
+"""Shows the progress of Snakemake's jobs in ``cocon run``.
 
 On a terminal the stages and the running jobs are redrawn every second; elsewhere every finished job is a
 line. A failed job is shown with the end of its log.
@@ -38,15 +38,16 @@ STAGES = {
     "model": "model",
 }
 _STAGE_OF = {rule: stage for stage, rules in STAGES.items() for rule in rules.split()}
-#: of Snakemake's messages without an event: what takes long before the first job, and errors that add nothing
+#: Snakemake's messages that are shown because they announce a long wait
 _SLOW = ("Creating conda environment", "Running post-deploy script", "Pulling singularity image")
+#: its errors that are hidden because they only repeat that a job failed
 _REPEATED = ("Exiting because a job execution failed", "At least one job did not complete")
-_REDRAWN = 1.0  # seconds
+_REDRAW_SECONDS = 1.0
 _TAIL = 10  # lines of a failed job's log
 #: how errors begin in a log
 _ERROR = re.compile(r"error: |(?:cocon|view-extractors) [\w-]+: ")
 #: what a job says if its GPU computes less, or nothing; on a cluster only the job can know
-_OF_GPU = re.compile(r"^warning: (.*(?:the GPU|fused kernels).*)$", re.M)
+_GPU_WARNING = re.compile(r"^warning: (.*(?:the GPU|fused kernels).*)$", re.M)
 #: how programs of this project log how far they are: a training, an extraction, the renderer
 _POSITION = re.compile(r"(?P<unit>epoch |\[|rendered )(?P<done>\d+)(?:/| of )(?P<total>\d+)")
 _UNITS = {"epoch ": "epoch", "[": "video", "rendered ": "clip"}
@@ -58,10 +59,10 @@ class RunningJob:
 
     Attributes:
         text: what it does.
-        stage: of :data:`STAGES`.
+        stage: a key of :data:`STAGES`.
         logs: its log files.
-        began: by the monotonic clock, in seconds.
-        seen: position in the log and time when it changed: the first and the last.
+        began: its start by the monotonic clock, in seconds.
+        seen: the first and the latest progress that its log showed, each as (count, time).
     """
 
     text: str
@@ -71,15 +72,17 @@ class RunningJob:
     seen: list[tuple[int, float]] = field(default_factory=list)
 
     def line(self, width: int) -> str:
-        """What it does, cut to what fits, for how long, how far it is and how long it still takes."""
+        """Return a line of at most ``width`` characters with the job's task, time and progress."""
         now = time.monotonic()
         state = f", {clock(now - self.began)}"
-        if found := [match for log in self.logs for match in _POSITION.finditer(_end_of(log))]:
-            done, total = int(found[-1]["done"]), int(found[-1]["total"])
-            state += f": {_UNITS[found[-1]['unit']]} {done}/{total}"
+        if positions := [match for log in self.logs for match in _POSITION.finditer(_read_end(log))]:
+            done = int(positions[-1]["done"])
+            total = int(positions[-1]["total"])
+            state += f": {_UNITS[positions[-1]['unit']]} {done}/{total}"
             if not self.seen or done != self.seen[-1][0]:
                 self.seen = [*self.seen[:1], (done, now)]
-            (first, since), (last, until) = self.seen[0], self.seen[-1]
+            (first, since) = self.seen[0]
+            (last, until) = self.seen[-1]
             if last > first and done < total:
                 left = (until - since) / (last - first) * (total - last) - (now - until)
                 state += f", about {roughly(left)} left"
@@ -139,7 +142,8 @@ class Progress:
 
     def take(self, record: logging.LogRecord) -> None:
         """Take one event: https://github.com/snakemake/snakemake-interface-logger-plugins lists them."""
-        event, fields = str(getattr(record, "event", None) or ""), record.__dict__
+        event = str(getattr(record, "event", None) or "")
+        fields = record.__dict__
         with self._lock:
             if event == "run_info":
                 self._planned(fields["stats"])
@@ -170,7 +174,7 @@ class Progress:
             self.said.append(text)
 
     def _planned(self, jobs_by_rule: dict[str, int]) -> None:
-        """Take all jobs of the run; after a download they are counted again."""
+        """Count the jobs of the run by stage; after a download, this is called again."""
         self.total = Counter()
         for rule, count in jobs_by_rule.items():
             if stage := stage_of(rule):
@@ -187,7 +191,7 @@ class Progress:
     def _finished(self, number: int) -> None:
         if job := self._jobs.pop(number, None):
             self._done[job.stage] += 1
-            for text in (text for log in job.logs for text in _OF_GPU.findall(_start_of(log))):
+            for text in (text for log in job.logs for text in _GPU_WARNING.findall(_read_start(log))):
                 if text not in self._warned:
                     self._message(text, logging.WARNING)
             if not self._terminal and not self._quiet:
@@ -201,14 +205,14 @@ class Progress:
         self.failed.append(job.text)
         lines = [f"FAILED: {job.text}"]
         for log in job.logs:
-            said = [line for line in _end_of(log, 10_000).splitlines() if line.strip()][-_TAIL:]
-            errors = [number for number, line in enumerate(said) if _ERROR.match(line)]
-            lines += [f"    {line}" for line in said[errors[-1] if errors else 0 :]]
+            tail = [line for line in _read_end(log, 10_000).splitlines() if line.strip()][-_TAIL:]
+            errors = [number for number, line in enumerate(tail) if _ERROR.match(line)]
+            lines += [f"    {line}" for line in tail[errors[-1] if errors else 0 :]]
             lines.append(f"  log: {log}")
         self._say("\n".join(lines))
 
     def _say(self, text: str) -> None:
-        """Print lines, above what is drawn."""
+        """Print text above the progress display."""
         self._show([])
         say(text, file=self._stream)
 
@@ -216,13 +220,13 @@ class Progress:
         """Draw every second, and once more at the end."""
         ended = False
         while not ended:
-            ended = self._end.wait(_REDRAWN)
+            ended = self._end.wait(_REDRAW_SECONDS)
             width, height = shutil.get_terminal_size()
             with self._lock:
                 self._show(self._lines(width - 1, height - 1))
 
     def _show(self, lines: list[str]) -> None:
-        """Draw lines in the place of those that are drawn."""
+        """Replace the progress display with these lines."""
         erase = f"\x1b[{self._drawn}F\x1b[J" if self._drawn else ""
         self._stream.write(erase + "".join(f"{line}\n" for line in lines))
         self._stream.flush()
@@ -238,26 +242,27 @@ class Progress:
                 done = self._done[stage]
                 lines.append(f"{stage:<11}{done:>4}/{total:<4}{' done' if done == total else ''}".rstrip())
                 lines += [f"    {job.line(width - 4)}" for job in self._jobs.values() if job.stage == stage]
-        done, total = self._done.total(), self.total.total()
+        done = self._done.total()
+        total = self.total.total()
         end = "" if self._end.is_set() else " Ctrl-C stops; the same command resumes."
         last = f"{done} of {total} steps, {passed}.{end}"
         return [*lines[: height - 1], disp_trim(last, width)]
 
 
 def stage_of(rule: str) -> str:
-    """The stage that a rule belongs to; empty for a target."""
+    """Return the stage that a rule belongs to, or "" for a target."""
     return _STAGE_OF.get("render" if rule.startswith("render") else rule, "")
 
 
 def clock(seconds: float) -> str:
-    """A length of time, as 1:05 or 2:00:10."""
+    """Format a duration, as 1:05 or 2:00:10."""
     minutes, rest = divmod(int(seconds), 60)
     hours, minutes = divmod(minutes, 60)
     return f"{hours}:{minutes:02}:{rest:02}" if hours else f"{minutes}:{rest:02}"
 
 
 def roughly(seconds: float) -> str:
-    """A length of time that is not known exactly."""
+    """Format an estimated duration, as 30 s, 12 min or 1.6 h."""
     if seconds < 90:
         return f"{max(10, round(seconds, -1)):.0f} s"
     return f"{seconds / 60:.0f} min" if seconds < 5400 else f"{seconds / 3600:.1f} h"
@@ -283,7 +288,7 @@ def errors_held_back() -> Iterator[list[str]]:
 
 
 def register(progress: Progress) -> str:
-    """Make Snakemake know a logger that shows a progress, for its option ``--logger``; returns its name."""
+    """Register a progress display as a logger of Snakemake, and return its name for ``--logger``."""
     from snakemake_interface_logger_plugins.base import LogHandlerBase
     from snakemake_interface_logger_plugins.registry import LoggerPluginRegistry
 
@@ -306,7 +311,7 @@ def register(progress: Progress) -> str:
     return "cocon"
 
 
-def _start_of(log: Path, size: int = 10_000) -> str:
+def _read_start(log: Path, size: int = 10_000) -> str:
     try:
         with log.open(errors="replace") as file:
             return file.read(size)
@@ -314,7 +319,7 @@ def _start_of(log: Path, size: int = 10_000) -> str:
         return ""
 
 
-def _end_of(log: Path, size: int = 1000) -> str:
+def _read_end(log: Path, size: int = 1000) -> str:
     try:
         with log.open("rb") as file:
             file.seek(max(0, log.stat().st_size - size))

@@ -1,6 +1,6 @@
-"""Snakemake reads the files of a configuration, too: before us, and by the rules of YAML 1.1.
+"""Reconciles our reading of configuration files with Snakemake's, which comes first and uses YAML 1.1.
 
-Of its document only what it has changed counts, by ``--config`` above all.
+We read the files ourselves, and take from Snakemake only what it has changed, mainly by ``--config``.
 """
 
 import json
@@ -28,9 +28,10 @@ def check_command_line() -> None:
     options.add_argument("--configfile", "--configfiles", nargs="+", type=Path, default=[])
     options.add_argument("--directory", "-d", type=Path, default=Path())
     given, _ = options.parse_known_args()
-    own = given.directory / "config.yaml"
+    local_file = given.directory / "config.yaml"
+    files = [local_file, *given.configfile] if local_file.is_file() else given.configfile
     try:
-        for path in [own] * own.is_file() + given.configfile:
+        for path in files:
             _check(path)
     except CoConError as error:
         sys.exit(f"error: {error}")
@@ -52,7 +53,7 @@ def _check(path: Path) -> None:
 
 
 def as_snakemake_reads(path: Path) -> dict[Any, Any]:
-    """The document of a file as Snakemake reads it."""
+    """Return the content of a file as Snakemake reads it."""
     return deepcopy(_loaded(read_text(path, ConfigError)))
 
 
@@ -66,20 +67,20 @@ def _loaded(text: str) -> dict[Any, Any]:
 
 
 def different(document: Mapping[Any, Any], base: Mapping[Any, Any]) -> dict[str, Any]:
-    """The keys of a document that another one lacks, or has with other values."""
-    found = {}
+    """Return the entries of a nested document that ``base`` lacks, or has with other values."""
+    changes = {}
     for key, value in document.items():
         known = base.get(key)
         if isinstance(value, Mapping) and isinstance(known, Mapping):
             if value := different(value, known):
-                found[str(key)] = value
+                changes[str(key)] = value
         elif key not in base or value != known:
-            found[str(key)] = _plain(value)
-    return found
+            changes[str(key)] = _plain(value)
+    return changes
 
 
 def _plain(value: Any) -> Any:
-    """A value that YAML 1.1 made, with text for dates and for names that are none."""
+    """Turn the dates and non-text keys that YAML 1.1 has made back into text."""
     if isinstance(value, Mapping):
         return {str(key): _plain(item) for key, item in value.items()}
     if isinstance(value, list | tuple):
@@ -88,7 +89,7 @@ def _plain(value: Any) -> Any:
 
 
 def config_files(own: Sequence[str], given: Sequence[str], alone: bool) -> list[Path]:
-    """The files of a configuration: the workflow's, if there is one, then those of ``--configfile``.
+    """Return the configuration files in order: the workflow's, then those of ``--configfile``.
 
     Args:
         own: files that the workflow reads; Snakemake adds those of the command line to them.

@@ -1,6 +1,6 @@
-"""Which public data sets a run downloads by itself, before it plans the rest.
+"""Decides which public data sets a run downloads before it plans the other jobs.
 
-Only into the folders of the shipped configuration: a path that a user has set may be a disk that is not
+It only downloads into the default folders. A path that the user has set may be a disk that is not
 mounted, or a copy that others share.
 """
 
@@ -15,13 +15,16 @@ _EVALUATING = ("eval", "model", "ablation")
 
 
 def read_by(config: Config, verb: str, dataset: str) -> list[str]:
-    """The data sets whose videos the target ``<verb>_<dataset>`` reads, its own first."""
+    """Return the data sets whose videos the target ``<verb>_<dataset>`` reads, its own first."""
     names = [dataset, config.trained_on(dataset)] if verb in _EVALUATING else [dataset]
     return list(dict.fromkeys(map(config.owner_of_shards, names)))
 
 
 def target_of(config: Config, file: str) -> tuple[str, str] | None:
-    """Verb and data set of the smallest target that reads the same videos as a result; None: of no videos."""
+    """Return verb and data set of the smallest target that needs the same videos as a result file.
+
+    The answer is None for a file that needs no videos.
+    """
     for dataset in config.datasets:
         folder = Paths(config).dataset(dataset)
         if file.startswith(f"{folder}/") and file != Paths(config).received(dataset):
@@ -33,21 +36,21 @@ def target_of(config: Config, file: str) -> tuple[str, str] | None:
 
 
 def has_begun(config: Config, dataset: str) -> bool:
-    """Whether anything was made of a data set's videos."""
+    """Return whether a data set has any shards or tables yet."""
     folder = Path(Paths(config).dataset(dataset))
     return (folder / "shards").exists() or any(folder.glob("*.csv"))
 
 
 def new_to(config: Config, verb: str, dataset: str) -> list[str]:
-    """The public data sets that a target reads, and of which nothing is made yet."""
+    """Return the public data sets that ``<verb>_<dataset>`` reads, and that have no results yet."""
     read = read_by(config, verb, dataset)
     return [name for name in read if config.datasets[name].published and not has_begun(config, name)]
 
 
 def is_awaited(config: Config, dataset: str) -> bool:
-    """Whether a run that needs a data set downloads it; never Kinetics, with its 380 GB.
+    """Return whether a run that needs a data set downloads it. Kinetics, with 380 GB, never is.
 
-    Videos that were deleted after their extraction are not: new files would repeat all that was made of them.
+    Videos that were deleted after their extraction stay away, since new files would repeat every job.
     """
     settings = config.datasets[dataset]
     if not isinstance(settings, Hmdb51Dataset | Ucf101Dataset) or settings.archives:

@@ -1,4 +1,7 @@
-"""Jobs that initialise, pretrain and export encoders."""
+"""Jobs that initialise, pretrain and export encoders.
+
+The arguments of these functions are the wildcards of their rules, which :mod:`cocon.workflow` describes.
+"""
 
 import os
 from collections.abc import Iterable
@@ -25,8 +28,9 @@ from cocon.workflow.training_data import TrainingData
 
 
 def initialise(project: Project, dataset: str, run: str, view: str) -> Job:
-    """The encoder of a view before any training; its file says which clips it is for."""
-    recipe, seed = project.config.recipe_of(dataset), project.paths.seed_of(run)
+    """Return the job that writes the untrained encoder of a view."""
+    recipe = project.config.recipe_of(dataset)
+    seed = project.paths.seed_of(run)
     depends = {
         "version": STAGES["initialise"],
         **clip_settings(recipe.clip, [view]),
@@ -40,23 +44,27 @@ def initialise(project: Project, dataset: str, run: str, view: str) -> Job:
 
 
 def pretrain_stage1(project: Project, dataset: str, run: str, view: str) -> Job:
-    """An encoder of stage 1."""
+    """Return the job that trains the encoder of one view alone."""
     return _pretrain(project, dataset, run, STAGE1, [view])
 
 
 def pretrain_stage2(project: Project, dataset: str, run: str, pretraining: str) -> Job:
-    """The encoders of stage 2."""
+    """Return the job that trains the encoders of all views together."""
     return _pretrain(
         project, dataset, run, pretraining, project.config.encoded_views_of(dataset, in_training=True)
     )
 
 
 def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views: list[str]) -> Job:
-    config, paths = project.config, project.paths
-    stage, preset = (STAGE1, "cpc") if pretraining == STAGE1 else ("stage2", pretraining)
-    recipe, job = config.recipe_of(dataset), getattr(config.jobs, f"pretrain_{stage}")
+    config = project.config
+    paths = project.paths
+    stage = STAGE1 if pretraining == STAGE1 else "stage2"
+    preset = "cpc" if pretraining == STAGE1 else pretraining
+    recipe = config.recipe_of(dataset)
+    job = getattr(config.jobs, f"pretrain_{stage}")
     recipe = recipe.model_copy(update={"pretraining": project.lists.check_batches(dataset)})
-    seed, split = paths.seed_of(run), paths.pretrained_on(dataset, run)
+    seed = paths.seed_of(run)
+    split = paths.pretrained_on(dataset, run)
     # The command gets whole sections, so that no key can be lost on its way.
     settings = {name: changed_keys(getattr(recipe, name)) for name in ("clip", "network", "pretraining")}
     # The command has no global batch unless it is given one.
@@ -131,8 +139,13 @@ def _start_stays(project: Project, dataset: str, run: str, pretraining: str, is_
 
 
 def export(project: Project, dataset: str, pretraining: str) -> Job:
-    """Encoders for others. Random ones lack the settings of the extraction, which their shards have."""
-    config, paths, section = project.config, project.paths, project.config.datasets[dataset]
+    """Return the job that exports encoders for other programs.
+
+    Random encoders do not record how their views were extracted, so their export also reads the shards.
+    """
+    config = project.config
+    paths = project.paths
+    section = project.config.datasets[dataset]
     if not config.views_of(dataset):
         raise CoConError(
             f"only encoders of videos are exported, and {dataset} has none", f"make model_{dataset}"
@@ -153,8 +166,9 @@ def export(project: Project, dataset: str, pretraining: str) -> Job:
 
 
 def target(project: Project, dataset: str) -> list[str]:
-    """The encoders that ``pretrain_<dataset>`` is for: of one pretraining, for all splits."""
-    paths, views = project.paths, project.config.encoded_views_of(dataset, in_training=True)
+    """Return the files of ``pretrain_<dataset>``: the chosen pretraining's encoders for all splits."""
+    paths = project.paths
+    views = project.config.encoded_views_of(dataset, in_training=True)
     chosen = project.config.recipe_of(dataset).evaluation.chosen
     check_training(project, dataset, [chosen])
     runs = dict.fromkeys(paths.run_for(dataset, chosen, split) for split in project.lists.splits(dataset))
@@ -162,7 +176,9 @@ def target(project: Project, dataset: str) -> list[str]:
 
 
 def check_training(project: Project, dataset: str, pretrainings: Iterable[str]) -> None:
-    """For targets: Snakemake hides an error of a rule whose result is there, but none of a target.
+    """Check that the encoders of some pretrainings can be made for a data set.
+
+    Targets call this, because Snakemake hides the error of an ordinary rule whose output exists.
 
     Raises:
         CoConError: the training videos do not fill a batch, or too many files are missing.
@@ -178,5 +194,7 @@ def check_training(project: Project, dataset: str, pretrainings: Iterable[str]) 
     except CoConError as error:
         if source == dataset:
             raise
-        own = f'{dataset} is pretrained on {source}; with `pretrain_on: ""` on its own videos'
-        raise CoConError(error.message, f"{error.hint}\n  hint: {own}" if error.hint else own) from error
+        explanation = f'{dataset} is pretrained on {source}; with `pretrain_on: ""` on its own videos'
+        raise CoConError(
+            error.message, f"{error.hint}\n  hint: {explanation}" if error.hint else explanation
+        ) from error

@@ -15,7 +15,7 @@ from cocon.workflow.project import Paths
 
 
 class Cell(NamedTuple):
-    """What one metric is of: the wildcards of its job, without the data set."""
+    """Identifies one metric of a data set by the wildcards of its job."""
 
     run: str
     pretraining: str
@@ -25,26 +25,35 @@ class Cell(NamedTuple):
 
     @property
     def name(self) -> str:
-        """One word for all of it."""
+        """All fields as one string, which records use."""
         return f"{self.run}{self.pretraining}/{self.view}/{self.protocol}_split{self.split}"
 
 
 def frozen_views(config: Config, dataset: str, pretraining: str, protocol: str = "linear") -> list[str]:
-    """The skeleton and the pretrained models, if they are evaluated beside the encoders of a pretraining.
+    """Return the frozen views (skeleton, pretrained models) that are evaluated with a pretraining.
 
     Random encoders are the baseline of the trained ones and stay alone, unless the recipe trains none.
     """
     evaluation = config.recipe_of(dataset).evaluation
-    beside = [name for name in evaluation.pretrainings if name != RANDOM] or [RANDOM]
+    with_frozen_views = [name for name in evaluation.pretrainings if name != RANDOM] or [RANDOM]
     reads_features = PROTOCOLS[evaluation.kind(protocol)].reads != FRAMES
-    return config.frozen_views_of(dataset) if reads_features and pretraining in beside else []
+    return config.frozen_views_of(dataset) if reads_features and pretraining in with_frozen_views else []
 
 
 def joined_views(
     config: Config, dataset: str, pretraining: str, ensemble: str = ENSEMBLE, protocol: str = "linear"
 ) -> list[str]:
-    """The views that an ensemble of :data:`cocon.registry.views.ENSEMBLES` joins."""
-    trained, frozen = config.encoded_views_of(dataset), frozen_views(config, dataset, pretraining, protocol)
+    """Return the views that an ensemble combines.
+
+    Args:
+        config: the configuration.
+        dataset: the data set that is evaluated.
+        pretraining: the pretraining of the trained encoders.
+        ensemble: one of :data:`cocon.registry.views.ENSEMBLES`.
+        protocol: the evaluation protocol; one that trains on frames has no frozen views.
+    """
+    trained = config.encoded_views_of(dataset)
+    frozen = frozen_views(config, dataset, pretraining, protocol)
     published = [view for view in frozen if view in config.published_views_of(dataset)]
     return {
         ENSEMBLE: [*trained, *frozen],
@@ -55,7 +64,7 @@ def joined_views(
 
 
 def summary_rows(config: Config, dataset: str, pretraining: str, protocol: str) -> list[str]:
-    """Every view, and every ensemble that joins two or more of them and equals none before it."""
+    """Return the rows of the summary: every view, and every distinct ensemble of two or more."""
     ensembles: dict[tuple[str, ...], str] = {}
     for name in (ENSEMBLE, ENSEMBLE_TRAINED, ENSEMBLE_LOCAL, ENSEMBLE_PUBLISHED):
         ensembles.setdefault(tuple(joined_views(config, dataset, pretraining, name, protocol)), name)
@@ -64,14 +73,17 @@ def summary_rows(config: Config, dataset: str, pretraining: str, protocol: str) 
 
 
 def ablation_rows(config: Config, dataset: str) -> list[str]:
-    """The trained views and their ensemble: frozen views would hide what the pretrainings differ in."""
+    """Return the rows of an ablation: the trained views and their ensemble.
+
+    Frozen views would hide the differences between the pretrainings.
+    """
     views = config.encoded_views_of(dataset)
     ensemble = ENSEMBLE_TRAINED if config.frozen_views_of(dataset) else ENSEMBLE
     return [*views, *([ensemble] if len(views) > 1 else [])]
 
 
 def cells_of(paths: Paths, dataset: str, splits: Sequence[str]) -> list[Cell]:
-    """All encoders, views, protocols and splits of a data set's summary."""
+    """Return every metric in the summary of a data set that is evaluated on these splits."""
     evaluation = paths.config.recipe_of(dataset).evaluation
     return [
         Cell(paths.run_for(dataset, pretraining, split), pretraining, view, protocol, split)
@@ -83,7 +95,7 @@ def cells_of(paths: Paths, dataset: str, splits: Sequence[str]) -> list[Cell]:
 
 
 def features_read(paths: Paths, dataset: str, splits: Sequence[str]) -> list[str]:
-    """The files of features that the metrics of a data set's summary are computed from."""
+    """Return the feature files that the metrics of a data set's summary are computed from."""
     evaluation = paths.config.recipe_of(dataset).evaluation
     files = (
         paths.features(dataset, cell.run, cell.pretraining, cell.view)
@@ -94,16 +106,16 @@ def features_read(paths: Paths, dataset: str, splits: Sequence[str]) -> list[str
 
 
 def with_starts(paths: Paths, encoders: Iterable[tuple[str, str]]) -> list[tuple[str, str]]:
-    """Run and pretraining of encoders, and of those that their stage 2 starts from."""
-    found = dict.fromkeys(encoders)
-    for run, pretraining in list(found):
+    """Add to (run, pretraining) pairs of encoders those that their stage 2 starts from."""
+    needed = dict.fromkeys(encoders)
+    for run, pretraining in list(needed):
         if pretraining not in (RANDOM, STAGE1):
-            found[paths.start_run(run, pretraining), start_of(pretraining)] = None
-    return list(found)
+            needed[paths.start_run(run, pretraining), start_of(pretraining)] = None
+    return list(needed)
 
 
 def setting_of(config: Config, dataset: str) -> Setting:
-    """What a published figure must have in common with a result to be compared with it."""
+    """Return what a result must have in common with a published figure to be compared with it."""
     source = config.trained_on(dataset)
     network = config.recipe_of(source).network.of("rgb")
     # Nothing else of a network counts where its layers already are those of no published figure.
@@ -119,12 +131,12 @@ def setting_of(config: Config, dataset: str) -> Setting:
 
 
 def cells_of_paper(paths: Paths, dataset: str, splits: Sequence[str]) -> list[Cell]:
-    """The metrics behind the cells that belong to a data set."""
-    found = wanted(setting_of(paths.config, dataset))
+    """Return the metrics that a data set contributes to the paper's table."""
+    rows = wanted(setting_of(paths.config, dataset))
     if paths.config.datasets[dataset].shards_of:  # what owns the shards has the same random networks
-        found = [(pretraining, view) for pretraining, view in found if pretraining != RANDOM]
+        rows = [(pretraining, view) for pretraining, view in rows if pretraining != RANDOM]
     return [
         Cell(paths.run_for(dataset, pretraining, split), pretraining, view, "finetune", split)
-        for pretraining, view in found
+        for pretraining, view in rows
         for split in splits
     ]

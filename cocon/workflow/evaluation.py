@@ -1,4 +1,7 @@
-"""Jobs that evaluate encoders. The wildcards of a metric are the fields of a ``Cell``."""
+"""Jobs that evaluate encoders.
+
+The arguments of these functions are the wildcards of their rules, which :mod:`cocon.workflow` describes.
+"""
 
 import os
 from dataclasses import replace
@@ -28,11 +31,14 @@ _NONE: Document = {}
 
 
 def features(project: Project, dataset: str, run: str, pretraining: str, view: str) -> Job:
-    """The features of a view."""
+    """Return the job that computes the features of all clips in one view."""
     if view_named(view).is_frozen:
         return _frozen_features(project, dataset, run, pretraining, view)
-    config, job, recipe = project.config, project.config.jobs.features, project.config.recipe_of(dataset)
-    mirror, pooling = mirror_settings(recipe, [view]), {"clip": {"pooling": recipe.clip.pooling}}
+    config = project.config
+    job = project.config.jobs.features
+    recipe = project.config.recipe_of(dataset)
+    mirror = mirror_settings(recipe, [view])
+    pooling = {"clip": {"pooling": recipe.clip.pooling}}
     manifest, videos = _videos_with_features(project, dataset)
     inputs = {**_frames(project, dataset, run, pretraining, view, ANY), "manifest": manifest}
     encoding = project.job(
@@ -54,8 +60,9 @@ def features(project: Project, dataset: str, run: str, pretraining: str, view: s
 
 
 def _frozen_features(project: Project, dataset: str, run: str, pretraining: str, view: str) -> Job:
-    """The features of the skeleton or of a pretrained model: from the shards, without an encoder."""
-    config, recipe = project.config, project.config.recipe_of(dataset)
+    """Return the feature job of a view without an encoder: the skeleton or a pretrained model."""
+    config = project.config
+    recipe = project.config.recipe_of(dataset)
     mirror = mirror_settings(recipe, [view])
     windows = chosen_keys(recipe.clip, {"blocks", "frames_per_block", "stride"})
     manifest, videos = _videos_with_features(project, dataset)
@@ -79,21 +86,28 @@ def _frozen_features(project: Project, dataset: str, run: str, pretraining: str,
 
 
 def _kept_features(project: Project, dataset: str, run: str, pretraining: str, view: str) -> str:
-    """Where the features of marked ranges outlast a change of the table; empty for a data set of clips."""
+    """Return the cache for the features of annotated ranges, or "" for a data set of clips."""
     folder, name = os.path.split(project.paths.features(dataset, run, pretraining, view))
     return f"{folder}/.{name}" if is_untrimmed(project.config.datasets[dataset]) else ""
 
 
 def features_of_all(config: Config, dataset: str) -> bool:
-    """Whether all videos of a data set get features, whatever their labels and roles."""
-    section, self_training = config.datasets[dataset], classifier_keys(config, dataset).get("self_training")
+    """Return whether all videos of a data set get features, whatever their labels and splits."""
+    section = config.datasets[dataset]
+    self_training = classifier_keys(config, dataset).get("self_training")
     if is_untrimmed(section):  # its shards hold chunks, and features are of the marked ranges
         return False
     return uses_unlabelled(section) or (isinstance(section, FolderDataset) and bool(self_training))
 
 
 def classifier_keys(config: Config, dataset: str, *, of_model: bool = False) -> dict[str, bool]:
-    """The switches that the weighted classifier reads; only that of the model chooses views by their cost."""
+    """Return the switches of the weighted classifier; none if the recipe uses another one.
+
+    Args:
+        config: the configuration.
+        dataset: the data set that is classified.
+        of_model: whether it is the classifier of the saved model, which may drop costly views.
+    """
     evaluation = config.recipe_of(dataset).evaluation
     keys = chosen_keys(evaluation, ClassifierSwitches.model_fields.keys() - {"cheapest_views"})
     # Without frozen views, an ablation compares this very ensemble between pretrainings.
@@ -106,7 +120,10 @@ def classifier_keys(config: Config, dataset: str, *, of_model: bool = False) -> 
 
 
 def _videos_with_features(project: Project, dataset: str) -> tuple[list[str], Document]:
-    """The table whose labelled videos get features, none for all videos; and what the record says of it."""
+    """Return the table that selects the videos to encode, and entries for the record.
+
+    The table is in a list, which is empty if all videos are encoded.
+    """
     if features_of_all(project.config, dataset):
         # In a section of the recipe, a key differs from a record that lacks it.
         return [], {"evaluation": {"features_of": "all videos"}}
@@ -116,7 +133,7 @@ def _videos_with_features(project: Project, dataset: str) -> tuple[list[str], Do
 def evaluate_features(
     project: Project, dataset: str, run: str, pretraining: str, view: str, protocol: str, split: str
 ) -> Job:
-    """The metrics of a view by its features."""
+    """Return the job that evaluates one view by its stored features."""
     table = project.paths.features(dataset, run, pretraining, view)
     inputs = {"manifest": project.manifest(dataset, split), "features": table}
     return _metrics(project, dataset, Cell(run, pretraining, view, protocol, split), inputs)
@@ -125,9 +142,11 @@ def evaluate_features(
 def finetune(
     project: Project, dataset: str, run: str, pretraining: str, view: str, protocol: str, split: str
 ) -> Job:
-    """The metrics of a protocol that trains on frames."""
-    config, recipe = project.config, project.config.recipe_of(dataset)
-    kind, section = recipe.evaluation.kind(protocol), recipe.evaluation.section(protocol)
+    """Return the job of a protocol that trains a classifier on frames."""
+    config = project.config
+    recipe = project.config.recipe_of(dataset)
+    kind = recipe.evaluation.kind(protocol)
+    section = recipe.evaluation.section(protocol)
     job = getattr(config.jobs, PROTOCOLS[kind].job)
     training = _metrics(
         project,
@@ -152,15 +171,18 @@ def ensemble(
     split: str,
     name: str = ENSEMBLE,
 ) -> Job:
-    """The metrics of several views together: of their features and the labels, or of their scores."""
-    paths, evaluation = project.paths, project.config.recipe_of(dataset).evaluation
+    """Return the job that evaluates several views together, by their features or their scores."""
+    paths = project.paths
+    evaluation = project.config.recipe_of(dataset).evaluation
     views = joined_views(project.config, dataset, pretraining, name, protocol)
-    chosen: Document = {"ensemble": {v: weight for v, weight in evaluation.ensemble.items() if v in views}}
+    fusion: Document = {
+        "ensemble": {view: weight for view, weight in evaluation.ensemble.items() if view in views}
+    }
     if evaluation.fuses_features(protocol):
-        chosen["ensemble_views"] = evaluation.ensemble_views
+        fusion["ensemble_views"] = evaluation.ensemble_views
         if evaluation.kind(protocol) == "linear":
             of_model = (name, pretraining) == (ENSEMBLE, evaluation.delivered)
-            chosen |= classifier_keys(project.config, dataset, of_model=of_model)
+            fusion |= classifier_keys(project.config, dataset, of_model=of_model)
         files = [paths.features(dataset, run, pretraining, view) for view in views]
         manifest = [project.manifest(dataset, split)]
     else:
@@ -171,8 +193,8 @@ def ensemble(
         dataset,
         Cell(run, pretraining, name, protocol, split),
         {"views": files, "manifest": manifest},
-        {"evaluation": chosen, "views": sorted(views)},
-        chosen,
+        {"evaluation": fusion, "views": sorted(views)},
+        fusion,
         view=None if name == ENSEMBLE else name,
         inputs=[f"{view}={file}" for view, file in zip(views, files, strict=True)],
         manifest=manifest,
@@ -180,7 +202,7 @@ def ensemble(
 
 
 def _frames(project: Project, dataset: str, run: str, pretraining: str, view: str, split: str) -> Inputs:
-    """The inputs of a job that runs an encoder; it may have been trained on another data set."""
+    """Return the inputs of a job that runs an encoder, which may come from another data set."""
     return {
         "manifest": project.manifest(dataset, split),
         "shards": project.paths.shards_read(dataset, [view]),
@@ -189,7 +211,7 @@ def _frames(project: Project, dataset: str, run: str, pretraining: str, view: st
 
 
 def _clips(config: Config, dataset: str, view: str) -> Document:
-    """What an encoder sees, the data set that it was trained on, and the one whose shards are read."""
+    """Return the settings of an encoder's clips, and the data sets that encoder and shards come from."""
     return {
         **clip_settings(config.recipe_of(dataset).clip, [view], without={"predicted_blocks"}),
         "encoders of": config.trained_on(dataset),
@@ -203,29 +225,31 @@ def _metrics(
     cell: Cell,
     inputs: Inputs,
     depends: Document = _NONE,
-    more: Document = _NONE,
+    extra_settings: Document = _NONE,
     /,
     **options: Any,
 ) -> Job:
-    """The metrics of a protocol; what is given is added to what all of them depend on and get."""
-    evaluation, seed = project.config.recipe_of(dataset).evaluation, project.paths.seed_of(cell.run)
-    kind, section = evaluation.kind(cell.protocol), evaluation.section(cell.protocol)
-    read: Document = {"bootstrap": evaluation.bootstrap}
-    settings = dict(read)
+    """Build a job that computes metrics, adding the settings and options that all such jobs have."""
+    evaluation = project.config.recipe_of(dataset).evaluation
+    seed = project.paths.seed_of(cell.run)
+    kind = evaluation.kind(cell.protocol)
+    section = evaluation.section(cell.protocol)
+    recorded: Document = {"bootstrap": evaluation.bootstrap}
+    settings = dict(recorded)
     if cell.view not in ENSEMBLES or evaluation.fuses_features(cell.protocol):
-        read[kind] = protocol_settings(section)
+        recorded[kind] = protocol_settings(section)
         settings[kind] = changed_keys(section, {"like"})
-    trained = STAGES["ensemble" if cell.view in ENSEMBLES else "finetune"]
-    version = trained if isinstance(section, Finetune) else version_of(kind)
+    finetune_version = STAGES["ensemble" if cell.view in ENSEMBLES else "finetune"]
+    version = finetune_version if isinstance(section, Finetune) else version_of(kind)
     return project.job(
         project.paths.metrics(dataset, *cell),
         f"{cell.protocol} of {dataset}",
         inputs,
-        merged({"version": version, "kind": kind, "seed": seed, "evaluation": read}, depends),
+        merged({"version": version, "kind": kind, "seed": seed, "evaluation": recorded}, depends),
         protocol=kind,
         name=cell.protocol,
         split=cell.split,
         seed=seed,
-        settings=merged(settings, more),
+        settings=merged(settings, extra_settings),
         **options,
     )

@@ -1,4 +1,7 @@
-"""Jobs from videos to shards: they render, download and list videos, extract views and score them."""
+"""Jobs from videos to shards: they render, download and list videos, extract views and score them.
+
+The arguments of these functions are the wildcards of their rules, which :mod:`cocon.workflow` describes.
+"""
 
 import os
 import shlex
@@ -31,23 +34,25 @@ _RENDERED |= {"truth_flow_every"}
 
 
 def render(project: Project, dataset: str) -> Job:
-    """The videos of a demo."""
-    section, file = project.config.datasets[dataset], str(project.lists.videos(dataset)[0].path)
+    """Return the job that renders the videos of a demo."""
+    section = project.config.datasets[dataset]
+    file = str(project.lists.videos(dataset)[0].path)
     depends = {"version": STAGES["render"], "datasets": chosen_keys(section, _RENDERED)}
     options = cli_options(settings=changed_keys(section))
     return Job((f"{dataset}/rendered",), {}, depends, options, f"videos of {dataset}", file=file)
 
 
 def render_pairs(project: Project, dataset: str) -> Job:
-    """The videos with two persons in a frame, of a demo."""
-    section, table = project.config.datasets[dataset], project.paths.pairs(dataset)
+    """Return the job that renders a demo's videos with two persons in a frame."""
+    section = project.config.datasets[dataset]
+    table = project.paths.pairs(dataset)
     depends = {"version": STAGES["pairs"], "datasets": chosen_keys(section, {"seed"})}
     options = cli_options(settings=changed_keys(section), root=os.path.dirname(table))
     return Job((f"{dataset}/pairs",), {}, depends, options, f"pairs of {dataset}", file=table)
 
 
 def rendered(project: Project, dataset: str, shard: str = "") -> list[str]:
-    """The videos of a demo, or of one of its shards. Other videos are made by no job."""
+    """Return the video files of a demo, or of one of its shards; none for other data sets."""
     if not project.config.datasets[dataset].rendered:
         return []
     shards = project.lists.shards(dataset)
@@ -56,17 +61,20 @@ def rendered(project: Project, dataset: str, shard: str = "") -> list[str]:
 
 
 def set_aside_faulty_demos(project: Project) -> None:
-    """The rules list the videos of every demo; one that cannot be listed must stop only its own targets."""
+    """Set aside the demos whose videos cannot be listed.
+
+    The rules list the videos of every demo, so a faulty one would otherwise stop all targets.
+    """
     for name in list(project.config.datasets):
         try:
-            if name in project.config.datasets:  # else it went with one that it needs
+            if name in project.config.datasets:  # it may have been set aside with a demo that it needs
                 rendered(project, name)
         except CoConError as error:
             project.config.set_aside(f"datasets.{name}", error)
 
 
 def get(project: Project, dataset: str) -> Job:
-    """The videos of a public data set: where they come from, and where they go."""
+    """Return the job that downloads and unpacks a public data set."""
     section = project.config.datasets[dataset]
     depends = {"version": STAGES["get"], "datasets": chosen_keys(section, _SOURCE)}
     path = project.paths.received(dataset)
@@ -74,14 +82,18 @@ def get(project: Project, dataset: str) -> Job:
 
 
 def index(project: Project, dataset: str, suffix: str = "") -> Job:
-    """The table of a data set's videos, or the part of it for a split."""
+    """Return the job that writes the table of a data set's videos, or of one split's."""
     split = split_of_suffix(suffix)
     return _table(project, project.paths.manifest(dataset, suffix), dataset, split, labels=split != ANY)
 
 
 def index_for_pretraining(project: Project, dataset: str, suffix: str = "") -> Job:
-    """The same without the labels of test videos; it depends on labels only where they choose encoders."""
-    split, path = split_of_suffix(suffix), project.paths.training_videos(dataset, suffix)
+    """Return the job that writes the table of videos for pretraining.
+
+    Labels only count if they choose the best epoch.
+    """
+    split = split_of_suffix(suffix)
+    path = project.paths.training_videos(dataset, suffix)
     differs = bool(split) or is_untrimmed(project.config.datasets[dataset])
     job = _table(project, path, dataset, split, labels=False, for_pretraining=differs)
     if project.config.recipe_of(dataset).pretraining.reads_labels:
@@ -90,7 +102,7 @@ def index_for_pretraining(project: Project, dataset: str, suffix: str = "") -> J
 
 
 def _table(project: Project, path: str, dataset: str, split: str, *, labels: bool, **options: Any) -> Job:
-    """A table of videos, limited to a split or not."""
+    """Build a job that writes a table of videos, for one split or for all."""
     return project.job(
         path,
         f"table of {dataset}",
@@ -105,7 +117,7 @@ def _table(project: Project, path: str, dataset: str, split: str, *, labels: boo
 
 
 def download(project: Project, dataset: str, view: str) -> Job:
-    """A pretrained model, fetched into the cache where there is a network."""
+    """Return the job that fetches a pretrained model into the cache."""
     section = project.config.recipe_of(dataset).extraction.published
     depends = {
         "version": STAGES["download"],
@@ -117,13 +129,13 @@ def download(project: Project, dataset: str, view: str) -> Job:
 
 
 def _model(source: str) -> dict[str, str]:
-    """What identifies a pretrained model; the files of a folder can change under the same name."""
-    folder = not published_model(source).repository and os.path.isdir(os.path.expanduser(source))
-    return {"model": source, **({"weights": model_files(source).checksum} if folder else {})}
+    """Identify a pretrained model; for a local folder, also by the checksum of its files."""
+    is_folder = not published_model(source).repository and os.path.isdir(os.path.expanduser(source))
+    return {"model": source, **({"weights": model_files(source).checksum} if is_folder else {})}
 
 
 def announce_models(config: Config, jobs: Iterable[tuple[str, str, str]]) -> Iterator[str]:
-    """Before the first job: a line with size and licence for every pretrained model that is fetched.
+    """Yield a line with the size and licence of every pretrained model that will be downloaded.
 
     Args:
         config: the configuration.
@@ -144,11 +156,11 @@ def announce_models(config: Config, jobs: Iterable[tuple[str, str, str]]) -> Ite
 
 
 def fetch_weights(config: Config, jobs: Iterable[tuple[str, str, str]], *, conda: bool = False) -> None:
-    """Before the first job: fetch the weights for mask and pose.
+    """Download the weights for mask and pose before the first job.
 
     Args:
         config: the configuration.
-        jobs: as of :func:`announce_models`.
+        jobs: rule, data set and view of the jobs that are about to run.
         conda: whether backends get their environments; then the weights of MMPose are fetched too, whose
             server has been down for days.
 
@@ -157,7 +169,9 @@ def fetch_weights(config: Config, jobs: Iterable[tuple[str, str, str]], *, conda
     """
     recipes = [(config.recipe_of(dataset), view) for dataset, view in _extracted(jobs)]
     backends = [backend_named(view, backend_of(recipe, view)) for recipe, view in recipes]
-    mmpose = [weights_of(*each) for each in recipes if conda and backend_of(*each) == "mmpose"]
+    mmpose = [
+        weights_of(recipe, view) for recipe, view in recipes if conda and backend_of(recipe, view) == "mmpose"
+    ]
     try:
         for name in sorted({name for backend in backends for name in backend.assets}):
             assets.fetch(name)
@@ -174,16 +188,16 @@ def fetch_weights(config: Config, jobs: Iterable[tuple[str, str, str]], *, conda
 
 
 def _extracted(jobs: Iterable[tuple[str, str, str]]) -> list[tuple[str, str]]:
-    """Data set and view of what some jobs extract with a backend."""
-    found = set()
+    """Return the (data set, view) pairs that some jobs extract with a backend."""
+    pairs = set()
     for rule, dataset, view in jobs:
         views = {"extract": [view], "extract_persons": ["mask", "pose"]}.get(rule, [])
-        found |= {(dataset, each) for each in views if each in VIEWS}
-    return sorted(found)
+        pairs |= {(dataset, name) for name in views if name in VIEWS}
+    return sorted(pairs)
 
 
 def check_environments(config: Config, jobs: Iterable[tuple[str, str, str]]) -> None:
-    """Before the first job of a run without conda: make sure that its backends are installed.
+    """Check that the backends of some jobs are installed, in a run without conda.
 
     Raises:
         ConfigError: one needs an environment of its own.
@@ -198,7 +212,7 @@ def check_environments(config: Config, jobs: Iterable[tuple[str, str, str]]) -> 
 
 
 def source_of(config: Config, dataset: str, view: str) -> str:
-    """The pretrained model of a view, as the data set names it.
+    """Return the name or folder of the pretrained model behind a view.
 
     Raises:
         ConfigError: the data set has no such view.
@@ -210,12 +224,15 @@ def source_of(config: Config, dataset: str, view: str) -> str:
 
 
 def extract(project: Project, dataset: str, shard: str, view: str = "") -> Job:
-    """A shard of one view; without a view, or with one of them, of the pass that gives mask and pose."""
+    """Return the job that extracts one shard of a view.
+
+    Where mask and pose share a network, one job extracts both, and ``view`` may be empty.
+    """
     views, depends, options = _of_all_shards(project, dataset, view)
     inputs = {"videos": rendered(project, dataset, shard)}
     if view and view_named(view).is_pretrained:
         inputs["model"] = [project.paths.download(dataset, view)]
-    paths = [project.paths.among_results(dataset, each, shard) for each in views]
+    paths = [project.paths.among_results(dataset, name, shard) for name in views]
     return project.job(
         paths,
         f"{' and '.join(views)} of {dataset}",
@@ -228,15 +245,16 @@ def extract(project: Project, dataset: str, shard: str, view: str = "") -> Job:
 
 @lru_cache
 def _of_all_shards(project: Project, dataset: str, view: str) -> tuple[list[str], Document, dict[str, Any]]:
-    """What the jobs of :func:`extract` share: their views, the settings that count, and their options."""
-    config, recipe = project.config, project.config.recipe_of(dataset)
+    """Return the views, recorded settings and options that all shards of a view share."""
+    config = project.config
+    recipe = project.config.recipe_of(dataset)
     depends: Document
     if view and view_named(view).is_pretrained:
         views = [view]
         depends = {"version": {view: 1}, **_model(source_of(config, dataset, view))}
     else:
         views = [view] if (view,) in passes(recipe, config.views_of(dataset)) else ["mask", "pose"]
-        depends = {"version": {each: extraction_version(each, backend_of(recipe, each)) for each in views}}
+        depends = {"version": {name: extraction_version(name, backend_of(recipe, name)) for name in views}}
     depends["extraction"] = recipe.extraction.in_use(map(command, views))
     options = {
         **decoding_options(recipe),
@@ -248,12 +266,12 @@ def _of_all_shards(project: Project, dataset: str, view: str) -> tuple[list[str]
 
 
 def decoding_options(recipe: Recipe) -> dict[str, Any]:
-    """The options of ``view-extractors`` that all views of a pass share."""
+    """Return the options of ``view-extractors`` that all views of a pass share."""
     return {key: getattr(recipe.extraction, key) or None for key in DECODING}
 
 
 def target(project: Project, dataset: str) -> list[str]:
-    """What ``extract_<dataset>`` is for: the shards of all views."""
+    """Return the files of ``extract_<dataset>``: the shards of all views."""
     views = [
         *project.config.encoded_views_of(dataset, in_training=True),
         *project.config.published_views_of(dataset),
@@ -262,7 +280,7 @@ def target(project: Project, dataset: str) -> list[str]:
 
 
 def listing(project: Project, dataset: str, shard: str) -> list[str]:
-    """The options of the command that lists the videos of a shard."""
+    """Return the options with which ``cocon index`` lists the videos of a shard."""
     return cli_options(
         settings=changed_keys(project.config.datasets[dataset]),
         shard=shard,
@@ -272,7 +290,7 @@ def listing(project: Project, dataset: str, shard: str) -> list[str]:
 
 
 def score_shards(project: Project, dataset: str) -> Job:
-    """The extracted views of a demo against the truth."""
+    """Return the job that compares the extracted views of a demo with the ground truth."""
     return project.job(
         project.paths.scores_of_shards(dataset),
         f"scores of {dataset}",
@@ -283,8 +301,9 @@ def score_shards(project: Project, dataset: str) -> Job:
 
 
 def score_backends(project: Project, dataset: str) -> Job:
-    """Every installed backend against the truth."""
-    paths, pairs = project.paths, project.paths.pairs(dataset)
+    """Return the job that compares every installed backend with the ground truth."""
+    paths = project.paths
+    pairs = project.paths.pairs(dataset)
     return project.job(
         paths.scores_of_backends(dataset),
         f"backends on {dataset}",
@@ -297,19 +316,19 @@ def score_backends(project: Project, dataset: str) -> Job:
 
 
 def backend_of(recipe: Recipe, view: str) -> str:
-    """The backend that infers a view; empty for rgb, which is decoded only."""
+    """Return the backend that infers a view, or "" for rgb, which is only decoded."""
     return str(getattr(getattr(recipe.extraction, view), "backend", ""))
 
 
 def weights_of(recipe: Recipe, view: str) -> set[str]:
-    """The keys of :data:`cocon.files.weights.WEIGHTS` that the backend of a view loads."""
+    """Return the keys of :data:`cocon.files.weights.WEIGHTS` that a view's backend loads."""
     backend = backend_named(view, backend_of(recipe, view))
     options = dict(getattr(getattr(recipe.extraction, view), backend.name, {}))
     return {name.format(**options) for name in backend.weights} & weights.WEIGHTS.keys()
 
 
 def passes(recipe: Recipe, views: Sequence[str]) -> list[tuple[str, ...]]:
-    """The views that a job extracts together: mask and pose, if their backends share a network."""
+    """Group views by the job that extracts them; mask and pose share one if they share a network."""
     together = ("pose", "mask")
     pose, mask = (_network(recipe, view) if view in views else None for view in together)
     if pose is not None and pose == mask:  # the same network, with equal settings
@@ -318,19 +337,21 @@ def passes(recipe: Recipe, views: Sequence[str]) -> list[tuple[str, ...]]:
 
 
 def _network(recipe: Recipe, view: str) -> tuple[str, Any] | None:
-    """The network that views can share, and its settings: in its section, or in the backend's."""
+    """Return the name and settings of a view's network, or None if no other view can share it."""
     entry = backend_named(view, backend_of(recipe, view))
-    own = getattr(getattr(recipe.extraction, view), entry.name, None)
-    return (entry.network, getattr(own, entry.network, own)) if entry.network else None
+    settings = getattr(getattr(recipe.extraction, view), entry.name, None)
+    return (entry.network, getattr(settings, entry.network, settings)) if entry.network else None
 
 
 def command(view: str) -> str:
-    """The command of ``view-extractors`` that extracts a view, and its section of ``extraction``."""
+    """Return the command of ``view-extractors`` for a view, which also names its section of settings."""
     return PUBLISHED if view_named(view).is_pretrained else view
 
 
 def environment(config: Config, dataset: str, view: str = "pose") -> str | None:
-    """The file of the conda environment, for --sdm conda, of the job that extracts a view.
+    """Return the conda environment of a view's backend, or None if it needs none.
+
+    The path is relative to the rules. The default view stands for the job that extracts mask and pose.
 
     As the rules see it; None for most backends. Without a view, of the pass that gives mask and pose.
     """
@@ -343,10 +364,10 @@ def environment(config: Config, dataset: str, view: str = "pose") -> str | None:
 
 
 def python(config: Config, dataset: str, view: str = "pose", conda: bool = False) -> str:
-    """The Python that extracts a view, quoted for a shell.
+    """Return the Python that extracts a view, quoted for a shell.
 
-    It is that of ``interpreters``; else, with ``conda``, that of the backend's environment; else the one next
-    to Snakemake, which is the first on the path.
+    An entry of ``interpreters`` comes first, then the backend's environment if ``conda`` is used. Otherwise
+    it is the Python beside Snakemake, which is the first on the path.
     """
     backend = backend_of(config.recipe_of(dataset), view) if view_named(view).is_picture else ""
     if backend in config.interpreters:
@@ -357,7 +378,7 @@ def python(config: Config, dataset: str, view: str = "pose", conda: bool = False
 
 
 def settings_of_extraction(config: Config, dataset: str, view: str) -> str:
-    """The settings of a view's extraction as JSON."""
+    """Return the settings of a view's extraction as JSON."""
     section = getattr(config.recipe_of(dataset).extraction, command(view))
     model = {"model": source_of(config, dataset, view)} if view_named(view).is_pretrained else {}
     return as_json(changed_keys(section, section.idle) | model)

@@ -1,4 +1,4 @@
-"""What a run settles about the GPUs of its machine before its first job."""
+"""Checks the GPUs of this machine before the first job of a run."""
 
 import logging
 import os
@@ -20,8 +20,8 @@ from cocon.workflow.extraction import backend_of
 from cocon.workflow.project import Project
 
 #: share of a GPU's memory that the counted need may take without a warning: the count is a lower bound
-_COMFORTABLE = 0.75
-_PATIENCE = 300  # seconds
+_SAFE_SHARE = 0.75
+_TIMEOUT_SECONDS = 300
 _STAGES = {"pretrain_stage1": "stage1", "pretrain_stage2": "stage2"}
 
 
@@ -38,7 +38,7 @@ class GpuWork:
     wildcards: Mapping[str, str]
 
     def part(self, config: Config) -> str:
-        """Which of :data:`cocon.machine.gpu_check.PARTS` it computes."""
+        """Return which of :data:`cocon.machine.gpu_check.PARTS` the job computes."""
         if not self.rule.startswith("extract"):
             return "training"
         view = self.wildcards.get("view", "pose")
@@ -48,13 +48,13 @@ class GpuWork:
 
 
 def prepare_gpus(project: Project, found: Survey, work: Sequence[GpuWork], log: logging.Logger) -> None:
-    """Say the device, leave the jobs only GPUs that work, and check these for what the jobs will compute.
+    """Name the device, hide GPUs that do not work, and test the others for the planned jobs.
 
     Args:
-        project: of the run.
+        project: the project of the run.
         found: the GPUs of this machine.
         work: the jobs that ask for one.
-        log: Snakemake's, whose messages ``cocon run`` shows above its progress. It fills in no ``%s``.
+        log: Snakemake's logger, which does not fill in ``%s``.
 
     Raises:
         ConfigError: ``device`` is ``cuda`` and a job could not use a GPU; or a training cannot fit.
@@ -71,7 +71,8 @@ def prepare_gpus(project: Project, found: Survey, work: Sequence[GpuWork], log: 
         os.environ.update(found.environment())
     # The jobs number these from 0; of equal cards one is checked.
     kinds = {str(card): index for index, card in enumerate(found.cards)}
-    trains, taken = True, set[str]()
+    can_train = True
+    busy_cards = set[str]()
     for part in dict.fromkeys(job.part(config) for job in work):
         for kind, index in kinds.items():
             verdict = gpu_check.verdict_of(part, index, kind)
@@ -79,66 +80,83 @@ def prepare_gpus(project: Project, found: Survey, work: Sequence[GpuWork], log: 
                 verdict.require()
             for line in filter(None, [verdict.warning, *verdict.slower]):
                 log.warning(line)
-            trains &= not (part == "training" and verdict.fault)
-            taken |= {kind} if verdict.taken else set()
-    for kind in sorted(taken):  # no error: the other program may end, or be a run whose lease jobs wait for
+            if part == "training" and verdict.fault:
+                can_train = False
+            if verdict.taken:
+                busy_cards.add(kind)
+    for kind in sorted(
+        busy_cards
+    ):  # no error: the other program may end, or be a run whose lease jobs wait for
         log.warning(
             f"the GPU {kind} is full or busy now, and a job fails if it still is at its start; "
             "`nvidia-smi` lists the programs that use it"
         )
-    if found.cards and trains and gpu_check.is_on():
+    if found.cards and can_train and gpu_check.is_on():
         card = min(found.cards, key=lambda card: card.memory)  # a job may get any
         for dataset in dict.fromkeys(job.wildcards.get("dataset", "") for job in work):
-            own = [job for job in work if job.wildcards.get("dataset") == dataset]
+            dataset_work = [job for job in work if job.wildcards.get("dataset") == dataset]
             try:
-                need = max(_needs(project, dataset, own, card), key=lambda need: need.bytes, default=None)
+                need = max(
+                    _needs(project, dataset, dataset_work, card), key=lambda need: need.bytes, default=None
+                )
             except subprocess.SubprocessError as error:  # no reason to stop a run
                 log.warning(f"whether the training fits the GPU is not known: {gpu_check.last_words(error)}")
                 continue
-            if need and (tight := check_fit(need, card, config.datasets[dataset].recipe)):
-                log.warning(tight)
+            if need and (warning := check_fit(need, card, config.datasets[dataset].recipe)):
+                log.warning(warning)
 
 
 def _needs(project: Project, dataset: str, work: Sequence[GpuWork], card: Card) -> Iterator[Need]:
     trainings = [job for job in work if job.rule in (*_STAGES, "finetune")]
     if not trainings:
         return
-    recipe, views = project.config.recipe_of(dataset), project.config.views_of(dataset)
+    recipe = project.config.recipe_of(dataset)
+    views = project.config.views_of(dataset)
     footprints = _footprints(recipe, views)
     for job in trainings:
         trained = [job.wildcards["view"]] if "view" in job.wildcards else views
         section = _STAGES.get(job.rule) or job.wildcards["protocol"]
-        videos, split = project.lists.videos(dataset), job.wildcards.get("split", "")
+        videos = project.lists.videos(dataset)
+        split = job.wildcards.get("split", "")
         labelled = sum(bool(video.label) and video.splits.get(split) == TRAIN for video in videos)
-        each = [footprints[view] for view in trained if view in footprints]  # observed views need little
-        need = need_of(recipe, section, each, bf16=card.has_bf16, labelled=labelled, jobs=project.config.jobs)
-        if each and need:
+        view_footprints = [
+            footprints[view] for view in trained if view in footprints
+        ]  # observed views need little
+        need = need_of(
+            recipe, section, view_footprints, bf16=card.has_bf16, labelled=labelled, jobs=project.config.jobs
+        )
+        if view_footprints and need:
             yield need
 
 
 def _footprints(recipe: Recipe, views: Sequence[str]) -> dict[str, Footprint]:
     arguments = [dump_settings(recipe.clip), dump_settings(recipe.network), *views]
-    counted = gpu_check.answer_of("cocon.training.memory", arguments, _PATIENCE)
+    counted = gpu_check.answer_of("cocon.training.memory", arguments, _TIMEOUT_SECONDS)
     return {view: Footprint(**footprint) for view, footprint in counted.items()}
 
 
 def check_fit(need: Need, card: Card, recipe: str) -> str:
-    """A warning if a training leaves little of a GPU's memory for what is not counted; else nothing.
+    """Return a warning if a training barely fits on a GPU, and otherwise "".
+
+    Args:
+        need: a lower bound of the training's memory.
+        card: the GPU.
+        recipe: the name of the recipe, for the message.
 
     Raises:
         ConfigError: it cannot fit.
     """
-    if need.bytes <= _COMFORTABLE * card.memory:
+    if need.bytes <= _SAFE_SHARE * card.memory:
         return ""
     fault = (
         f"with recipes.{recipe}.{need.key}: {need.batch_size}, training needs at least "
         f"{gibibytes(need.bytes)}, and the GPU {card.name} has {gibibytes(card.memory)}"
     )
-    batch = need.batch_within(_COMFORTABLE * card.memory) // 2 * 2  # some losses take clips in pairs
-    cure = f"lower it to {batch}, and raise accumulate beside it" if batch else "choose a smaller recipe"
+    batch = need.batch_within(_SAFE_SHARE * card.memory) // 2 * 2  # some losses take clips in pairs
+    advice = f"lower it to {batch}, and raise accumulate beside it" if batch else "choose a smaller recipe"
     if batch and need.global_batch_size:
         batch = max(size for size in range(1, batch + 1) if need.batch_size % size == 0)
-        cure = f"lower it to {batch}, and write `global_batch_size: {need.global_batch_size}` beside it"
+        advice = f"lower it to {batch}, and write `global_batch_size: {need.global_batch_size}` beside it"
     if need.bytes > card.memory:
-        raise ConfigError(fault, f"{cure}; or set `device: cpu`")
-    return f"{fault}; if it runs out of memory, {cure}"
+        raise ConfigError(fault, f"{advice}; or set `device: cpu`")
+    return f"{fault}; if it runs out of memory, {advice}"

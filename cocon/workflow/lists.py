@@ -1,4 +1,4 @@
-"""The videos of the data sets, shard by shard, and what identifies them.
+"""Lists the videos of the data sets, and computes fingerprints that show when they have changed.
 
 A shard depends on the ids of its videos and on the size and time of each file; labels, splits and groups
 belong to the tables that training and evaluation read. Times count in whole seconds: archives keep no more.
@@ -41,7 +41,8 @@ from cocon.workflow.rounds import as_pretrained
 
 log = logging.getLogger(__name__)
 
-_NAMED = 3  # of changed files
+#: how many changed files a message names
+_NAMED = 3
 Identity = dict[str, Any]
 """What identifies some videos: their number, and fingerprints of their rows and of their files."""
 
@@ -73,11 +74,11 @@ class VideoLists:
         self.files = cache(self._states)
 
     def videos(self, dataset: str) -> list[Video]:
-        """All videos of a data set, in the order of their ids; errors as of its listing."""
+        """Return all videos of a data set, sorted by id; a faulty list raises a ``CoConError``."""
         return self.listing(dataset).videos
 
     def _listing(self, dataset: str) -> Listing:
-        """The lists of a data set.
+        """Read and check the lists of a data set.
 
         Raises:
             CoConError: the list is missing or contradicts itself, or too many files are missing.
@@ -98,7 +99,7 @@ class VideoLists:
         self._with_current_roles.add(dataset)
 
     def _pretrained(self, dataset: str) -> list[Video]:
-        """The same videos, with the roles that count for the pretraining."""
+        """Return the videos with the roles (train, test) that count for the pretraining."""
         if dataset in self.config.variants and not self.config.recipe_of(dataset).pretraining.reads_labels:
             return self.pretrained(self.config.original_of(dataset))
         videos = self.listing(dataset).pretrained
@@ -111,14 +112,14 @@ class VideoLists:
         )
 
     def _shards(self, dataset: str) -> list[list[Video]]:
-        """The videos of every shard of a data set."""
+        """Return the videos of every shard of a data set."""
         shards: list[list[Video]] = [[] for _ in range(self.config.datasets[dataset].shards)]
         for video in self.listing(dataset).stored:
             shards[video.shard(len(shards))].append(video)
         return shards
 
     def _states(self, dataset: str) -> dict[str, FileState] | None:
-        """The state of each file, unless it does not count."""
+        """Return the size and time of each video's file, or None if these are not tracked."""
         if dataset in self.config.variants:
             return self.files(self.config.original_of(dataset))
         videos, _, pretrained, untrimmed = self.listing(dataset)
@@ -126,9 +127,9 @@ class VideoLists:
         return states_of(listed) if tracked(self.config.datasets[dataset]) else None
 
     def restore_times(self, dataset: str) -> None:
-        """Give videos that were copied together with the results the times that the results know.
+        """Give copied videos the modification times that the manifest has for them.
 
-        Videos that stayed behind, or are somebody else's, are left to the targets that need them.
+        Missing and read-only videos are no error here; a target that needs them reports them.
         """
         with contextlib.suppress(OSError):
             for path, then, now in self._changes(dataset):
@@ -149,7 +150,7 @@ class VideoLists:
                 states[video.id] = states[video.id]._replace(modified=original[video.path])
 
     def _changes(self, dataset: str) -> Iterator[tuple[Path, FileState, FileState]]:
-        """The files whose state is not the one in the written table, with that and the present one."""
+        """Yield the path, recorded state and current state of each video that differs from the manifest."""
         if not tracked(self.config.datasets[dataset]):
             return
         with contextlib.suppress(CoConError, OSError):
@@ -157,46 +158,47 @@ class VideoLists:
             known = {video.id: video.source for video in table}
             files = self.files(dataset) or {}
             for video in self.videos(dataset):
-                now, then = files[video.id], known.get(video.id, FileState())
+                now = files[video.id]
+                then = known.get(video.id, FileState())
                 if then.known and not now.same_state(then):
                     yield video.path, then, now
 
     def changed_files(self, dataset: str) -> str:
-        """Which videos have another size or time than in the written table, in words; empty: none."""
+        """Describe the videos whose size or time differs from the manifest; "" if there are none."""
         changes = [f"{path} {_difference(then, now)}" for path, then, now in self._changes(dataset)]
         more = [f"and {len(changes) - _NAMED:,} more"] if len(changes) > _NAMED else []
         return ", ".join(changes[:_NAMED] + more)
 
     def _members(self, dataset: str, shard: int) -> Identity:
-        """Identifies the videos of a shard."""
+        """Return the identity of a shard's videos."""
         return members_of(self.shards(dataset)[shard], self.files(dataset))
 
     def _splits(self, dataset: str) -> tuple[str, ...]:
-        """The splits that a data set is evaluated on."""
+        """Return the splits that a data set is evaluated on."""
         return evaluated_splits(self.config.datasets[dataset], self.videos(dataset))
 
     def compared_splits(self, ablation: str) -> tuple[str, ...]:
-        """The splits of an ablation: those of its section, or all that its data set is evaluated on.
+        """Return the splits that an ablation names, or else all splits of its data set.
 
         Raises:
             CoConError: the data set is not evaluated on one of them.
         """
         settings = self.config.ablations[ablation]
         known = self.splits(settings.dataset)
-        if strange := [split for split in settings.splits if split not in known]:
+        if unknown := [split for split in settings.splits if split not in known]:
             raise CoConError(
-                f"ablations.{ablation}.splits: {settings.dataset} is not evaluated on a split '{strange[0]}'",
+                f"ablations.{ablation}.splits: {settings.dataset} is not evaluated on a split '{unknown[0]}'",
                 f"its splits are: {', '.join(known)}",
             )
         return settings.splits or known
 
     def _splits_independent(self, dataset: str) -> bool:
-        """Whether a change of one split leaves the results of the others alone."""
+        """Return whether a change of one split leaves the results of the others alone."""
         listed = {name for video in self.videos(dataset) for name in video.splits}
         return stand_apart(self.config.datasets[dataset], len(listed))
 
     def table(self, dataset: str, *, labels: bool, split: str = "") -> Identity:
-        """Identifies the table of a data set's videos: groups, roles, files, and labels on request.
+        """Return the identity of a data set's table: its groups, roles, files, and optionally labels.
 
         With a split (or ``common``, ``all``, ``any``) the roles are those in it only.
         """
@@ -209,16 +211,16 @@ class VideoLists:
         return table_of(videos, self.files(dataset), labels=labels, split=split)
 
     def _training(self, dataset: str, split: str) -> Identity:
-        """Identifies the videos that are pretrained on (a split, ``common`` or ``all``), and no others."""
+        """Return the identity of the videos to pretrain on, for a split, ``common`` or ``all``."""
         return training_of(self.pretrained(dataset), self.files(dataset), split)
 
     def events(self, dataset: str) -> str:
-        """Identifies the annotated time of untrimmed recordings."""
+        """Return a fingerprint of the events of untrimmed recordings."""
         untrimmed = self.listing(dataset).untrimmed
         return _digest(map(repr, untrimmed.events if untrimmed else ()))
 
     def training_labels(self, dataset: str, split: str) -> str:
-        """Identifies the labels that choose encoders: those of training videos that are tested nowhere."""
+        """Return a fingerprint of the labels that choose the best epoch; no split tests their videos."""
         return _digest(
             f"{video.id}\t{video.label}"
             for video in self._for_pretraining(dataset, split)
@@ -226,25 +228,30 @@ class VideoLists:
         )
 
     def _for_pretraining(self, dataset: str, split: str) -> list[Video]:
-        """The table that pretraining reads, limited to a split or not."""
-        settings, videos = self.config.datasets[dataset], self.pretrained(dataset)
+        """Return the rows of the table for pretraining, for one split or for all."""
+        settings = self.config.datasets[dataset]
+        videos = self.pretrained(dataset)
         return limited_to(with_labels_to_choose_by(settings, videos), split) if split else videos
 
     def _seen(self, dataset: str) -> dict[str, tuple[int, int]]:
-        """How many test videos the evaluated encoders were pretrained on, and of how many, by split.
+        """Count, by split, the test videos that the pretraining has seen and all test videos.
 
         Encoders of another data set have seen none, unless it is of the same kind and has the same files.
         """
-        config, splits = self.config, self.splits(dataset)
+        config = self.config
+        splits = self.splits(dataset)
         source = config.trained_on(dataset)
         if config.datasets[source].encoders:  # it is not known, as the summary says
             return {}
         if config.datasets[source].kind != config.datasets[dataset].kind:
             return {}
-        section, videos = config.datasets[source], self.pretrained(source)
-        own = source == dataset
+        section = config.datasets[source]
+        videos = self.pretrained(source)
+        is_same_dataset = source == dataset
         learned = [
-            pretraining_videos(videos, section.pretrained_on(split if own else section.first_split))
+            pretraining_videos(
+                videos, section.pretrained_on(split if is_same_dataset else section.first_split)
+            )
             for split in splits
         ]
         return seen_in_pretraining(self.videos(dataset), splits, learned)
@@ -282,7 +289,8 @@ class VideoLists:
         return pretraining
 
     def _check_pretraining(self, dataset: str, pretraining: Pretraining) -> None:
-        settings, jobs = self.config.datasets[dataset], self.config.jobs
+        settings = self.config.datasets[dataset]
+        jobs = self.config.jobs
         processes = {"stage1": jobs.pretrain_stage1.processes, "stage2": jobs.pretrain_stage2.processes}
         videos = self.videos(dataset)
         with _named(dataset):
@@ -308,17 +316,17 @@ def _difference(then: FileState, now: FileState) -> str:
 
 
 def tracked(settings: Dataset) -> bool:
-    """Whether sizes and times of a data set's files count. Those of the demo follow from its settings."""
+    """Return whether the sizes and times of a data set's files count; a demo's follow from its settings."""
     return settings.track_videos and not settings.rendered
 
 
 def states_of(videos: Iterable[Video]) -> dict[str, FileState]:
-    """The state of each video's file, by its id."""
+    """Return the size and time of each video's file, by its id."""
     return {video.id: FileState.of(video.path) for video in videos}
 
 
 def members_of(videos: Iterable[Video], files: Mapping[str, FileState] | None) -> Identity:
-    """Identifies the videos of a shard by their ids and, if they count, by their files."""
+    """Return the identity of a shard's videos: their ids and, if tracked, their files."""
     return _members_named([video.id for video in videos], files)
 
 
@@ -330,32 +338,43 @@ def _members_named(ids: Iterable[str], files: Mapping[str, FileState] | None) ->
 def table_of(
     videos: Iterable[Video], files: Mapping[str, FileState] | None, *, labels: bool, split: str = ""
 ) -> Identity:
-    """Identifies a table of videos: groups, roles in all splits or in one, files, and labels on request.
+    """Return the identity of a table of videos.
 
-    Of one split and without labels, it only covers which videos are trained on.
+    Args:
+        videos: its rows.
+        files: the size and time of each video's file by id, or None if these do not count.
+        labels: whether the labels count.
+        split: the only split whose roles count, or "" for all. Without labels, only the role train counts.
     """
-    written: dict[tuple[tuple[str, str], ...], str] = {}  # a table has few combinations of roles
+    text_by_roles: dict[tuple[tuple[str, str], ...], str] = {}  # a table has few combinations of roles
 
     def roles(video: Video) -> str:
-        if (key := tuple(video.splits.items())) not in written:
-            found = video.splits if not split else {split: role_in(video, split)}
-            every = labels or not split
-            written[key] = str(
-                sorted((n, role) for n, role in found.items() if role == TRAIN or (role and every))
+        if (key := tuple(video.splits.items())) not in text_by_roles:
+            role_by_split = video.splits if not split else {split: role_in(video, split)}
+            all_roles_count = labels or not split
+            text_by_roles[key] = str(
+                sorted(
+                    (name, role)
+                    for name, role in role_by_split.items()
+                    if role == TRAIN or (role and all_roles_count)
+                )
             )
-        return written[key]
+        return text_by_roles[key]
 
     ids, videos = _by_id(videos)
-    rows, splits, text = [], None, ""
+    rows = []
+    splits = None
+    text = ""
     for video in videos:
         if video.splits != splits:  # most have the roles of the one before
-            splits, text = video.splits, roles(video)
+            splits = video.splits
+            text = roles(video)
         rows.append(f"{video.id}\t{video.group}\t{text}\t{video.label if labels else ''}")
     return _identity(ids, rows, files)
 
 
 def identity_of_table(path: Path | str, *, labels: bool, split: str = "") -> Identity:
-    """:func:`table_of` of a table that was written, as far as it says; nothing if there is none."""
+    """Return :func:`table_of` for a manifest file, or {} if it is missing."""
     if not Path(path).is_file():
         return {}
     videos = read_manifest(Path(path))
@@ -364,13 +383,13 @@ def identity_of_table(path: Path | str, *, labels: bool, split: str = "") -> Ide
 
 
 def training_of(videos: Iterable[Video], files: Mapping[str, FileState] | None, split: str) -> Identity:
-    """Identifies the videos that are pretrained on by their ids, groups and, if they count, files."""
+    """Return the identity of a split's training videos: ids, groups and, if tracked, files."""
     ids, trained = _by_id(video for video in videos if role_in(video, split) == TRAIN)
     return _identity(ids, [f"{video.id}\t{video.group}" for video in trained], files)
 
 
 def identity_of_training(path: Path | str, split: str) -> Identity:
-    """:func:`training_of` of a table that was written; nothing if there is none."""
+    """Return :func:`training_of` for a manifest file, or {} if it is missing."""
     if not Path(path).is_file():
         return {}
     videos = read_manifest(Path(path))
@@ -378,8 +397,7 @@ def identity_of_training(path: Path | str, split: str) -> Identity:
 
 
 def said_by_shard(path: Path | str) -> dict[str, Any]:
-    """Settings and videos of a shard, by itself: as the record of its extraction has them; nothing if there
-    is none."""
+    """Read a shard's settings and videos, in the form of its record; {} if it is missing."""
     if not Path(path).is_file():
         return {}
     shard = Shard(Path(path))
@@ -390,15 +408,16 @@ def said_by_shard(path: Path | str) -> dict[str, Any]:
 
 
 def _if_known(files: Mapping[str, FileState]) -> Mapping[str, FileState] | None:
-    """The states of files, unless the version that wrote them did not note any."""
+    """Return the states of files, or None if the release that wrote them noted none."""
     return files if any(state.known for state in files.values()) else None
 
 
 def _by_id(videos: Iterable[Video]) -> tuple[list[str], list[Video]]:
-    """Their ids in order, each once, and the videos of these."""
+    """Return the sorted distinct ids of some videos, and the videos in that order."""
     videos = list(videos)
     ids = [video.id for video in videos]
-    if all(map(lt, ids, ids[1:])):  # as listings are; to look up 240,000 ids takes longer than their digest
+    # Listings are sorted already, and looking up 240,000 ids would take longer than their fingerprint.
+    if all(map(lt, ids, ids[1:])):
         return ids, videos
     named = dict(zip(ids, videos, strict=True))
     ids = sorted(named)
@@ -406,20 +425,20 @@ def _by_id(videos: Iterable[Video]) -> tuple[list[str], list[Video]]:
 
 
 def _identity(ids: list[str], rows: list[str], files: Mapping[str, FileState] | None) -> Identity:
-    """Identifies videos by their rows, in the order of their ids, and by the size and time of their files."""
-    found: Identity = {"number": len(ids), "rows": _digest(rows)}
+    """Return the number of videos, and fingerprints of their sorted rows and of their files."""
+    identity: Identity = {"number": len(ids), "rows": _digest(rows)}
     if files is not None:
         states = ((name, files[name]) for name in ids)
-        found["files"] = _digest(f"{n}\t{state.size}\t{state.modified // 10**9}" for n, state in states)
-    return found
+        identity["files"] = _digest(f"{n}\t{state.size}\t{state.modified // 10**9}" for n, state in states)
+    return identity
 
 
 def as_text(identity: Identity) -> str:
-    """An identity as one word."""
+    """Return an identity as one word, for a command line."""
     return "-".join(str(part) for part in identity.values())
 
 
 def _digest(lines: Iterable[str]) -> str:
-    """16 hexadecimal digits that identify some lines."""
+    """Return 16 hexadecimal digits that identify some lines."""
     text = "\n".join([*lines, ""])
     return hashlib.sha256(text.encode("utf-8", "surrogateescape")).hexdigest()[:16]

@@ -21,7 +21,7 @@ _FEWEST_PIXELS = 640 * 480
 
 
 def choose_views(project: Project, gpus: Gpus, dataset: str, shard: str) -> list[str]:
-    """The views of a shard that are extracted in one pass: none, or at least two.
+    """Return the views of a shard that are extracted in one pass: none, or at least two.
 
     They have never been extracted, and need neither a GPU nor another environment.
     """
@@ -40,7 +40,7 @@ def choose_views(project: Project, gpus: Gpus, dataset: str, shard: str) -> list
 
 
 def arguments(project: Project, dataset: str, shard: str, views: Sequence[str]) -> list[str]:
-    """The arguments of ``view-extractors`` for these views, without manifest and threads."""
+    """Return the arguments of ``view-extractors`` for these views, without manifest and threads."""
     config = project.config
     outputs = {view: str(previous_shard(Path(project.paths.shard(dataset, view, shard)))) for view in views}
     first, *others = views
@@ -65,7 +65,7 @@ def _is_new(project: Project, dataset: str, view: str, shard: str) -> bool:
 
 
 def _are_large(videos: Sequence[Video]) -> bool:
-    """Whether the first of the videos that can be read has large frames; a few are tried."""
+    """Return whether the first readable one of the first three videos has large frames."""
     from cocon.video import VideoError, open_video
 
     for video in videos[:3]:

@@ -22,74 +22,84 @@ from cocon.workflow.lists import VideoLists
 
 @dataclass(frozen=True)
 class Paths:
-    """The files of all data sets; with wildcards in braces, the same methods give the rules' patterns."""
+    """Builds the paths of all results.
+
+    Called with wildcards in braces, which are the defaults, a method returns the pattern of a rule. The
+    arguments are the wildcards that :mod:`cocon.workflow` describes. In particular, ``run`` is "" or a
+    subfolder such as ``seed1/split2/``.
+    """
 
     config: Config
 
     def dataset(self, dataset: str = "{dataset}") -> str:
-        """The folder of a data set's results."""
+        """Return the folder of a data set's results."""
         return f"{self.config.results}/{dataset}"
 
     def run(self, dataset: str = "{dataset}", run: str = "{run}") -> str:
-        """The beginning of all paths of one training of a data set's encoders; ``run`` ends in a slash."""
+        """Return the folder of one set of encoders and their evaluations, with a final slash."""
         return f"{self.dataset(dataset)}/{run}"
 
     def run_of(self, seed: int) -> str:
-        """The wildcard ``run`` of a seed: repetitions with other seeds lie in folders of their own."""
+        """Return the ``run`` of a seed; every seed but the configured one has a subfolder."""
         return "" if seed == self.config.seed else f"seed{seed}/"
 
     def seed_of(self, run: str) -> int:
-        """The seed of a run."""
+        """Return the seed of a run."""
         seed, _ = _parts(run)
         return int(seed) if seed else self.config.seed
 
     def run_for(self, dataset: str, pretraining: str, split: str, seed: int | None = None) -> str:
-        """The run whose encoders are evaluated on a split.
+        """Return the run whose encoders are evaluated on a split.
 
-        Where every split has encoders of its own, those of the first one lie where they always do. Random
-        ones are the same for all.
+        Where every split has encoders of its own, only the later splits have subfolders. All splits share
+        the random encoders.
 
         Args:
-            dataset: that is evaluated.
-            pretraining: of the encoders.
-            split: that they are evaluated on.
-            seed: of a repetition; None: the configuration's.
+            dataset: the data set that is evaluated.
+            pretraining: how the encoders were trained.
+            split: the split that they are evaluated on.
+            seed: the seed of a repetition, or None for the configured one.
         """
         settings = self.config.datasets[dataset]
         run = "" if seed is None else self.run_of(seed)
-        own = settings.pretrain_split == EACH and self.config.trained_on(dataset) == dataset
-        if not own or settings.encoders or pretraining == RANDOM or split == settings.first_split:
+        trains_per_split = settings.pretrain_split == EACH and self.config.trained_on(dataset) == dataset
+        if (
+            not trains_per_split
+            or settings.encoders
+            or pretraining == RANDOM
+            or split == settings.first_split
+        ):
             return run
         return f"{run}split{split}/"
 
     def pretrained_on(self, dataset: str, run: str) -> str:
-        """What the encoders of a run are pretrained on: a split, ``common`` or ``all``."""
+        """Return what the encoders of a run are pretrained on: a split, ``common`` or ``all``."""
         settings = self.config.datasets[dataset]
         return settings.pretrained_on(_parts(run)[1] or settings.first_split)
 
     def received(self, dataset: str = "{dataset}") -> str:
-        """The receipt of the download of a public data set."""
+        """Return the receipt for the download of a public data set."""
         return f"{self.dataset(dataset)}/received.json"
 
     def manifest(self, dataset: str = "{dataset}", suffix: str = "") -> str:
-        """The table of the videos, with labels; see :meth:`Project.table_suffix`."""
+        """Return the table of videos with labels; :meth:`Project.table_suffix` gives the suffix."""
         return f"{self.dataset(dataset)}/manifest{suffix}.csv"
 
     def training_videos(self, dataset: str = "{dataset}", suffix: str = "") -> str:
-        """The same table, made again for another reason: pretraining does not depend on labels."""
+        """Return the table of videos for pretraining, which is not rewritten when labels change."""
         return f"{self.dataset(dataset)}/pretraining{suffix}.csv"
 
     def among_results(self, dataset: str, view: str, shard: str) -> str:
-        """Where a shard is, or would be without ``shard_storage``."""
+        """Return where a shard lies, or would lie without ``shard_storage``."""
         return f"{self.dataset(dataset)}/shards/{view}/{shard}.h5"
 
     def shard(self, dataset: str = "{dataset}", view: str = "{view}", shard: str = "{shard}") -> str:
-        """A shard: among the results, or a query of the storage."""
+        """Return the path of a shard, or its address in ``shard_storage``."""
         root = self.config.shard_storage or self.config.results
         return f"{root}/{dataset}/shards/{view}/{shard}.h5"
 
     def shards(self, dataset: str, view: str) -> list[str]:
-        """All shards of one view of a data set, its own or those of another one."""
+        """Return all shards of a view, which may belong to another data set."""
         if view in self.config.observed_of(dataset):
             return [self.shard(dataset, view, SHARD)]
         owner = self.config.owner_of_shards(dataset)
@@ -98,11 +108,14 @@ class Paths:
         ]
 
     def all_shards(self, dataset: str) -> list[str]:
-        """All shards of all trained views."""
+        """Return the shards of all views that are trained."""
         return self.shards_read(dataset, self.config.encoded_views_of(dataset, in_training=True))
 
     def views_read(self, dataset: str, views: Iterable[str]) -> list[str]:
-        """The stored views that reading some views opens: pose for the skeleton, and what crops follow."""
+        """Return the stored views that are needed to read some views.
+
+        The skeleton needs pose, for example, and cropped pictures need the view that locates the subject.
+        """
         stored = list(map(shards_of, views))
         followed = self.config.recipe_of(dataset).clip.follows
         if followed and any(view_named(view).is_picture for view in stored):
@@ -110,15 +123,15 @@ class Paths:
         return list(dict.fromkeys(stored))
 
     def shards_read(self, dataset: str, views: Iterable[str]) -> list[str]:
-        """All shards that reading some views opens."""
+        """Return all shards that are needed to read some views."""
         return [shard for view in self.views_read(dataset, views) for shard in self.shards(dataset, view)]
 
     def download(self, dataset: str = "{dataset}", view: str = "{view}") -> str:
-        """The receipt of a pretrained model, which itself lies in the cache."""
+        """Return the receipt for a pretrained model; the model itself lies in the cache."""
         return f"{self.dataset(dataset)}/downloads/{view}.json"
 
     def one_pass(self, dataset: str = "{dataset}", shard: str = "{shard}") -> str:
-        """An empty file that tells the jobs of a shard's views that the pass for all of them is done."""
+        """Return the empty file that marks the end of the pass over all views of a shard."""
         return f"{self.dataset(dataset)}/shards/.one_pass_{shard}"
 
     def backend_check(
@@ -134,11 +147,11 @@ class Paths:
         return f"{self.run(dataset, run)}pretrain/{pretraining}/{view}.safetensors"
 
     def encoders(self, dataset: str, run: str, pretraining: str, views: Sequence[str]) -> list[str]:
-        """The encoders of several views."""
+        """Return the encoders of several views."""
         return [self.encoder(dataset, run, pretraining, view) for view in views]
 
     def trainings(self, dataset: str) -> str:
-        """The folder of the encoders that are evaluated on a data set, with the logs of their trainings."""
+        """Return the folder with the encoders that are evaluated on a data set, and their logs."""
         return str(
             self.given_encoders(dataset) or f"{self.dataset(self.config.trained_on(dataset))}/pretrain"
         )
@@ -148,95 +161,98 @@ class Paths:
         return self.config.datasets[self.config.trained_on(dataset)].encoders
 
     def start(self, dataset: str, run: str, pretraining: str) -> list[str]:
-        """The encoders that stage 2 of a preset starts from."""
+        """Return the encoders that stage 2 starts from."""
         views = self.config.encoded_views_of(dataset, in_training=True)
         return self.encoders(dataset, self.start_run(run, pretraining), start_of(pretraining), views)
 
     def start_run(self, run: str, pretraining: str) -> str:
-        """The run of the encoders that stage 2 starts from; random ones are the same for all splits."""
+        """Return the run of the encoders that stage 2 starts from; all splits share the random ones."""
         return self.run_of(self.seed_of(run)) if start_of(pretraining) == RANDOM else run
 
     def log(self, dataset: str, run: str, pretraining: str, view: str) -> str:
-        """The log of a training; in stage 1 every view has one of its own."""
+        """Return the log of a training; in stage 1, every view has its own."""
         name = f"{view}.log.jsonl" if pretraining == STAGE1 else "log.jsonl"
         return f"{self.run(dataset, run)}pretrain/{pretraining}/{name}"
 
     def features(self, dataset: str, run: str, pretraining: str, view: str = "{view}") -> str:
-        """Features of a data set's videos."""
+        """Return the file with the features of all clips in one view."""
         return f"{self.run(dataset, run)}features/{pretraining}/{view}.h5"
 
     def all_features(self, dataset: str, run: str, pretraining: str) -> list[str]:
-        """The features of all trained views by one pretraining."""
+        """Return the feature files of all trained views."""
         return [self.features(dataset, run, pretraining, view) for view in self.config.views_of(dataset)]
 
     def instants(self, dataset: str = "{dataset}", view: str = "{view}", encoders: str = "") -> str:
-        """Features of every time step; ``encoders`` is ``<run><pretraining>/``, or empty for the model's."""
+        """Return the file with the features of all time steps in one view.
+
+        ``encoders`` is ``<run><pretraining>/``, or "" for the encoders of the model.
+        """
         return f"{self.dataset(dataset)}/instants/{encoders}{view}.npz"
 
     def event_table(self, dataset: str = "{dataset}") -> str:
-        """The annotated time of untrimmed recordings, with their background."""
+        """Return the table of the events and the background of untrimmed recordings."""
         return f"{self.dataset(dataset)}/events.csv"
 
     def events(self, dataset: str = "{dataset}") -> str:
-        """The accuracy of timelines; their classifiers lie beside it."""
+        """Return the file with the accuracy of timelines; their classifiers lie beside it."""
         return f"{self.dataset(dataset)}/events/{EVALUATION}"
 
     def evaluation(self, dataset: str, run: str, pretraining: str) -> str:
-        """The folder of metrics and scores of one encoder."""
+        """Return the folder with the metrics and scores of one pretraining."""
         return f"{self.run(dataset, run)}evaluation/{pretraining}"
 
     def metrics(self, dataset: str, run: str, pretraining: str, view: str, protocol: str, split: str) -> str:
-        """One row of the summary."""
+        """Return the file with the metrics for one row of the summary."""
         return f"{self.evaluation(dataset, run, pretraining)}/{view}/{protocol}_split{split}.json"
 
     def scores(self, dataset: str, run: str, pretraining: str, view: str, protocol: str, split: str) -> str:
-        """The scores of every test video, next to the metrics."""
+        """Return the file with the scores of every test video, which lies beside the metrics."""
         return f"{self.evaluation(dataset, run, pretraining)}/{view}/{protocol}_split{split}.npz"
 
     def relations(self, dataset: str, run: str, pretraining: str, split: str) -> str:
-        """The relations of the classes in each view."""
+        """Return the file that says which classes are similar in each view."""
         return f"{self.evaluation(dataset, run, pretraining)}/relations_split{split}.json"
 
     def neighbours(self, dataset: str, run: str, pretraining: str, split: str) -> str:
-        """How alike the videos of a class are in each view."""
+        """Return the file that says how similar the videos of a class are in each view."""
         return f"{self.evaluation(dataset, run, pretraining)}/neighbours_split{split}.json"
 
     def frame_size(self, dataset: str = "{dataset}", split: str = "{split}") -> str:
-        """What follows from the size of the frames alone."""
+        """Return the file with the baseline that classifies videos by their frame size."""
         return f"{self.dataset(dataset)}/evaluation/frame_size_split{split}.json"
 
     def summary(self, dataset: str = "{dataset}") -> str:
-        """All metrics of a data set."""
+        """Return the file with all metrics of a data set."""
         return f"{self.dataset(dataset)}/summary.json"
 
     def audit(self, dataset: str = "{dataset}") -> str:
-        """Near duplicates and likely label errors of a data set."""
+        """Return the file that lists near duplicates and likely label errors."""
         return f"{self.dataset(dataset)}/audit.json"
 
     def scores_of_shards(self, dataset: str = "{dataset}") -> str:
-        """The views of a demo against the truth."""
+        """Return the file that compares the views of a demo with the ground truth."""
         return f"{self.dataset(dataset)}/scores.json"
 
     def scores_of_backends(self, dataset: str = "{dataset}") -> str:
-        """Every installed backend against the truth."""
+        """Return the file that compares every installed backend with the ground truth."""
         return f"{self.dataset(dataset)}/backends.json"
 
     def truth(self, dataset: str) -> str:
-        """The folder with the truth from the renderer of a demo."""
+        """Return the folder with the ground truth of a rendered demo."""
         return f"{self._root(dataset)}/truth"
 
     def pairs(self, dataset: str) -> str:
-        """The table of a demo's videos with two persons in a frame."""
+        """Return the table of a demo's videos with two persons in a frame."""
         return f"{self._root(dataset)}/two_persons/videos.csv"
 
     def _root(self, dataset: str) -> Path:
-        """The folder that a demo is rendered into."""
+        """Return the folder that a demo is rendered into."""
         settings = self.config.datasets[dataset]
         assert isinstance(settings, DemoDataset), dataset
         return settings.root
 
     def truth_figures(self, dataset: str) -> list[str]:
-        """What the report of a demo compares with the truth: its views, and every backend on request."""
+        """Return the comparisons with the ground truth that the report of a demo shows."""
         settings = self.config.datasets[dataset]
         if not isinstance(settings, DemoDataset) or self.config.views_of(dataset) == ["rgb"]:
             return []
@@ -269,7 +285,16 @@ class Project:
         /,
         **options: Any,
     ) -> Job:
-        """The job that makes some files, with the options of its command as ``cli_options`` takes them."""
+        """Build a :class:`Job`.
+
+        Args:
+            paths: its main outputs.
+            title: what messages call them.
+            inputs: the files that it reads, by kind.
+            depends: the settings that its outputs depend on.
+            read_provenance: recovers these settings from outputs that have no record.
+            **options: the options of its command, as :func:`cli_options` takes them.
+        """
         paths = [paths] if isinstance(paths, str) else paths
         results = tuple(os.path.relpath(path, self.config.results) for path in paths)
         job = Job(results, inputs, depends, cli_options(**options), title, read_provenance)
@@ -287,23 +312,23 @@ class Project:
         return [path for path in paths if path.parent.parent == folder and path.is_file()]
 
     def manifest(self, dataset: str, split: str = ANY) -> str:
-        """The table that an evaluation reads: of its split, or, for features, of the videos of any split."""
+        """Return the table of videos for evaluating a split; by default, for computing features."""
         return self.paths.manifest(dataset, self.table_suffix(dataset, split))
 
     def table_suffix(self, dataset: str, split: str) -> str:
-        """In the name of the table that results of a split depend on; empty: of all splits together."""
+        """Return the suffix in the name of a split's table, or "" if all splits share one table."""
         if not self.lists.splits_independent(dataset):
             return ""
         return f"_split{split}" if split.isdecimal() else f"_{split}"
 
 
 def _parts(run: str) -> tuple[str, str]:
-    """The seed and the split in the wildcard ``run``; empty what it does not have."""
-    found = re.fullmatch(r"(?:seed(\d+)/)?(?:split(\w+)/)?", run)
-    assert found, run
-    return found[1] or "", found[2] or ""
+    """Return the seed and the split that a ``run`` names; a missing one is ""."""
+    match = re.fullmatch(r"(?:seed(\d+)/)?(?:split(\w+)/)?", run)
+    assert match, run
+    return match[1] or "", match[2] or ""
 
 
 def split_of_suffix(suffix: str) -> str:
-    """The split (or ``common``, ``all``, ``any``) that a table with this suffix is limited to."""
+    """Return the split (or ``common``, ``all``, ``any``) of a table with this suffix."""
     return suffix.removeprefix("_").removeprefix("split")

@@ -28,12 +28,12 @@ def scaled_by_videos(project: Project, dataset: str, amount: int) -> int:
 
 @dataclass
 class Gpus:
-    """The GPUs that jobs may have.
+    """Computes the GPUs, threads and memory that jobs request.
 
     Attributes:
         config: the configuration.
-        here: GPUs of this machine.
-        cluster: whether jobs go to a cluster, which may be known later.
+        here: the number of GPUs of this machine.
+        cluster: tells whether jobs go to a cluster, which is unknown until the planning begins.
     """
 
     config: Config
@@ -41,15 +41,14 @@ class Gpus:
     cluster: Callable[[], bool]
 
     def of_job(self, count: int = 1) -> int:
-        """The requested GPUs if jobs may have any, of this machine or of a cluster (its login node has
-        none)."""
+        """Return ``count`` if jobs may use GPUs, and otherwise 0. A cluster is assumed to have some."""
         device = self.config.device
         if device == "cpu":
             return 0
         return count if self.cluster() or device == "cuda" or self.here else 0
 
     def of_extraction(self, dataset: str, view: str = "pose") -> int:
-        """The GPUs of a job that extracts a view; without one, of the pass that gives mask and pose."""
+        """Return the GPUs for extracting a view; the default stands for mask and pose together."""
         if view_named(view).is_pretrained:  # in int8 it runs on the CPU
             precision = self.config.recipe_of(dataset).extraction.published.precision
             return 0 if precision == "int8" or (precision == "auto" and view in PINNED) else self.of_job()
@@ -57,34 +56,34 @@ class Gpus:
         return self.of_job() if backend.may_use_gpu(self.config.device) else 0
 
     def of_features(self, view: str) -> int:
-        """The GPUs of a job that computes features; those of frozen and observed views need none."""
+        """Return the GPUs for computing features; frozen views, tracks and sensors need none."""
         return self.of_job() if view_named(view).is_encoded and not view_named(view).is_observed else 0
 
     def threads_of_features(self, view: str) -> int:
-        """Threads of such a job."""
+        """Return the threads for computing the features of a view."""
         return self.threads(self.config.jobs.features) if view_named(view).is_encoded else 1
 
     def threads(self, job: GpuJob, count: int = 1) -> int:
-        """Threads of a job of this stage that has so many GPUs, if it may have any."""
+        """Return the threads of a job that uses ``count`` GPUs where there are any."""
         return job.threads_with(self.of_job(count))
 
     def memory_mb(self, job: GpuJob, count: int = 1) -> int:
-        """Memory of such a job."""
+        """Return the memory, in MB, of a job that uses ``count`` GPUs where there are any."""
         return job.memory_with(self.of_job(count))
 
     def threads_of_extraction(self, dataset: str, view: str = "pose") -> int:
-        """Threads of a job that extracts a view, or mask and pose in one pass."""
+        """Return the threads for extracting a view."""
         return self.config.jobs.extract.threads_with(self.of_extraction(dataset, view))
 
     def memory_mb_of_extraction(self, dataset: str, view: str = "pose") -> int:
-        """Memory of such a job."""
+        """Return the memory, in MB, for extracting a view."""
         return self.config.jobs.extract.memory_with(self.of_extraction(dataset, view))
 
     def slurm_options(self, nodes: int, per_node: int) -> str:
-        """For sbatch: the signal on which a training saves its state, 5 minutes before the end; its GPUs.
+        """Return a training's options for sbatch: its GPUs, and a signal 5 minutes before its time is up.
 
         Args:
-            nodes: of the training.
+            nodes: the number of machines that train together.
             per_node: GPUs on each of them.
         """
         spread = f" --gpus-per-node={per_node}" if nodes > 1 and self.of_job() else ""

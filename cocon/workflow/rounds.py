@@ -1,4 +1,4 @@
-"""Rounds of labelling: other labels, groups and roles of the same videos repeat no pretraining."""
+"""Keeps the pretraining when a round of labelling changes the labels, groups or splits of the same videos."""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
@@ -19,18 +19,19 @@ def as_pretrained(
     videos: list[Video],
     identify: Callable[[Sequence[Video]], Mapping[str, Any]],
 ) -> list[Video]:
-    """The videos with the roles and groups that they had when the encoders were pretrained.
+    """Return the videos with the splits and groups that they had during the pretraining.
 
-    They keep those of today without ``use_unlabelled``, before a pretraining has ended, where labels choose
+    They stay as they are without ``use_unlabelled``, before a pretraining has ended, where labels choose
     the encoders, and once a video is added, removed or changed.
 
     Args:
         config: the configuration.
-        dataset: with one split.
-        videos: those of its lists.
+        dataset: the name of a data set with one split.
+        videos: its videos as they are listed now.
         identify: gives the identity of a table, as the record of the table for pretraining has it.
     """
-    records, table = Records(config.results), config.results / dataset / _TABLE
+    records = Records(config.results)
+    table = config.results / dataset / _TABLE
     if (
         not uses_unlabelled(config.datasets[dataset])
         or config.recipe_of(dataset).pretraining.reads_labels
@@ -38,9 +39,13 @@ def as_pretrained(
     ):
         return videos
     try:
-        then = {video.id: video for video in read_manifest(table)}
+        former = {video.id: video for video in read_manifest(table)}
     except DatasetError:  # it was deleted, to pretrain on the training videos of today
         return videos
-    kept = [replace(v, splits=then[v.id].splits, group=then[v.id].group) for v in videos if v.id in then]
+    kept = [
+        replace(video, splits=former[video.id].splits, group=former[video.id].group)
+        for video in videos
+        if video.id in former
+    ]
     recorded = read(records.path(f"{dataset}/{_TABLE}")).get("with", {}).get("videos")
     return kept if len(kept) == len(videos) and identify(kept) == recorded else videos

@@ -24,18 +24,24 @@ from cocon.workflow.project import Project
 
 
 def audit(project: Project, dataset: str) -> Job:
-    """Near duplicates between training and test videos, and likely label errors."""
-    config, paths, splits = project.config, project.paths, project.lists.splits(dataset)
-    evaluation, views = config.recipe_of(dataset).evaluation, config.views_of(dataset)
+    """Return the job that finds likely label errors, and near duplicates across the split."""
+    config = project.config
+    paths = project.paths
+    splits = project.lists.splits(dataset)
+    evaluation = config.recipe_of(dataset).evaluation
+    views = config.views_of(dataset)
     view = PHOTOGRAPH if PHOTOGRAPH in views else views[0]
     features = {}
     if any(PROTOCOLS[evaluation.kind(name)].reads == FEATURES for name in evaluation.protocols):
-        chosen = evaluation.delivered
-        run = paths.run_for(dataset, chosen, splits[0])
-        features = {v: paths.features(dataset, run, chosen, v) for v in joined_views(config, dataset, chosen)}
+        pretraining = evaluation.delivered
+        run = paths.run_for(dataset, pretraining, splits[0])
+        features = {
+            name: paths.features(dataset, run, pretraining, name)
+            for name in joined_views(config, dataset, pretraining)
+        }
     fusion = {"ensemble": evaluation.ensemble, "ensemble_views": evaluation.ensemble_views}
     linear = evaluation.section("linear")
-    read = {"evaluation": {**fusion, "linear": protocol_settings(linear)}} if features else {}
+    recorded = {"evaluation": {**fusion, "linear": protocol_settings(linear)}} if features else {}
     return project.job(
         paths.audit(dataset),
         f"audit of {dataset}",
@@ -48,7 +54,7 @@ def audit(project: Project, dataset: str) -> Job:
             "version": STAGES["audit"],
             "splits": list(splits),
             "features": sorted(os.path.relpath(file, config.results) for file in features.values()),
-            **read,
+            **recorded,
         },
         view=view,
         splits=list(splits),
@@ -59,32 +65,35 @@ def audit(project: Project, dataset: str) -> Job:
 
 
 def summary(project: Project, dataset: str) -> Job:
-    """All metrics of a data set, and the setting in which published figures can be compared with them."""
+    """Return the job that collects all metrics of a data set."""
     if motif_files(project, dataset):
         job = _summary(project, project.paths.summary(dataset), dataset, [], no_accuracy=NO_ACCURACY)
         return replace(job, inputs={**job.inputs, "audit": []})
     project.lists.check_labels(dataset)
     cells = cells_of(project.paths, dataset, project.lists.splits(dataset))
-    more: dict[str, Any] = {"seen": project.lists.seen(dataset), "encoders": project.paths.trainings(dataset)}
+    options: dict[str, Any] = {
+        "seen": project.lists.seen(dataset),
+        "encoders": project.paths.trainings(dataset),
+    }
     if reason := why_no_accuracy(project.config.datasets[dataset], project.lists.videos(dataset)):
         reads_steps = project.config.recipe_of(dataset).evaluation.reads_steps
         cells = [cell for cell in cells if reads_steps(cell.protocol) and events.evaluated(project, dataset)]
-        more = more if cells else {"no_accuracy": reason}
-    more["metrics"] = [project.paths.metrics(dataset, *cell) for cell in cells]
+        options = options if cells else {"no_accuracy": reason}
+    options["metrics"] = [project.paths.metrics(dataset, *cell) for cell in cells]
     audited = _audited(project, dataset)
-    job = _summary(project, project.paths.summary(dataset), dataset, cells, audit=audited, **more)
+    job = _summary(project, project.paths.summary(dataset), dataset, cells, audit=audited, **options)
     return replace(job, inputs={**job.inputs, "audit": audited})
 
 
 def _audited(project: Project, dataset: str) -> list[str]:
-    """The audit; none for recordings whose marked ranges are not classified as clips of two classes."""
+    """Return a list with the audit's file, which is empty for recordings without a classifier of clips."""
     listing = project.lists.listing(dataset)
     as_clips = has_classes(listing.videos) and project.config.recipe_of(dataset).evaluation.of_clips
     return [] if listing.untrimmed and not as_clips else [project.paths.audit(dataset)]
 
 
 def paper_cells(project: Project, dataset: str) -> Job:
-    """The cells of the paper's table that belong to a data set."""
+    """Return the job that collects what a data set contributes to the paper's table."""
     project.lists.check_labels(dataset)
     cells = cells_of_paper(project.paths, dataset, project.lists.splits(dataset))
     path = f"{project.paths.dataset(dataset)}/paper.json"
@@ -107,7 +116,7 @@ def _summary(project: Project, path: str, dataset: str, cells: Sequence[Cell], *
 
 
 def reproduce_paper(project: Project) -> Job:
-    """The paper's table."""
+    """Return the job that writes the paper's table."""
     project.config.check("paper")
     datasets = list(project.config.paper)
     inputs = {"cells": [f"{project.paths.dataset(name)}/paper.json" for name in datasets]}
@@ -116,9 +125,11 @@ def reproduce_paper(project: Project) -> Job:
 
 
 def page(project: Project, dataset: str) -> Job:
-    """The report: all of the recipe that any result of a data set depends on."""
-    config, paths = project.config, project.paths
-    section, views = config.datasets[dataset], config.encoded_views_of(dataset, in_training=True)
+    """Return the job that writes the report, which shows every setting that a result depends on."""
+    config = project.config
+    paths = project.paths
+    section = config.datasets[dataset]
+    views = config.encoded_views_of(dataset, in_training=True)
     untested = why_no_accuracy(section, project.lists.videos(dataset))  # so no row names a pretraining
     settings = {
         "kind": section.kind,
@@ -155,7 +166,7 @@ def _timelines(project: Project, dataset: str) -> list[str]:
 
 
 def target(project: Project, dataset: str) -> list[str]:
-    """What ``eval_<dataset>`` is for."""
+    """Return the files of ``eval_<dataset>``."""
     cells = cells_of(project.paths, dataset, project.lists.splits(dataset))
     check_training(project, dataset, {cell.pretraining for cell in cells})
     report = f"{project.paths.dataset(dataset)}/report.html"

@@ -27,10 +27,10 @@ class TrainingData:
     """The data of one pretraining.
 
     Attributes:
-        project: that it belongs to.
-        dataset: its name.
-        split: whose training videos are read, or ``common`` or ``all``.
-        views: whose shards are read.
+        project: the project of the training.
+        dataset: the name of the data set.
+        split: the split whose training videos are read, or ``common`` or ``all``.
+        views: the views whose shards are read.
         result: a file that the training writes at its end.
     """
 
@@ -42,38 +42,40 @@ class TrainingData:
 
     @property
     def table(self) -> str:
-        """The table that the training reads."""
+        """The path of the table that the training reads."""
         return self.project.paths.training_videos(self.dataset, self._suffix)
 
     def depends(self) -> Document:
-        """The part of the training's record that identifies its data."""
-        config, lists = self.project.config, self.project.lists
+        """Return the part of the training's record that identifies its data."""
+        config = self.project.config
+        lists = self.project.lists
         owner = config.owner_of_shards(self.dataset)
-        found = {
+        identity = {
             "videos": lists.training(self.dataset, self.split),
             "extraction": config.recipe_of(owner).extraction.in_use(self._pictures),
             "shards": config.shard_count(self.dataset),
         }
         if self._observed:
             identify = partial(observed.identity, self.project, self.dataset, split=self.split)
-            found["training signals"] = {view: identify(view) for view in self._observed}
+            identity["training signals"] = {view: identify(view) for view in self._observed}
         if config.recipe_of(self.dataset).pretraining.reads_labels:
-            found["labels"] = self._table_job().depends["labels"]
-        return found
+            identity["labels"] = self._table_job().depends["labels"]
+        return identity
 
     def outlives_its_inputs(self, training: Job, outputs: Iterable[str]) -> bool:
-        """Whether a training is finished and up to date, though other videos of the list have changed."""
-        records, start = self.project.records, training.inputs["start"]
+        """Return whether a training is finished and up to date, though test videos have changed."""
+        records = self.project.records
+        start = training.inputs["start"]
         if not all(map(os.path.exists, [*outputs, *start])) or any(map(self._newer, start)):
             return False
         if records.reasons(training) or records.is_pending(training):
             return False
-        noted = records.settings(training)
-        if _RELISTED in noted or self._newer(self.table):
+        recorded = records.settings(training)
+        if _RELISTED in recorded or self._newer(self.table):
             return True
         if not any(map(records.reasons, self._listing_jobs())):
             return False
-        records.note(training.results, {"with": noted | {_RELISTED: True}})  # the list may be changed back
+        records.note(training.results, {"with": recorded | {_RELISTED: True}})  # the list may be changed back
         return True
 
     def is_made_again(self, is_forced: IsForced) -> bool:
@@ -96,25 +98,29 @@ class TrainingData:
         return is_forced(["index_for_pretraining"], [self.table])
 
     def read_provenance(self, training: Job) -> Document:
-        """:meth:`depends` of a training whose record lacks it, from the table and the shards that it read."""
-        records, owner = self.project.records, self.project.config.owner_of_shards(self.dataset)
-        found = {} if records.settings(training) else training.depends
+        """Recover :meth:`depends` from the table and shards that a training has read.
+
+        The records of early releases lack it.
+        """
+        records = self.project.records
+        owner = self.project.config.owner_of_shards(self.dataset)
+        settings = {} if records.settings(training) else training.depends
         shards = [self.project.paths.among_results(owner, view, "00000") for view in self.views]
         if any(map(self._newer, [self.table, *shards])):
-            return merged(found, self.depends(), {"videos": {"rows": "unknown"}})
+            return merged(settings, self.depends(), {"videos": {"rows": "unknown"}})
         extracted: list[Document] = []
         for view in self._pictures:
             job = extraction.extract(self.project, owner, "00000", view)
             records.reasons(job)  # completes its record, too
             extracted.append({**job.depends, **records.settings(job)}["extraction"])
-        table = records.settings(self._table_job())
+        table_settings = records.settings(self._table_job())
         # Results without this table were trained from the manifest.
-        read = self.table if os.path.exists(self.table) else self.project.paths.manifest(self.dataset)
+        table_path = self.table if os.path.exists(self.table) else self.project.paths.manifest(self.dataset)
         return {
-            **found,
+            **settings,
             **self.depends(),
-            **({"labels": table["labels"]} if "labels" in table else {}),
-            "videos": identity_of_training(read, self.split) or self.depends()["videos"],
+            **({"labels": table_settings["labels"]} if "labels" in table_settings else {}),
+            "videos": identity_of_training(table_path, self.split) or self.depends()["videos"],
             "extraction": merged(*extracted),
         }
 
@@ -134,16 +140,17 @@ class TrainingData:
         return extraction.index_for_pretraining(self.project, self.dataset, self._suffix)
 
     def _listing_jobs(self) -> list[Job]:
-        """Jobs whose records show a change of the list: of the table or, without one, of the shards."""
+        """Return the jobs whose records would show a change of the list of videos."""
         signals = [observed.extract_signals(self.project, self.dataset, view) for view in self._observed]
         if signals or os.path.exists(self.table):
             return [self._table_job(), *signals]
         config = self.project.config
-        owner, numbers = config.owner_of_shards(self.dataset), range(config.shard_count(self.dataset))
+        owner = config.owner_of_shards(self.dataset)
+        numbers = range(config.shard_count(self.dataset))
         return [extraction.extract(self.project, owner, f"{n:05d}", self.views[0]) for n in numbers]
 
     def _newer(self, path: str) -> bool:
-        """Whether a file was written after the training."""
+        """Return whether a file was written after the training."""
         try:
             return self.project.records.modified(path) > self.project.records.modified(self.result)
         except OSError:

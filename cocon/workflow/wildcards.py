@@ -13,32 +13,32 @@ RUN = r"(seed\d+/)?(split\w+/)?"
 
 
 def any_of(names: Iterable[str]) -> str:
-    """Any of the names; if there is none, it never matches."""
+    """Return a regular expression for any of the names; without names, it never matches."""
     return "|".join(map(re.escape, names)) or "(?!)"
 
 
 def published_views(config: Config) -> list[str]:
-    """The views of the pretrained models of any data set."""
+    """Return the views of the pretrained models of all data sets."""
     return sorted({view for name in config.datasets for view in config.published_views_of(name)})
 
 
 def derived_views() -> list[str]:
-    """The views that are computed from stored pictures."""
+    """Return the views that are computed from stored pictures."""
     return [name for name, view in REGISTRY.items() if view.source in VIEWS]
 
 
 def observed(config: Config) -> list[str]:
-    """The names of the tracks and sensors of any data set."""
+    """Return the names of the tracks and sensors of all data sets."""
     return sorted({view for name in config.datasets for view in config.observed_of(name)})
 
 
 def observed_views(config: Config) -> list[str]:
-    """The views that are computed from these."""
+    """Return the views that are computed from tracks and sensors."""
     return [view for source in observed(config) for view in views_of_observed(source)]
 
 
 def rendered(config: Config) -> list[str]:
-    """The data sets whose videos are rendered."""
+    """Return the data sets whose videos are rendered."""
     return [
         name
         for name, settings in config.datasets.items()
@@ -47,16 +47,16 @@ def rendered(config: Config) -> list[str]:
 
 
 def rendering(config: Config) -> dict[str, str]:
-    """The data sets that videos are rendered for, with what their rules' names end in: nothing for the first.
+    """Return the suffix of the rules that render each demo; the first demo has none.
 
-    Those with the shards of another one have its videos.
+    A demo that uses the shards of another one has no such rules.
     """
     names = [name for name in rendered(config) if config.owner_of_shards(name) == name]
     return {name: f"_{name}" if number else "" for number, name in enumerate(names)}
 
 
 def published(config: Config) -> list[str]:
-    """The data sets that can be downloaded."""
+    """Return the public data sets, which can be downloaded."""
     return [
         name
         for name, settings in config.datasets.items()
@@ -65,13 +65,13 @@ def published(config: Config) -> list[str]:
 
 
 def datasets_of(config: Config, ablations: Iterable[str]) -> str:
-    """In paths of ablations' results the data set of each: no other matches before its name."""
-    found = [(re.escape(config.ablations[name].dataset), re.escape(name)) for name in ablations]
-    return "|".join(f"{dataset}(?=/ablation_{name}[.])" for dataset, name in found) or "(?!)"
+    """Return a regular expression that matches a data set only in the path of its own ablation."""
+    pairs = [(re.escape(config.ablations[name].dataset), re.escape(name)) for name in ablations]
+    return "|".join(f"{dataset}(?=/ablation_{name}[.])" for dataset, name in pairs) or "(?!)"
 
 
 def extracting_persons_in_one_pass(config: Config) -> list[str]:
-    """The data sets whose mask and pose come from one pass over the frames."""
+    """Return the data sets whose mask and pose are extracted by one job."""
     return [
         name
         for name in config.datasets
@@ -80,16 +80,16 @@ def extracting_persons_in_one_pass(config: Config) -> list[str]:
 
 
 def protocols_with_input(config: Config, *what: str) -> list[str]:
-    """The built-in protocols that read features or frames, and those of any recipe that are like them.
+    """Return the protocols, built in or defined by a recipe, that read some kinds of input.
 
     Args:
         config: the configuration.
         what: ``FEATURES``, ``FRAMES`` or both of :mod:`cocon.registry.protocols`.
     """
-    kinds = [name for each in what for name in protocols_on(each)]
-    own = {
+    kinds = [name for input_kind in what for name in protocols_on(input_kind)]
+    custom = {
         name: protocol.like
         for recipe in config.recipes.values()
         for name, protocol in recipe.evaluation.own.items()
     }
-    return [*kinds, *(name for name, kind in own.items() if kind in kinds)]
+    return [*kinds, *(name for name, kind in custom.items() if kind in kinds)]

@@ -27,9 +27,9 @@ def _with_own_options(expand: Callable[..., Any]) -> Callable[..., Any]:
         resources = expand(*arguments, **named)
         values = dict(resources.items())
         site = values.get("slurm_extra", "")
-        own = values.pop(_OWN_OPTIONS, "")
+        required = values.pop(_OWN_OPTIONS, "")
         # sbatch takes the last --signal: a site may move the time of ours, but not replace it.
-        in_order = (own, site) if re.search(r"--signal[= ](SIG)?USR1@", site) else (site, own)
+        in_order = (required, site) if re.search(r"--signal[= ](SIG)?USR1@", site) else (site, required)
         return type(resources)(fromdict=values | {"slurm_extra": " ".join(in_order).strip()})
 
     return expand_and_join

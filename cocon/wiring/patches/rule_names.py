@@ -1,7 +1,7 @@
-"""Former names of the workflow's rules, on the command line and in profiles.
+"""Lets former names of rules keep working, on the command line and in profiles.
 
-Snakemake has no aliases, so this changes private attributes of it. A version that has other ones knows
-today's names alone, and runs all the same.
+Snakemake has no aliases, so this changes private attributes of it. With a version that lacks them, the
+workflow still runs, but only today's names work.
 """
 
 from collections import OrderedDict
@@ -23,7 +23,7 @@ RULES = {
 
 
 def rule_of(name: str, rules: Collection[str]) -> str:
-    """The rule that a name means today; the name itself if it is one, or was none."""
+    """Return today's name for a former name of a rule, and any other name unchanged."""
     if name in rules:
         return name
     for former, today in RULES.items():
@@ -33,11 +33,10 @@ def rule_of(name: str, rules: Collection[str]) -> str:
 
 
 class Rules(OrderedDict[str, Any]):
-    """The rules of a workflow by name, which former names find as well: for targets, ``--forcerun`` and
-    ``--until``.
+    """A dictionary of rules that also finds former names, for targets, ``--forcerun`` and ``--until``.
 
     Args:
-        rules: by today's names.
+        rules: the rules by today's names.
         warn: gets a line for each former name that is used.
     """
 
@@ -57,11 +56,10 @@ class Rules(OrderedDict[str, Any]):
 
 
 def overwrite_as_named(workflow: Any, warn: Callable[[str], object]) -> None:
-    """Let former names of rules have their effect: ``set-threads`` and ``set-resources`` of profiles, and
-    what names rules on the command line.
+    """Accept former names of rules on the command line, in ``set-threads`` and ``set-resources``.
 
     Args:
-        workflow: Snakemake's, with all rules.
+        workflow: Snakemake's workflow, with all rules.
         warn: gets a line for each former name that is used.
     """
     if type(getattr(workflow, "_rules", None)) not in (dict, OrderedDict, Rules):
@@ -78,9 +76,10 @@ def overwrite_as_named(workflow: Any, warn: Callable[[str], object]) -> None:
 
 
 def group_as_named(workflow: Any) -> None:
-    """The same for the ``groups`` of profiles, which Snakemake reads later than the rules."""
+    """Accept former names of rules in ``groups``, which Snakemake reads after the Snakefile."""
     with suppress(AttributeError, TypeError):
-        settings, rules = workflow.group_settings, [rule.name for rule in workflow.rules]
+        settings = workflow.group_settings
+        rules = [rule.name for rule in workflow.rules]
         given = settings.overwrite_groups
         if groups := {rule_of(name, rules): group for name, group in given.items() if name not in rules}:
             settings.overwrite_groups = {**groups, **given}

@@ -1,4 +1,4 @@
-"""What 0.7.0 and 0.8.0 chose for recordings: their projects must not be computed again."""
+"""Repeats what 0.7.0 and 0.8.0 chose for recordings, so that their projects are not computed again."""
 
 import statistics
 from collections import defaultdict
@@ -18,9 +18,10 @@ from cocon.workflow.recipe_choice import OF_RECORDINGS, Choice, choice_for, with
 from cocon.workflow.subjects import Subjects, share_of_subject
 
 _CROPPED = "recordings_cropped"
-#: share of the picture below which a subject was cropped, and persons were
-_SMALL, _SMALL_PERSONS = 0.02, 0.2
-#: s; a class whose events usually last less was quick
+#: share of the picture below which animals and persons, respectively, were cropped
+_SMALL = 0.02
+_SMALL_PERSONS = 0.2
+#: a class counted as quick if its median event lasted fewer seconds than this
 _SLOW = 1.5
 
 
@@ -34,21 +35,22 @@ def former_choice(
     subjects: Subjects | None,
     look: Callable[[], Subjects | None],
 ) -> Choice:
-    """What their release chose in the place of :func:`choice_for`.
+    """Return what the project's release chose in the place of :func:`choice_for`.
 
     Args:
         config: the program's configuration.
-        name: of the data set.
-        listing: of its recordings.
+        name: the name of the data set.
+        listing: its recordings and events.
         results: its folder of results.
         stored: the settings that its shards were made with, if there are both.
-        step: its time step, s.
-        subjects: as the user gives them.
-        look: finds them otherwise.
+        step: its time step, in seconds.
+        subjects: what the recordings show, if the user has said so.
+        look: finds the subjects in the recordings otherwise.
     """
     assert listing.untrimmed
     only_quick = step < STEP and _was_only_quick(listing.untrimmed.events, stored, name)
-    subjects, has_masks = subjects or ("other" if only_quick else look()), is_chosen("mask", results)
+    subjects = subjects or ("other" if only_quick else look())
+    has_masks = is_chosen("mask", results)
     share = share_of_subject(listing.stored)
     is_small = 0 < share < (_SMALL_PERSONS if subjects == "persons" else _SMALL)
     may_have_mask = subjects == "other" and has_masks and "mask" in config.views
@@ -63,14 +65,14 @@ def former_choice(
 
 
 def former_whole_views(config: Config, dataset: str, views: Sequence[str]) -> dict[str, str]:
-    """The views of the whole picture that stood beside crops of persons, each with that of its encoder."""
+    """Return the uncropped views that 0.8.0 added to crops of persons, with their encoders' views."""
     if config.recipe_of(dataset).clip.follows != "pose" or number(release_for(config, dataset)) > (0, 8, 0):
         return {}
     return {name: view for view, name in WHOLE.items() if view in views}
 
 
 def _was_only_quick(events: Sequence[Event], stored: Path | None, name: str) -> bool:
-    """Whether every class was quick: by the settings that the shards were ``stored`` with, or the table."""
+    """Return whether all classes had short events, by the ``stored`` settings or else by the table."""
     if stored:
         keys = flat(read_file(stored, str(stored))[0] or {})
         is_cropped = keys.get(f"recipes.{keys.get(f'datasets.{name}.recipe')}.clip.framing") == "mask"
@@ -79,4 +81,4 @@ def _was_only_quick(events: Sequence[Event], stored: Path | None, name: str) -> 
     for event in events:
         if event.split == TRAIN and event.label != NONE:
             seconds[event.label].append(event.end - event.start)
-    return all(statistics.median(own) < _SLOW for own in seconds.values())
+    return all(statistics.median(durations) < _SLOW for durations in seconds.values())

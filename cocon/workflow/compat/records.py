@@ -1,5 +1,4 @@
-"""Results of releases 0.1.0 and 0.2.0, which have no records: what Snakemake noted about their jobs becomes
-one."""
+"""Creates records for the results of 0.1.0 and 0.2.0 from Snakemake's metadata."""
 
 import base64
 import contextlib
@@ -19,15 +18,19 @@ from cocon.shards.writer import remember
 from cocon.workflow.jobs import FOLDER, Records, write_record
 
 #: what the notes leave out of the settings of a view, since it was the first default
-_FIRST = {"rgb": {"codec": "dct"}, "mask": {"backend": "blazepose"}, "pose": {"backend": "blazepose"}}
+_FIRST_DEFAULTS = {
+    "rgb": {"codec": "dct"},
+    "mask": {"backend": "blazepose"},
+    "pose": {"backend": "blazepose"},
+}
 
 
 def take_over(records: Records, dataset: str, metadata: Path, *, dry_run: bool = False) -> None:
     """Give a data set's results records, and note the release whose defaults count, if that was never done.
 
     Args:
-        records: where they go.
-        dataset: its results.
+        records: the records of the project.
+        dataset: the name of the data set.
         metadata: Snakemake's folder of that name; without it the results are taken as they are.
         dry_run: note the records in memory only.
     """
@@ -51,19 +54,20 @@ def take_over(records: Records, dataset: str, metadata: Path, *, dry_run: bool =
 
 
 def _noted(metadata: Path, folder: Path) -> dict[str, tuple[dict[str, Any], int, float]]:
-    """By output below a folder: the settings of its job, the end of the job, and when that was noted."""
-    found = {}
+    """Return, for each output in a folder, its job's settings, its end, and the time of its metadata."""
+    jobs = {}
     for path, output, note in _notes(metadata):
         if Path(output).is_relative_to(folder):
             settings = _settings(output, note.get("params") or ())
-            found[output] = settings, int(note["endtime"]), path.stat().st_mtime
-    for output, (settings, end, noted) in list(found.items()):
+            jobs[output] = settings, int(note["endtime"]), path.stat().st_mtime
+    for output, (settings, end, noted) in list(jobs.items()):
         # 0.1.0 extracted mask and pose one by one.
         other = output.replace("/shards/mask/", "/shards/pose/")
-        if other != output and other in found:
-            both = merged(settings, found[other][0])
-            found[output], found[other] = (both, end, noted), (both, *found[other][1:])
-    return found
+        if other != output and other in jobs:
+            both = merged(settings, jobs[other][0])
+            jobs[output] = (both, end, noted)
+            jobs[other] = (both, *jobs[other][1:])
+    return jobs
 
 
 def _notes(metadata: Path) -> Iterator[tuple[Path, str, Mapping[str, Any]]]:
@@ -76,16 +80,16 @@ def _notes(metadata: Path) -> Iterator[tuple[Path, str, Mapping[str, Any]]]:
 
 
 def _settings(output: str, params: Iterable[str]) -> dict[str, Any]:
-    """The settings among a job's parameters, with the names that they have in the configuration."""
+    """Find the settings among a job's parameters, and name them as the configuration does."""
     for text in params:
         with contextlib.suppress(ValueError, IndexError):
             document = json.loads(shlex.split(text)[0])
             if not isinstance(document, dict):
                 continue
             if "/shards/" in output:
-                of_views = {view: document[view]["settings"] for view in VIEWS if view in document}
-                of_views = of_views or {Path(output).parent.name: document}
-                return {"extraction": {v: _FIRST.get(v, {}) | keys for v, keys in of_views.items()}}
+                by_view = {view: document[view]["settings"] for view in VIEWS if view in document}
+                by_view = by_view or {Path(output).parent.name: document}
+                return {"extraction": {v: _FIRST_DEFAULTS.get(v, {}) | keys for v, keys in by_view.items()}}
             return _by_section(document.get("settings", document), document)
     return {}
 
