@@ -34,28 +34,28 @@ ROWS = (
 
 
 def data_set(folder: Path) -> dict[str, Any]:
-    """The settings that ``cocon run`` gives a new project, with the table of the set."""
+    """Return the settings that ``cocon run`` gives a new project, with the table of the set."""
     videos = folder / "videos" if (folder / "videos").is_dir() else folder
     models = {"published_models": ["xclip", "dinov2"]}
-    places = {"videos": str(videos.absolute()), "table": str(folder.absolute() / "table.csv")}
-    return {"kind": "folder", "recipe": "small", "shards": 8, **models, **places}
+    paths = {"videos": str(videos.absolute()), "table": str(folder.absolute() / "table.csv")}
+    return {"kind": "folder", "recipe": "small", "shards": 8, **models, **paths}
 
 
 def figures(summary: Path) -> dict[str, dict[str, float]]:
-    """Per cent by the title of a row and by protocol; the mean over splits."""
-    found: dict[str, dict[str, float]] = {}
+    """Return the top-1 accuracy in per cent by row title and protocol, averaged over the splits."""
+    accuracies: dict[str, dict[str, float]] = {}
     for mean in means_over_splits(read_summary(summary).results):
         for title, trained, view in ROWS:
             if (mean["pretraining"] != RANDOM, mean["view"]) == (trained, view):
-                found.setdefault(title, {})[mean["protocol"]] = round(100 * mean["top1"], 1)
-    return found
+                accuracies.setdefault(title, {})[mean["protocol"]] = round(100 * mean["top1"], 1)
+    return accuracies
 
 
 def table(by_set: dict[str, dict[str, dict[str, float]]]) -> str:
-    """Markdown: a column per set, in each cell linear probe / R@1."""
+    """Format a Markdown table with a column per set and "linear probe / R@1" in each cell."""
     rows = [["linear probe / R@1", *by_set], ["---"] * (len(by_set) + 1)]
     for title, _, _ in ROWS:
-        cells = [of_set.get(title, {}) for of_set in by_set.values()]
+        cells = [accuracies.get(title, {}) for accuracies in by_set.values()]
         if any(cells):
             rows.append([title, *(" / ".join(str(cell[key]) for key in sorted(cell)) for cell in cells)])
     return "\n".join(f"| {' | '.join(row)} |" for row in rows)
@@ -66,11 +66,11 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser.add_argument("sets", nargs="+", type=Path, help="folders of sets")
     parser.add_argument("--workdir", type=Path, default=Path("results/accuracy"), help="where the project is")
     parser.add_argument("--configfile", nargs="+", type=Path, default=[], help="further settings, on top")
-    args, others = parser.parse_known_args(arguments)
+    args, run_options = parser.parse_known_args(arguments)
     datasets = {folder.resolve().name: data_set(folder) for folder in args.sets}
     args.workdir.mkdir(parents=True, exist_ok=True)
     (args.workdir / "sets.yaml").write_text(yaml.safe_dump({"datasets": datasets}))
-    command = [sys.executable, "-m", "cocon", "run", *(f"eval_{name}" for name in datasets), *others]
+    command = [sys.executable, "-m", "cocon", "run", *(f"eval_{name}" for name in datasets), *run_options]
     files = ["sets.yaml", *(file.absolute() for file in args.configfile)]
     subprocess.run([*command, "--configfile", *files], cwd=args.workdir, stdout=sys.stderr, check=True)
     by_set = {name: figures(args.workdir / "results" / name / "summary.json") for name in datasets}

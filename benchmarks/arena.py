@@ -35,14 +35,15 @@ import av
 import cv2
 import numpy as np
 
-#: from nose to rump, as a share of the picture's width
+#: the animal's length from nose to rump, as a share of the picture's width
 LENGTH = 0.06
 #: how often each bout follows a stretch of background
 SHARES = {"groom": 0.22, "rear": 0.22, "jump": 0.1, "shake": 0.14, "peck": 0.14, "freeze": 0.18}
 SECONDS = {"groom": (3.0, 8.0), "rear": (2.0, 5.0), "jump": (0.5, 0.8), "freeze": (3.0, 10.0)}
 #: how long the movement of a point event lasts
-_SHAKE_SECONDS, _PECK_SECONDS = 0.3, 0.18
-_FINER = 4  # the animal is drawn so many times larger, and reduced
+_SHAKE_SECONDS = 0.3
+_PECK_SECONDS = 0.18
+_OVERSAMPLING = 4  # the animal is drawn so many times larger, and reduced
 PARTS = ("nose", "left_ear", "right_ear", "left_paw", "right_paw", "centre", "tail_base", "tail_tip")
 OBJECTS = ("left_object", "right_object")
 #: a nose that is nearer to an object visits it; in body lengths
@@ -52,7 +53,7 @@ _COLUMNS = ("video", "start", "end", "label")
 
 
 class Event(NamedTuple):
-    """Times in seconds; a point event has ``start == end``."""
+    """One occurrence of a behaviour, with times in seconds; a point event has ``start == end``."""
 
     start: float
     end: float
@@ -61,7 +62,11 @@ class Event(NamedTuple):
 
 @dataclass
 class _Animal:
-    """Lengths are in body lengths, angles in radians; the last four lie between 0 and 1."""
+    """The animal's position and posture in one frame.
+
+    Lengths are in body lengths and angles in radians. ``upright``, ``lift``, ``dart`` and ``curl`` lie
+    between 0 and 1.
+    """
 
     place: complex
     heading: float
@@ -76,7 +81,7 @@ class _Animal:
 
     @property
     def size(self) -> float:
-        """It looks larger when it is nearer to the camera."""
+        """The apparent scale, which grows as the animal rises towards the camera."""
         return 1 + 0.15 * self.upright + 0.3 * self.lift
 
     # Places on the body: forward is real, and to its right is imaginary.
@@ -103,10 +108,10 @@ class _Animal:
         return complex(-along, sway) * np.exp(2.6j * self.curl * along**0.5) - 0.1 - self.body / 2
 
     def points(self) -> np.ndarray:
-        """Where its :data:`PARTS` are in the arena."""
+        """Return the positions x + iy of the :data:`PARTS` in the arena, in body lengths."""
         front = self.on_head(0.3), self.ear(-1), self.ear(1), self.paw(-1), self.paw(1)
-        own = np.array([*front, -0.1, self.tail(0), self.tail(0.5)])
-        return self.place + own * self.size * np.exp(1j * (self.heading + self.twist))
+        relative = np.array([*front, -0.1, self.tail(0), self.tail(0.5)])
+        return self.place + relative * self.size * np.exp(1j * (self.heading + self.twist))
 
 
 class Arena:
@@ -126,12 +131,17 @@ class Arena:
         only: Sequence[Event] | None = None,
         distance: float = 1.0,
     ) -> None:
-        self.distance, self.length = distance, LENGTH * width / distance
-        self.seconds, self.seed, self.width, self.height, self.fps = seconds, seed, width, height, fps
+        self.distance = distance
+        self.length = LENGTH * width / distance
+        self.seconds = seconds
+        self.seed = seed
+        self.width = width
+        self.height = height
+        self.fps = fps
         self.events = _schedule(seconds, np.random.default_rng([seed, 0])) if only is None else list(only)
 
     def frames(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
-        """Each picture, RGB uint8 (height, width, 3), and where the animal is in it, bool (height, width)."""
+        """Yield each picture, RGB uint8 (height, width, 3), with the animal's mask, bool (height, width)."""
         random = np.random.default_rng([self.seed, 1])
         floor = _floor(self.width, self.height, random)
         fur = random.uniform(45, 80) * np.array([1.1, 1.0, 0.9], np.float32)
@@ -149,7 +159,9 @@ class Arena:
         path.parent.mkdir(parents=True, exist_ok=True)
         with av.open(f"file:{path}", "w") as output:
             stream = output.add_stream("libx264", rate=self.fps, options={"crf": "20", "preset": "veryfast"})
-            stream.width, stream.height, stream.pix_fmt = self.width, self.height, "yuv420p"
+            stream.width = self.width
+            stream.height = self.height
+            stream.pix_fmt = "yuv420p"
             stream.thread_count = 1
             stream.codec_context.gop_size = 5 * self.fps
             for picture, _ in self.frames():
@@ -172,7 +184,7 @@ class Arena:
         return np.hstack([parts, np.tile(objects, (len(parts), 1))])
 
     def visits(self) -> list[Event]:
-        """When the nose is within :data:`REACH` of an object, by start; the label is the object."""
+        """Return the times at which the nose is within :data:`REACH` of an object, labelled with its name."""
         distances = abs(self.points[:, len(PARTS) :] - self.points[:, :1]) / self.length
         visited = np.where(distances.min(axis=1) < REACH, distances.argmin(axis=1), -1)
         changes = np.flatnonzero(np.diff(visited, prepend=-1, append=-1)).tolist()
@@ -184,7 +196,8 @@ class Arena:
 
     def write_tracks(self, path: Path) -> Path:
         """Write the points as DeepLabCut's csv: they jitter, and a lost one is far off and unlikely."""
-        random, shape = np.random.default_rng([self.seed, 3]), self.points.shape
+        random = np.random.default_rng([self.seed, 3])
+        shape = self.points.shape
         lost = np.zeros(shape, bool)
         for frame, point in np.argwhere(random.random(shape) < 0.1 / self.fps):
             lost[frame : frame + math.ceil(random.exponential(0.2) * self.fps), point] = True
@@ -199,42 +212,49 @@ class Arena:
         return path
 
     def _moves(self, random: np.random.Generator) -> Iterator[_Animal]:
+        """Yield the animal at each frame; it is always the same object, updated in place."""
         corner = complex(1, self.height / self.width) / LENGTH * self.distance
 
-        def somewhere() -> complex:
+        def random_position() -> complex:
             return complex(random.uniform(0.17, 0.83) * corner.real, random.uniform(0.2, 0.8) * corner.imag)
 
-        animal, goal = _Animal(somewhere(), random.uniform(0, math.tau)), somewhere()
-        pace, until, step = 0.0, 0.0, 1 / self.fps
-        coming, begun = sorted(self.events, reverse=True), list[Event]()
+        animal = _Animal(random_position(), random.uniform(0, math.tau))
+        goal = random_position()
+        pace = 0.0
+        pace_until = 0.0
+        step = 1 / self.fps
+        upcoming = sorted(self.events, reverse=True)
+        begun = list[Event]()
         for time in np.arange(round(self.seconds * self.fps)) * step:
-            while coming and coming[-1].start - _SHAKE_SECONDS <= time:
-                begun.append(coming.pop())
+            while upcoming and upcoming[-1].start - _SHAKE_SECONDS <= time:
+                begun.append(upcoming.pop())
             begun = [event for event in begun if time < event.end + _SHAKE_SECONDS]
-            now = {event.label: event for event in begun if _shows(event, time)}
-            if time >= until:
-                pace, until = random.choice([0, 1]) * random.uniform(0.8, 2.5), time + random.uniform(1, 5)
+            active = {event.label: event for event in begun if _shows(event, time)}
+            if time >= pace_until:
+                pace = random.choice([0, 1]) * random.uniform(0.8, 2.5)
+                pace_until = time + random.uniform(1, 5)
             if abs(goal - animal.place) < 1.5:
-                goal = somewhere()
+                goal = random_position()
 
-            animal.curl += (("curl" in now) - animal.curl) * min(1.0, 10 * step)
-            if "freeze" in now:
+            animal.curl += (("curl" in active) - animal.curl) * min(1.0, 10 * step)
+            if "freeze" in active:
                 yield animal
                 continue
             pecks = [abs(time - event.start) for event in begun if event.label == "peck"]
             animal.dart = max(0.0, 1 - 2 * min(pecks, default=1.0) / _PECK_SECONDS)
-            speed = 0.0 if pecks or now.keys() - {"shake", "curl"} else pace
+            speed = 0.0 if pecks or active.keys() - {"shake", "curl"} else pace
             animal.lift = 0.0
-            if jump := now.get("jump"):
-                speed, animal.lift = 3.5, math.sin(math.pi * (time - jump.start) / (jump.end - jump.start))
+            if jump := active.get("jump"):
+                speed = 3.5
+                animal.lift = math.sin(math.pi * (time - jump.start) / (jump.end - jump.start))
             if speed:
                 turn = math.remainder(np.angle(goal - animal.place) - animal.heading, math.tau)
                 animal.heading += np.clip(turn, -4 * step, 4 * step) + random.normal(0, 0.04)
                 animal.place += speed * step * max(math.cos(turn), 0.2) * np.exp(1j * animal.heading)
             animal.stride += 5 * (speed or 0.6) * step
-            animal.upright += (("rear" in now) - animal.upright) * min(1.0, 6 * step)
-            animal.twist = 0.55 * math.cos(math.tau * 4.5 * time) if "shake" in now else 0.0
-            if "groom" in now:
+            animal.upright += (("rear" in active) - animal.upright) * min(1.0, 6 * step)
+            animal.twist = 0.55 * math.cos(math.tau * 4.5 * time) if "shake" in active else 0.0
+            if "groom" in active:
                 animal.paws = math.tau * 1.7 * time
                 animal.head = 0.7 * math.sin(animal.paws) + random.normal(0, 0.1)
             else:  # it sniffs about, so a moving head alone is no grooming
@@ -272,7 +292,8 @@ def write_tracks(
     fps: int = 10,
 ) -> None:
     """Write ``tracks/``, ``events.csv`` and ``visits.csv`` of the same recordings, without rendering them."""
-    events, visits = [], []
+    events = []
+    visits = []
     for number in range(seed, seed + recordings):
         arena = Arena(seconds, number, width, height, fps)
         arena.write_tracks(folder / "tracks" / f"arena_{number}{_SCORER}.csv")
@@ -289,24 +310,29 @@ def _write_table(path: Path, rows: Sequence[Sequence[object]]) -> None:
 
 
 def _schedule(seconds: float, random: np.random.Generator) -> list[Event]:
-    events, time = [], 0.0
+    """Draw the events of a recording: bouts one after another, and independently the tail's curls."""
+    events = []
+    time = 0.0
     while time < seconds:
         label = str(random.choice(list(SHARES), p=list(SHARES.values())))
-        events += (bouts := _bouts(label, time + random.uniform(1.5, 6), random))
+        bouts = _bouts(label, time + random.uniform(1.5, 6), random)
+        events += bouts
         time = max(bout.end for bout in bouts)
     time = 0.0
     while time < seconds:
         start = time + random.uniform(4, 30)
-        events.append(Event(start, time := start + random.uniform(4, 9), "curl"))
+        time = start + random.uniform(4, 9)
+        events.append(Event(start, time, "curl"))
     ended = (event for event in events if event.end <= seconds - _SHAKE_SECONDS)
     return sorted(Event(round(start, 2), round(end, 2), label) for start, end, label in ended)
 
 
 def _bouts(label: str, start: float, random: np.random.Generator) -> list[Event]:
-    """An event, and those that come with it."""
+    """Draw an event together with those that accompany it: further pecks, or a bout of grooming."""
     if label not in SECONDS:
         count = random.integers(3, 8) if label == "peck" else 1
-        return [Event(at, at, label) for at in (start + random.uniform(0.2, 0.4, count).cumsum()).tolist()]
+        times = start + random.uniform(0.2, 0.4, count).cumsum()
+        return [Event(time, time, label) for time in times.tolist()]
     bouts = [Event(start, start + random.uniform(*SECONDS[label]), label)]
     if label in ("rear", "groom") and random.random() < 0.4:
         start = (start if label == "rear" else bouts[0].end) + random.uniform(0.8, 1.5)
@@ -315,13 +341,14 @@ def _bouts(label: str, start: float, random: np.random.Generator) -> list[Event]
 
 
 def _shows(event: Event, time: float) -> bool:
+    """Return whether an event is visible at a time; a point event is visible around its moment."""
     if event.start == event.end:
         return abs(time - event.start) <= _SHAKE_SECONDS / 2
     return event.start <= time + 1e-6 < event.end
 
 
 def _floor(width: int, height: int, random: np.random.Generator) -> np.ndarray:
-    """Bedding within walls, unevenly lit, with dark stones of the animal's size; float32 RGB."""
+    """Draw unevenly lit bedding within walls, with dark stones of the animal's size; float32 RGB."""
 
     def texture(cells: int) -> np.ndarray:
         coarse = random.normal(size=(max(2, cells * height // width), cells)).astype(np.float32)
@@ -341,12 +368,13 @@ def _paint(picture: np.ndarray, animal: _Animal, fur: np.ndarray, length: float)
     """Draw the animal, ``length`` pixels long, and its shadow; returns where it covers the picture."""
     side = 2 * math.ceil(1.4 * length)
     centre = animal.place * length
-    left, top = round(centre.real) - side // 2, round(centre.imag) - side // 2
-    origin = (centre - complex(left, top)) * _FINER
-    scale = length * _FINER * animal.size
+    left = round(centre.real) - side // 2
+    top = round(centre.imag) - side // 2
+    origin = (centre - complex(left, top)) * _OVERSAMPLING
+    scale = length * _OVERSAMPLING * animal.size
     forward = np.exp(1j * (animal.heading + animal.twist))
     # brightness of the fur, cover, shadow
-    layers = np.zeros((3, side * _FINER, side * _FINER), np.float32)
+    layers = np.zeros((3, side * _OVERSAMPLING, side * _OVERSAMPLING), np.float32)
 
     def blob(at: complex, long: float, wide: float, shade: float, turned: float = 0.0) -> None:
         point = origin + at * forward * scale
@@ -368,7 +396,8 @@ def _paint(picture: np.ndarray, animal: _Animal, fur: np.ndarray, length: float)
         blob(animal.ear(flank), 0.12, 0.12, 1.5)
 
     height, width = picture.shape[:2]
-    rows, columns = slice(max(top, 0), min(top + side, height)), slice(max(left, 0), min(left + side, width))
+    rows = slice(max(top, 0), min(top + side, height))
+    columns = slice(max(left, 0), min(left + side, width))
     shade, cover, shadow = (
         cv2.resize(layer, (side, side), interpolation=cv2.INTER_AREA)[
             rows.start - top : rows.stop - top, columns.start - left : columns.stop - left, None

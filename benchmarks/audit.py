@@ -40,7 +40,7 @@ from cocon.features.clips.table import Features, read_views
 from cocon.files import read_json
 from cocon.shards import ShardSet
 
-#: of frames, ``uint8`` (T, H, W, 3)
+#: a function that alters frames, ``uint8`` (T, H, W, 3)
 Change = Callable[[np.ndarray], np.ndarray]
 COPIES: tuple[Change, ...] = (
     lambda x: np.stack([cv2.resize(f, None, fx=0.7, fy=0.7, interpolation=cv2.INTER_AREA) for f in x]),
@@ -58,23 +58,29 @@ EXCHANGED = 0.05
 
 @dataclass
 class Count:
-    """The videos that a finding names, those of them that are right, and those that it should name."""
+    """Counts the videos that the audit names, those it names rightly, and those it should name."""
 
     named: int = 0
     right: int = 0
     true: int = 0
 
     def add(self, verdicts: Sequence[bool], true: int) -> None:
+        """Count one run: whether each named video is right, and how many should have been named."""
         self.named += len(verdicts)
         self.right += sum(verdicts)
         self.true += true
 
     def figures(self) -> dict[str, float | None]:
-        shares = {"precision": self.named, "recall": self.true}
-        return vars(self) | {name: round(self.right / n, 3) if n else None for name, n in shares.items()}
+        """Return the counts with precision and recall, which are None where undefined."""
+        denominators = {"precision": self.named, "recall": self.true}
+        return vars(self) | {
+            name: round(self.right / n, 3) if n else None for name, n in denominators.items()
+        }
 
 
 def copies(shards: ShardSet, split: Split) -> Count:
+    """Add altered copies of training videos to the test set, and count how many the audit finds."""
+
     def frames(video: str) -> np.ndarray:
         return shards.read(video, range(min(FRAMES, shards.videos[video].frames)))
 
@@ -88,6 +94,8 @@ def copies(shards: ShardSet, split: Split) -> Count:
 
 
 def scenes_in(shards: ShardSet, ids: Sequence[str], light: Change) -> Scenes:
+    """Build the scene matcher for some videos, with ``light`` applied to their frames."""
+
     def frames(video: str) -> np.ndarray:
         return light(spaced_frames(shards, video))
 
@@ -95,26 +103,36 @@ def scenes_in(shards: ShardSet, ids: Sequence[str], light: Change) -> Scenes:
 
 
 def shared_scenes(scenes: Scenes, splits: Sequence[Split], groups: Mapping[str, str]) -> Count:
+    """Count the test videos that share a scene with training videos; print the matches across groups."""
     count = Count()
     for split in splits:
-        found, trained = scenes.shared(split.test, split.train), {groups[video] for video in split.train}
-        others = {video: match for video, match in found.items() if groups[video] != groups[match.video]}
-        count.add([video not in others for video in found], sum(groups[v] in trained for v in split.test))
-        for video, match in others.items():
+        matches = scenes.shared(split.test, split.train)
+        training_groups = {groups[video] for video in split.train}
+        across_groups = {
+            video: match for video, match in matches.items() if groups[video] != groups[match.video]
+        }
+        count.add(
+            [video not in across_groups for video in matches],
+            sum(groups[v] in training_groups for v in split.test),
+        )
+        for video, match in across_groups.items():
             print(f"  two groups, by {'details' if match.confirmed else 'colours'}: {video} {match.video}")
     return count
 
 
 def at_random(split: Split) -> Split:
-    """The same videos, of which a quarter is tested, whatever their groups."""
-    labels, rng = {**split.train, **split.test}, np.random.default_rng(0)
+    """Return a split of the same videos that tests a random quarter, ignoring their groups."""
+    labels = {**split.train, **split.test}
+    rng = np.random.default_rng(0)
     test = {video: label for video, label in labels.items() if rng.random() < 0.25}
     return replace(split, train={v: label for v, label in labels.items() if v not in test}, test=test)
 
 
 def exchanged(split: Split, seed: int) -> tuple[Split, set[str]]:
-    """The split with some wrong labels, and their videos."""
-    labels, rng, classes = {**split.train, **split.test}, np.random.default_rng(seed), len(split.classes)
+    """Return the split with some labels made wrong, and the ids of those videos."""
+    labels = {**split.train, **split.test}
+    rng = np.random.default_rng(seed)
+    classes = len(split.classes)
     wrong = rng.choice(list(labels), round(EXCHANGED * len(labels)), replace=False).tolist()
     labels |= {video: int(labels[video] + rng.integers(1, classes)) % classes for video in wrong}
     train, test = ({video: labels[video] for video in part} for part in (split.train, split.test))
@@ -124,6 +142,8 @@ def exchanged(split: Split, seed: int) -> tuple[Split, set[str]]:
 def wrong_labels(
     split: Split, groups: Mapping[str, str], features: Mapping[str, Features], seeds: int
 ) -> dict[str, Count]:
+    """Count the labels that the audit disputes, as given and after some were made wrong."""
+
     def disputed(split: Split) -> list[str]:
         settings = EnsembleSettings(ensemble_views="weighted")
         probabilities, _ = held_out_probabilities(split, groups, features, settings)
@@ -144,13 +164,12 @@ def main() -> None:
     parser.add_argument("--seeds", type=int, default=5, help="draws of the exchanged labels")
     parser.add_argument("--features", nargs="+", default=[], metavar="VIEW=FILE")
     options = parser.parse_args()
-    manifest, shards = (
-        options.results / "manifest.csv",
-        ShardSet.of_folder(options.results / "shards/rgb", None),
-    )
-    if not (files := parse_inputs(options.features, "--features")):
-        read = read_json(options.results / "made/audit.json.json")["with"]["features"]
-        files = {Path(file).stem: options.results.parent / file for file in read}
+    manifest = options.results / "manifest.csv"
+    shards = ShardSet.of_folder(options.results / "shards/rgb", None)
+    files = parse_inputs(options.features, "--features")
+    if not files:
+        audited_files = read_json(options.results / "made/audit.json.json")["with"]["features"]
+        files = {Path(file).stem: options.results.parent / file for file in audited_files}
     videos = [video for video in read_manifest(manifest) if video.label and shards.videos[video.id].usable]
     groups = {video.id: video.group or video.id for video in videos}
     splits = [labelled_split(videos, name) for name in splits_of(videos)]

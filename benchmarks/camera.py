@@ -25,13 +25,14 @@ from cocon.inference.saved_model.load import Model
 from cocon.inference.timeline_metrics import timeline_metrics
 from cocon.video import Span, open_video
 
-_FPS, _SHORT = 20, 8
-#: s of a bout that a cut must leave for it to count
-_SLIVER = 0.4
+_FPS = 20
+_SHORT_SECONDS = 8
+#: A bout that is cut off counts only if more than this remains of it.
+_MIN_BOUT_SECONDS = 0.4
 
 
 class Case(NamedTuple):
-    """A video, a file that no other case of its kind has, and the truth on the video's clock."""
+    """A video to predict, a path that identifies it within its condition, and its true events."""
 
     video: Video
     path: Path
@@ -39,30 +40,43 @@ class Case(NamedTuple):
 
 
 def whole(path: Path, events: Sequence[Event]) -> Case:
+    """Return the case of a whole file."""
     return Case(Video(path.stem, path, "", "", {}), path, events)
 
 
 def cuts(arena: Arena, long: Path) -> dict[str, list[Case]]:
-    """Short files around the events, of which no two overlap by more than half, and the same as ranges."""
-    files, ranges, last = [], [], -_SHORT
-    for start in sorted(round((e.start + e.end - _SHORT) / 2) for e in arena.events if e.label != "curl"):
-        if not max(0, last + _SHORT / 2) <= start <= arena.seconds - _SHORT:
+    """Cut short files around the events, and return them with the same ranges of the long file.
+
+    No two of them overlap by more than half.
+    """
+    files = []
+    ranges = []
+    last_start = -_SHORT_SECONDS
+    bouts = [event for event in arena.events if event.label != "curl"]
+    starts = sorted(round((bout.start + bout.end - _SHORT_SECONDS) / 2) for bout in bouts)
+    for start in starts:
+        if not max(0, last_start + _SHORT_SECONDS / 2) <= start <= arena.seconds - _SHORT_SECONDS:
             continue
-        span, last = Span(start, start + _SHORT), start
+        span = Span(start, start + _SHORT_SECONDS)
+        last_start = start
         with open_video(long, span) as video:
             path = write(
-                long.with_stem(f"from_{start}"), list(video), times=range(0, 1000 * _SHORT, 1000 // _FPS)
+                long.with_stem(f"from_{start}"),
+                list(video),
+                times=range(0, 1000 * _SHORT_SECONDS, 1000 // _FPS),
             )
         events = [Event(*span, NONE)]
         for event in arena.events:
             cut = Event(max(event.start, span.start), min(event.end, span.end), event.label)
-            events += [cut] * (cut == event or cut.end - cut.start > _SLIVER)
+            if cut == event or cut.end - cut.start > _MIN_BOUT_SECONDS:
+                events.append(cut)
         ranges.append(Case(Video(path.stem, long, "", "", {}, span=span), path, events))
         files.append(whole(path, [Event(e.start - start, e.end - start, e.label) for e in events]))
     return {"ranges": ranges, "short files": files}
 
 
 def measured(model: Model, cases: Sequence[Case]) -> dict[str, float]:
+    """Return the F1@0.5 of the cases, overall and per class, with counts of events and warnings."""
     scored = zip(cases, model.segmenter().scores([case.video for case in cases]), strict=True)
     results = [Result(case.video.id, case.path, over_time=scores).decoded() for case, (scores, _) in scored]
     truth = {case.path.resolve(): [Row("", *event, "", "") for event in case.events] for case in cases}
@@ -85,14 +99,16 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser.add_argument(
         "--distances", type=float, nargs="+", default=[1, 0.67, 1.5], help="the first is cut into files"
     )
-    args, cases = parser.parse_args(arguments), {}
+    args = parser.parse_args(arguments)
+    cases: dict[str, list[Case]] = {}
     with tempfile.TemporaryDirectory() as folder, Model(args.model) as model:
         for distance in args.distances:
             arena = Arena(args.seconds, args.seed, fps=_FPS, distance=distance)
             path = arena.write(Path(folder, f"{distance}.mp4"))
-            cases = cases or cuts(arena, path)
+            if not cases:
+                cases = cuts(arena, path)
             cases[f"distance {distance:g}"] = [whole(path, [Event(0, args.seconds, NONE), *arena.events])]
-        print(json.dumps({name: measured(model, own) for name, own in cases.items()}))
+        print(json.dumps({name: measured(model, condition_cases) for name, condition_cases in cases.items()}))
 
 
 if __name__ == "__main__":

@@ -31,6 +31,7 @@ from benchmarks.odd_videos import CASES, Case
 from benchmarks.video_files import moving, twin, write
 from cocon.video import VideoError, decode, open_video
 
+#: A mean difference between two frames below this many grey levels counts as compression loss.
 CODING = 6
 _WITH_CV2 = """
 import sys, cv2, numpy as np
@@ -50,7 +51,7 @@ def with_cv2(path: Path) -> Iterator[np.ndarray]:
 
 
 def with_pyav(path: Path) -> Iterator[np.ndarray]:
-    """PyAV without any check or clock: what ours could reach at most."""
+    """Yield frames from PyAV without checks or timestamps, which bounds the speed of our decoder."""
     reformatter = VideoReformatter()
     with av.open(str(path)) as container:
         container.streams.video[0].thread_count = 1
@@ -74,14 +75,15 @@ def with_torchcodec(path: Path) -> Iterator[np.ndarray]:
 
 
 def decoders() -> dict[str, Callable[[Path], Iterator[np.ndarray]]]:
-    known = {"decord": with_decord, "torchcodec": with_torchcodec}
+    """Return the installed decoders by name."""
+    optional = {"decord": with_decord, "torchcodec": with_torchcodec}
     return {"ours": decode, "cv2": with_cv2, "pyav": with_pyav} | {
-        name: read for name, read in known.items() if importlib.util.find_spec(name)
+        name: read for name, read in optional.items() if importlib.util.find_spec(name)
     }
 
 
 def speed(folder: Path, frames: int, repetitions: int) -> dict[str, dict[str, float]]:
-    """Frames per second of CPU time, the best of the repetitions, and the mean difference to ours."""
+    """Measure each decoder's best frames per CPU second, and the mean difference of its frames from ours."""
     pictures = moving(frames, 256, 340)
     paths = {
         "h264": write(folder / "speed.mp4", pictures),
@@ -106,7 +108,7 @@ def speed(folder: Path, frames: int, repetitions: int) -> dict[str, dict[str, fl
 
 
 def frames_of_cv2(path: Path, folder: Path) -> Frames | None:
-    """The frames that cv2 reads, in a process of its own; None: it did not end."""
+    """Return the frames that cv2 reads in a separate process, or None if it hangs."""
     output = folder / "frames.npz"
     command = [sys.executable, "-c", _WITH_CV2, path, output]
     try:
@@ -120,59 +122,64 @@ def frames_of_cv2(path: Path, folder: Path) -> Frames | None:
 
 
 def close(frame: np.ndarray, other: np.ndarray) -> bool:
+    """Return whether two frames are equal apart from compression loss."""
     return frame.shape == other.shape and float(np.abs(frame.astype(int) - other).mean()) < CODING
 
 
 def verdict(case: Case, path: Path, theirs: Frames | None) -> str:
-    """What another decoder did with a file, compared with the table."""
+    """Describe how another decoder's frames compare with what the case expects."""
     if theirs is None:
         return "hangs"
     if case.outcome == "skipped":
         return "gives frames" if theirs else "right"
     if not theirs:
         return "gives nothing"
-    right = case.truth() if case.outcome == "ok" and not twin(path).exists() else list(decode(path))
-    same = len(right) == len(theirs) and all(map(close, right, theirs))
+    expected = case.truth() if case.outcome == "ok" and not twin(path).exists() else list(decode(path))
+    same = len(expected) == len(theirs) and all(map(close, expected, theirs))
     if case.outcome == "ok":
         return "right" if same else "other frames, no error"
     return "same frames, damage not reported" if same else "damaged frames, no error"
 
 
 def odd_files(folder: Path, cases: Sequence[Case]) -> dict[str, list[str]]:
-    """The cases by what cv2 makes of them."""
+    """Return the names of the cases, grouped by what cv2 makes of them."""
     result: dict[str, list[str]] = {}
     for number, case in enumerate(cases):
-        place = folder / str(number)
-        place.mkdir()
-        path = case.make(place)
-        result.setdefault(verdict(case, path, frames_of_cv2(path, place)), []).append(case.name)
+        case_folder = folder / str(number)
+        case_folder.mkdir()
+        path = case.make(case_folder)
+        result.setdefault(verdict(case, path, frames_of_cv2(path, case_folder)), []).append(case.name)
     return result
 
 
 def ours_or_nothing(path: Path) -> tuple[Frames, bool]:
-    """Frames, and whether damage was reported."""
+    """Return the frames that our decoder reads, and whether it reported damage."""
     with contextlib.suppress(VideoError), open_video(path) as video:
         return list(video), bool(video.reason)
     return [], True
 
 
 def damage(folder: Path, files: int) -> dict[str, dict[str, float]]:
-    """Wrong frames per file, and files passed off as whole, of each decoder."""
+    """Damage files at random, and count for each decoder the wrong frames and the unreported files."""
     rng = random.Random(0)
     names = {"h264.mp4": "libx264", "h264.ts": "libx264", "mpeg4.avi": "mpeg4", "mpeg2.ts": "mpeg2video"}
     total: dict[str, collections.Counter[str]] = {"ours": collections.Counter(), "cv2": collections.Counter()}
     for name, codec in names.items():
         whole = write(folder / name, codec=codec)
         data = whole.read_bytes()
-        right = {"ours": {f.tobytes() for f in decode(whole)}, "cv2": {f.tobytes() for f in with_cv2(whole)}}
+        intact_frames = {
+            "ours": {f.tobytes() for f in decode(whole)},
+            "cv2": {f.tobytes() for f in with_cv2(whole)},
+        }
         broken = twin(whole)
         for _ in range(files):
-            at, length = rng.randrange(2000, len(data) - 6000), rng.choice([1, 64, 4096])
-            broken.write_bytes(data[:at] + rng.randbytes(length) + data[at + length :])
+            offset = rng.randrange(2000, len(data) - 6000)
+            length = rng.choice([1, 64, 4096])
+            broken.write_bytes(data[:offset] + rng.randbytes(length) + data[offset + length :])
             frames, reported = ours_or_nothing(broken)
             read = {"ours": (frames, reported), "cv2": (list(with_cv2(broken)), False)}
             for decoder, (frames, reported) in read.items():
-                wrong = sum(frame.tobytes() not in right[decoder] for frame in frames)
+                wrong = sum(frame.tobytes() not in intact_frames[decoder] for frame in frames)
                 kept = len(frames) - wrong
                 total[decoder].update(wrong=wrong, kept=kept, silent=bool(wrong and not reported), files=1)
     return {
@@ -193,9 +200,18 @@ def main() -> None:
     parser.add_argument("--quick", action="store_true", help="fewer frames and files, under 50 s")
     parser.add_argument("--smoke", action="store_true", help="the smallest size, to see that it runs")
     options = parser.parse_args()
-    frames, repetitions, files = (
-        (8, 1, 1) if options.smoke else (300, 3, 15) if options.quick else (600, 7, 100)
-    )
+    if options.smoke:
+        frames = 8
+        repetitions = 1
+        files = 1
+    elif options.quick:
+        frames = 300
+        repetitions = 3
+        files = 15
+    else:
+        frames = 600
+        repetitions = 7
+        files = 100
     table = CASES[:2] if options.smoke else CASES
     cv2.setNumThreads(1)
     with tempfile.TemporaryDirectory() as name:
@@ -206,10 +222,13 @@ def main() -> None:
         for decoder, values in damaged.items():
             print(decoder, values)
         cases = odd_files(Path(name), table)
-        for what, which in sorted(cases.items()):
-            print(f"cv2: {what}: {len(which)} of {len(table)}" + "".join(f"\n    {case}" for case in which))
+        for outcome, case_names in sorted(cases.items()):
+            print(
+                f"cv2: {outcome}: {len(case_names)} of {len(table)}"
+                + "".join(f"\n    {case}" for case in case_names)
+            )
     ratio = min(values["ours"] / values["cv2"] for values in figures.values())
-    counts = {what: len(which) for what, which in cases.items()}
+    counts = {outcome: len(case_names) for outcome, case_names in cases.items()}
     print(
         json.dumps(
             {"ratio": round(ratio, 3), "frames_per_s": figures, "damage": damaged, "odd_files_cv2": counts}

@@ -50,23 +50,23 @@ Curves = dict[str, dict[int, float]]
 
 
 def hidden(videos: Sequence[Video], labelled: Collection[str], split: str) -> list[Video]:
-    """The videos, of which only these and the test videos keep their labels."""
+    """Return the videos with all labels removed, except those of ``labelled`` and of the test videos."""
     return [v if v.id in labelled or v.splits[split] == TEST else replace(v, label="") for v in videos]
 
 
 def top1(videos: Sequence[Video], features: Mapping[str, Features], split: str, self_training: bool) -> float:
-    """Per cent of the test videos that the ensemble of these views gets right."""
+    """Return the percentage of test videos that the ensemble of these views gets right."""
     parts = labelled_split(videos, split)
     groups = {video.id: video.group for video in videos}
     training = TrainingSet.of(parts, groups, features, unlabelled_ids(videos, split) if self_training else [])
     test = [video for video in parts.test if all(video in table.rows for table in features.values())]
     x = {view: table.vectors(test) for view, table in features.items()}
-    found_N = training.classifier(len(parts.classes)).probabilities(x).argmax(1)
-    return 100 * float(np.mean(found_N == [parts.test[video] for video in test]))
+    predicted_N = training.classifier(len(parts.classes)).probabilities(x).argmax(1)
+    return 100 * float(np.mean(predicted_N == [parts.test[video] for video in test]))
 
 
 def fold(videos: Sequence[Video], split: str, number: int) -> list[Video]:
-    """The training videos, of which a quarter of the groups has become the test."""
+    """Return the training videos, with a quarter of their groups turned into the test set."""
     train = [video for video in videos if video.splits[split] == TRAIN]
     folds = StratifiedGroupKFold(4, shuffle=True, random_state=number // 4)
     parts = folds.split(train, [v.label for v in train], [v.group or v.id for v in train])
@@ -77,25 +77,25 @@ def fold(videos: Sequence[Video], split: str, number: int) -> list[Video]:
 def measure(
     results: Path, counts: Sequence[int], seeds: int, folds: bool = False
 ) -> tuple[Curves, dict[int, float]]:
-    """Top-1 by way of labelling and number of labels, and that with all labels."""
+    """Return the top-1 accuracy by labelling strategy and number of labels, and the accuracy with all."""
     listed = read_manifest(results / "manifest.csv")
     features = read_views(results)
     split = splits_of(listed)[0]
     pictures = ShardSet.of_folder(results / "shards" / "rgb")
     tables = [fold(listed, split, seed) if folds else listed for seed in range(seeds)]
-    trains = [
+    training_ids = [
         [
-            v
-            for v in labelled_split(videos, split).train
-            if all(v in table.rows for table in features.values())
+            video_id
+            for video_id in labelled_split(videos, split).train
+            if all(video_id in table.rows for table in features.values())
         ]
         for videos in tables
     ]
     classes = len(labelled_split(listed, split).classes)
-    total = min(map(len, trains))
+    total = min(map(len, training_ids))
     counts = [n for n in sorted(counts or [n * classes for n in ROUNDS]) if n < total]
     figures: dict[str, dict[int, list[float]]] = {}
-    for seed, (videos, train) in enumerate(zip(tables, trains, strict=True)):
+    for seed, (videos, train) in enumerate(zip(tables, training_ids, strict=True)):
         order = np.random.default_rng(seed).permutation(train).tolist()
         left_out = set(order[max(len(order) * 9 // 10, counts[-1]) :])
         kept = [video for video in videos if video.id not in left_out]
@@ -105,24 +105,27 @@ def measure(
             chosen = choose(table, pool_of(table, features), count - len(labelled), pictures)
             labelled |= {video.id for video, _ in chosen}
             suggested, drawn = (hidden(kept, ids, split) for ids in (labelled, set(order[:count])))
-            ways = {
+            strategies = {
                 SUGGESTED: (suggested, features, True),
                 "suggested": (suggested, features, False),
                 "random, self-training": (drawn, features, True),
                 RANDOM: (drawn, features, False),
             }
             if "xclip" in features:
-                ways[XCLIP] = drawn, {"xclip": features["xclip"]}, False
-            for way, (table, views, self_training) in ways.items():
-                figures.setdefault(way, {}).setdefault(count, []).append(
+                strategies[XCLIP] = drawn, {"xclip": features["xclip"]}, False
+            for strategy, (table, views, self_training) in strategies.items():
+                figures.setdefault(strategy, {}).setdefault(count, []).append(
                     top1(table, views, split, self_training)
                 )
-    curves = {way: {n: round(mean(each), 1) for n, each in own.items()} for way, own in figures.items()}
+    curves = {
+        strategy: {n: round(mean(accuracies), 1) for n, accuracies in by_count.items()}
+        for strategy, by_count in figures.items()
+    }
     return curves, {total: round(mean(top1(videos, features, split, False) for videos in tables), 1)}
 
 
 def picture(curves: Curves, every: Mapping[int, float]) -> str:
-    """The curves as SVG, over a logarithmic number of labels."""
+    """Draw the curves as SVG, over a logarithmic number of labels."""
     ((total, best),) = every.items()
     counts = list(curves[SUGGESTED])
     shown = {way: curves[way] for way in CURVES if way in curves}
@@ -185,7 +188,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser.add_argument("--folds", action="store_true", help="test on folds of the training videos")
     parser.add_argument("--picture", type=Path, help="the .svg file to write")
     args = parser.parse_args(arguments)
-    logging.disable(logging.WARNING)  # of classes that have no label yet
+    logging.disable(logging.WARNING)  # silences the warnings about classes that have no label yet
     if (args.results / "instants").is_dir():
         if args.folds or args.picture:
             parser.error("--folds and --picture are for projects of clips")

@@ -47,7 +47,7 @@ FOLDERS = ("ucf101", "hmdb51", "kinetics400")
 
 @dataclass(frozen=True)
 class Pair:
-    """Two grey pictures; of rendered ones the flow from first to second, and where the person is."""
+    """Two grey pictures; rendered pairs also have the true flow and the person's mask."""
 
     first: np.ndarray
     second: np.ndarray
@@ -55,10 +55,11 @@ class Pair:
     mask: np.ndarray | None = None
 
     def scaled(self, size: tuple[int, int]) -> Pair:
-        """The middle of the pictures that has the proportions of ``size``, scaled to it."""
+        """Return the pair cropped centrally to the proportions of ``size``, and scaled to it."""
         height, width = self.first.shape
         kept = min(height, width * size[0] // size[1]), min(width, height * size[1] // size[0])
-        top, left = (height - kept[0]) // 2, (width - kept[1]) // 2
+        top = (height - kept[0]) // 2
+        left = (width - kept[1]) // 2
         part = np.s_[top : top + kept[0], left : left + kept[1]]
         flow = mask = None
         if self.flow is not None and self.mask is not None:
@@ -68,7 +69,7 @@ class Pair:
 
 
 def rendered(size: int, frames: int = 14, processes: int = 2) -> list[Pair]:
-    """Three pairs from each of 20 clips of the demo, at size × size px."""
+    """Return three pairs from each of 20 clips of the demo, at size × size px."""
     pairs = []
     with tempfile.TemporaryDirectory() as folder:
         clips = DemoDataset(
@@ -94,7 +95,7 @@ def rendered(size: int, frames: int = 14, processes: int = 2) -> list[Pair]:
 
 
 def real() -> list[Pair]:
-    """One pair per real clip, from its eleventh frame on."""
+    """Return one pair per real clip, from its eleventh frame on."""
     folder = Path(os.environ.get("COCON_SHARED_DATA", Path(__file__).parents[2] / "shared" / "data"))
     pairs = []
     for path in sorted(path for name in FOLDERS for path in (folder / "clips" / name).rglob("*.*")):
@@ -108,6 +109,7 @@ def real() -> list[Pair]:
 
 
 def method(settings: FlowExtraction) -> FlowExtractor:
+    """Return a flow extractor that is warmed up and runs on one CPU thread."""
     extractor = extractor_class("flow", settings.backend)(settings)
     assert isinstance(extractor, FlowExtractor)
     extractor.prepare(Resources(threads=1, device="cpu"))
@@ -118,7 +120,7 @@ def method(settings: FlowExtraction) -> FlowExtractor:
 
 
 def timed(extractor: FlowExtractor, pair: Pair, repeats: int) -> tuple[float, np.ndarray]:
-    """CPU seconds, mean of the repeats, and the flow."""
+    """Return the mean CPU seconds that a pair takes, and its flow."""
     pictures = np.stack([pair.first, pair.second])
     began = time.process_time()
     for _ in range(repeats):
@@ -127,10 +129,12 @@ def timed(extractor: FlowExtractor, pair: Pair, repeats: int) -> tuple[float, np
 
 
 def distance(flow: np.ndarray, other: np.ndarray) -> np.ndarray:
+    """Return the endpoint error between two flow fields at each pixel, px."""
     return np.linalg.norm(flow - other, axis=-1)
 
 
 def photometric(pair: Pair, flow: np.ndarray) -> float:
+    """Return the mean absolute difference between the first picture and the second one warped back."""
     height, width = pair.first.shape
     y, x = np.mgrid[:height, :width].astype(np.float32)
     back = cv2.remap(
@@ -147,14 +151,15 @@ Rows = dict[str, list[dict[str, float]]]
 
 
 def compare(pairs: list[Pair], methods: dict[str, FlowExtractor]) -> Rows:
-    """Figures of every pair, per method; the methods take turns."""
+    """Measure every method on every pair, in turns; the first method must be OpenCV's, the reference."""
     rows: Rows = {name: [] for name in methods}
     for pair in pairs:
         stored = scaled_size(*pair.first.shape, min(STORED_SIDE, *pair.first.shape))
         opencv = None
         for name, extractor in methods.items():
             seconds, flow = timed(extractor, pair, repeats=1 if name == "opencv" else 3)
-            opencv = flow if opencv is None else opencv
+            if opencv is None:
+                opencv = flow
             row = {"ms": 1000 * seconds, "photometric": photometric(pair, flow)}
             row["apart"] = float(distance(rescale_flow(flow, stored), rescale_flow(opencv, stored)).mean())
             if pair.flow is not None and pair.mask is not None:
@@ -167,7 +172,7 @@ def compare(pairs: list[Pair], methods: dict[str, FlowExtractor]) -> Rows:
 
 
 def stored_errors(pairs: list[Pair], extractor: FlowExtractor, settings: FlowExtraction) -> dict[str, float]:
-    """Errors of what a shard with these settings would hold, in px of its size."""
+    """Return the errors of the flow as a shard with these settings would store it, in stored px."""
     figures = []
     for pair in pairs:
         assert pair.flow is not None
@@ -179,23 +184,26 @@ def stored_errors(pairs: list[Pair], extractor: FlowExtractor, settings: FlowExt
         error = distance(kept, rescale_flow(pair.flow, stored))
         person = error[resize(pair.mask.astype(np.float32), stored) > 0.5]
         row = {"ms": 1000 * seconds, "error": float(error.mean())}
-        figures.append({**row, "error_person": float(person.mean())} if len(person) else row)
+        if len(person):
+            row["error_person"] = float(person.mean())
+        figures.append(row)
     return summary(figures)
 
 
 def summary(rows: list[dict[str, float]]) -> dict[str, float]:
-    """Means, and the median of the time: OpenCV takes ten times as long for single pairs."""
-    found: dict[str, float] = {}
+    """Average the rows; the time is a median, because OpenCV takes ten times as long for a few pairs."""
+    averages: dict[str, float] = {}
     for name in ("ms", "error", "error_person", "photometric", "apart"):
         values = [row[name] for row in rows if name in row]
         if values:
-            found[name] = round(float(np.median(values) if name == "ms" else np.mean(values)), 4)
-    return found
+            averages[name] = round(float(np.median(values) if name == "ms" else np.mean(values)), 4)
+    return averages
 
 
 def ratio(rows: Rows, name: str) -> float:
-    """OpenCV's time over that of a method, median over the pairs."""
-    return float(np.median([o["ms"] / m["ms"] for o, m in zip(rows["opencv"], rows[name], strict=True)]))
+    """Return openCV's time over that of a method, median over the pairs."""
+    ratios = [opencv["ms"] / other["ms"] for opencv, other in zip(rows["opencv"], rows[name], strict=True)]
+    return float(np.median(ratios))
 
 
 def show(title: str, figures: dict[str, dict[str, float]]) -> None:
@@ -222,30 +230,30 @@ def main() -> None:
     }
     every_rendered, every_real = (8, 5) if options.quick else (1, 1)
     if options.smoke:
-        known = rendered(64, frames=2, processes=1)[:1]
-        of_kind = {"rendered": known}
+        demo_pairs = rendered(64, frames=2, processes=1)[:1]
+        pairs_by_kind = {"rendered": demo_pairs}
     else:
-        known = rendered(160)[::every_rendered]
-        of_kind = {"rendered": rendered(320)[::every_rendered], "real": real()[::every_real]}
+        demo_pairs = rendered(160)[::every_rendered]
+        pairs_by_kind = {"rendered": rendered(320)[::every_rendered], "real": real()[::every_real]}
     result: dict[str, object] = {}
     for size in SIZES:
-        together: Rows = {name: [] for name in methods}
-        for kind, pairs in of_kind.items():
+        all_rows: Rows = {name: [] for name in methods}
+        for kind, pairs in pairs_by_kind.items():
             rows = compare([pair.scaled(size) for pair in pairs], methods)
             for name in methods:
-                together[name] += rows[name]
+                all_rows[name] += rows[name]
             if pairs:
                 figures = {name: summary(rows[name]) for name in methods}
                 show(f"{kind}, {size[1]} x {size[0]}, {len(pairs)} pairs", figures)
                 result[f"{kind}_{size[1]}x{size[0]}"] = figures
-        ratios = {name: round(ratio(together, name), 1) for name in ("exact", "fast")}
+        ratios = {name: round(ratio(all_rows, name), 1) for name in ("exact", "fast")}
         print(f"  times faster than OpenCV: exact {ratios['exact']}, fast {ratios['fast']}")
-        end = "" if size == SIZES[0] else f"_{size[1]}x{size[0]}"
-        result |= {f"ratio{end}": ratios["exact"], f"ratio_fast{end}": ratios["fast"]}
-    figures = {"opencv": stored_errors(known, methods["opencv"], opencv)}
-    figures["demo"] = stored_errors(known, method(demo), demo)
-    figures["dis"] = stored_errors(known, methods["dis"], opencv)
-    show(f"the demo, 160 x 160, stored at {demo.short_side}, {len(known)} pairs", figures)
+        suffix = "" if size == SIZES[0] else f"_{size[1]}x{size[0]}"
+        result |= {f"ratio{suffix}": ratios["exact"], f"ratio_fast{suffix}": ratios["fast"]}
+    figures = {"opencv": stored_errors(demo_pairs, methods["opencv"], opencv)}
+    figures["demo"] = stored_errors(demo_pairs, method(demo), demo)
+    figures["dis"] = stored_errors(demo_pairs, methods["dis"], opencv)
+    show(f"the demo, 160 x 160, stored at {demo.short_side}, {len(demo_pairs)} pairs", figures)
     print(json.dumps({**result, "demo": figures}))
 
 

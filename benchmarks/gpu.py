@@ -37,6 +37,7 @@ from benchmarks.on_gpu.rows import Row, Task, figures, header, line
 
 
 def main() -> int:
+    """Print the table, and return 1 if a result differs from that of the CPU."""
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
@@ -58,7 +59,8 @@ def main() -> int:
             rows[part] = {"skipped": "the minutes are over"}
             print(line(part, rows[part]), flush=True)
             continue
-        for name, row in (rows_of if options.quick else in_a_process)(part, task):
+        measure_part = rows_of if options.quick else in_a_process
+        for name, row in measure_part(part, task):
             rows[name] = row
             print(line(name, row), flush=True)
             if name.startswith("card ") and "rate" in row:

@@ -39,14 +39,18 @@ recipes:
 
 @functools.cache
 def _picture(top: int, left: int) -> np.ndarray:
-    """Frames share them, since the peak memory of a child process is at least that of its parent."""
+    """Return a frame with a square at this position.
+
+    Frames are cached and shared, because the peak memory of a child process is at least that of its
+    parent.
+    """
     frame = np.full((32, 32, 3), 100, np.uint8)
     frame[top : top + 10, left : left + 10] = 250
     return frame
 
 
 def film(path: Path, seconds: int) -> list[str]:
-    """A square that paces, and now and then hops for 3 s; returns start, end and label of the hops."""
+    """Write a video of a square that paces and sometimes hops for 3 s; return the hops as CSV rows."""
     times = np.arange(RATE * seconds) / RATE
     frames = []
     for time in times:
@@ -57,7 +61,10 @@ def film(path: Path, seconds: int) -> list[str]:
 
 
 def run(folder: Path, arguments: str) -> tuple[float, float]:
-    """CPU seconds of all processes, and MiB of the largest; forked jobs would not be counted."""
+    """Run ``cocon`` and return the CPU seconds of all its processes and the MiB of the largest.
+
+    The fork server is turned off, because its jobs would not be counted.
+    """
     command = [sys.executable, "-m", "cocon", *arguments.split(), "-q"]
     with subprocess.Popen(
         command, cwd=folder, env=os.environ | {"COCON_PRELOAD": "0"}, stdout=subprocess.DEVNULL
@@ -73,7 +80,8 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--hours", type=int, nargs="+", default=[1, 10], help="numbers of recordings")
     parser.add_argument("--seconds", type=int, default=3600, help="of a recording")
-    args, figures = parser.parse_args(arguments), {}
+    args = parser.parse_args(arguments)
+    figures = {}
     with tempfile.TemporaryDirectory() as temporary:
         events = film(Path(temporary, "hour.mp4"), args.seconds)
         for hours in args.hours:
@@ -89,10 +97,10 @@ def main(arguments: Sequence[str] | None = None) -> None:
             (folder / "events.csv").write_text("\n".join(rows))
             seconds, memory = run(folder, RUN)
             (folder / "events.csv").write_text("\n".join(rows).replace(",20,23,", ",20,22.8,", 1))
-            again, _ = run(folder, RUN)
-            found = json.loads((folder / "results/rec/events/events.json").read_text())
-            figures[hours] = {"cpu": round(seconds), "again": round(again), "mib": round(memory)}
-            figures[hours]["f1"] = round(found["delivered"]["figures"]["f1"][-1], 2)
+            rerun_seconds, _ = run(folder, RUN)
+            evaluation = json.loads((folder / "results/rec/events/events.json").read_text())
+            figures[hours] = {"cpu": round(seconds), "again": round(rerun_seconds), "mib": round(memory)}
+            figures[hours]["f1"] = round(evaluation["delivered"]["figures"]["f1"][-1], 2)
             film(folder / "all.mp4", hours * args.seconds)
             seconds, memory = run(folder, PREDICT)
             figures[hours] |= {"timeline_cpu": round(seconds), "timeline_mib": round(memory)}

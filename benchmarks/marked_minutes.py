@@ -36,8 +36,8 @@ class Simulation:
 
     Args:
         events: all annotated time.
-        features: by view.
-        number: of the split; three consecutive ones test every group once.
+        features: the stored features by view.
+        number: index of the split; three consecutive ones test every group once.
     """
 
     def __init__(self, events: Sequence[Event], features: Mapping[str, StepFeatures], number: int) -> None:
@@ -85,8 +85,8 @@ class Simulation:
     def drawn(self) -> Iterator[Answer]:
         """Yield the answers to excerpts in random order."""
         excerpts = [(recording, span) for recording in self.truth for span in self._spans(recording)]
-        for place in self.random.permutation(len(excerpts)):
-            yield self.answer(*excerpts[place])
+        for index in self.random.permutation(len(excerpts)):
+            yield self.answer(*excerpts[index])
 
     def one_class_each(self) -> Iterator[Answer]:
         """Yield random excerpts that have their most frequent class throughout."""
@@ -135,7 +135,7 @@ def measure_recordings(
     """Return the mean F1@0.5 by way of annotating and annotated seconds, and that with all labels.
 
     Args:
-        results: of a project with a complete table.
+        results: the results folder of a project with a complete table.
         budgets: rising numbers of seconds.
         splits: how many are averaged.
     """
@@ -154,6 +154,6 @@ def measure_recordings(
         for way, answers in ways.items():
             figures[way].append([simulation.f1(marked) for marked in at_budgets(answers, budgets)])
         with_all.append(simulation.f1(simulation.training))
-    means = {way: np.mean(own, 0).round(3).tolist() for way, own in figures.items()}
-    curves = {way: dict(zip(budgets, own, strict=True)) for way, own in means.items()}
+    means = {way: np.mean(scores, 0).round(3).tolist() for way, scores in figures.items()}
+    curves = {way: dict(zip(budgets, scores, strict=True)) for way, scores in means.items()}
     return curves, round(float(np.mean(with_all)), 3)

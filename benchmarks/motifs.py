@@ -46,21 +46,21 @@ def count_classes(truth: Annotated) -> int:
 
 def agreement(truth: Annotated, motifs: Motifs) -> dict[str, float]:
     """Return the normalised mutual information, and the frame accuracy and F1@0.5 of the matched motifs."""
-    found = []
+    motif_spans = []
     for motif in motifs.motifs:
         annotated = [bout for bout in motif.bouts if bout.recording in truth.offsets]
         spans = [np.add(truth.offsets[bout.recording], (bout.start, bout.end)) for bout in annotated]
-        found.append(merged(np.array(spans)))
+        motif_spans.append(merged(np.array(spans)))
     true_N = frame_labels(truth, list(truth.events))
-    found_N = frame_labels(truth, found)
+    predicted_N = frame_labels(truth, motif_spans)
     classes = count_classes(truth)
-    overlaps_CK = confusion_matrix(true_N, found_N, labels=range(classes))[:, : len(found)]
+    overlaps_CK = confusion_matrix(true_N, predicted_N, labels=range(classes))[:, : len(motif_spans)]
     matched = [np.zeros((0, 2))] * classes
     for label, motif_number in zip(*linear_sum_assignment(overlaps_CK, maximize=True), strict=True):
-        matched[label] = found[motif_number]
+        matched[label] = motif_spans[motif_number]
     figures = measure(truth, nothing(truth)._replace(events=matched[: len(truth.classes)]), truth.step)
     return {
-        "nmi": normalized_mutual_info_score(true_N, found_N),
+        "nmi": normalized_mutual_info_score(true_N, predicted_N),
         "frame_accuracy": figures.frame_accuracy,
         "f1": figures.f1[-1],
     }

@@ -62,10 +62,13 @@ class Case:
 
 
 def _file(name: str, *args: object, **kwargs: object) -> Callable[[Path], Path]:
+    """Return a ``Case.make`` that encodes a video with these arguments of ``write``."""
     return lambda folder: write(folder / name, *args, **kwargs)  # type: ignore[arg-type]
 
 
 def _text(name: str, content: bytes) -> Callable[[Path], Path]:
+    """Return a ``Case.make`` that writes these bytes."""
+
     def make(folder: Path) -> Path:
         (folder / name).write_bytes(content)
         return folder / name
@@ -74,6 +77,8 @@ def _text(name: str, content: bytes) -> Callable[[Path], Path]:
 
 
 def _special(name: str, create: Callable[[Path], object]) -> Callable[[Path], Path]:
+    """Return a ``Case.make`` that calls ``create`` with the path."""
+
     def make(folder: Path) -> Path:
         create(folder / name)
         return folder / name
@@ -89,16 +94,21 @@ def _socket(path: Path) -> None:
 
 
 def _turned(*matrix: int) -> Callable[[Path], Path]:
+    """Return a ``Case.make`` that writes an MP4 file with this display matrix."""
     return lambda folder: turn(write(folder / "v.mp4"), *matrix)
 
 
 def _truth(change: Callable[[np.ndarray], np.ndarray]) -> Callable[[], Frames]:
+    """Return a ``Case.truth`` that applies ``change`` to the default frames."""
     return lambda: [change(frame) for frame in moving()]
 
 
 def _colours(folder: Path) -> Path:
+    """Write a video that declares BT.709 and the full range."""
+
     def setup(stream: object) -> None:
-        stream.codec_context.colorspace, stream.codec_context.color_range = 1, 2  # type: ignore[attr-defined]
+        stream.codec_context.colorspace = 1  # type: ignore[attr-defined]
+        stream.codec_context.color_range = 2  # type: ignore[attr-defined]
 
     return write(folder / "v.mkv", codec="ffv1", pixels="yuv444p", setup=setup)
 
@@ -121,6 +131,7 @@ def _narrow(stream: object) -> None:
 
 
 def _resized(folder: Path) -> Path:
+    """Write a stream whose frame size changes after 20 frames."""
     parts = [write(folder / "1.h264", moving()[:20]), write(folder / "2.h264", moving(20, 48, 64))]
     path = folder / "v.h264"
     path.write_bytes(b"".join(part.read_bytes() for part in parts))
@@ -132,21 +143,20 @@ def _slots(stream: object) -> None:
 
 
 def _copied(folder: Path) -> Path:
-    """B-frames before the first keyframe that is copied are predicted from frames that are not."""
+    """Write a video cut at an open GOP: its first B-frames refer to frames that were not copied."""
     gop = "open-gop=1:b-adapt=0:keyint=12:min-keyint=12:scenecut=0"
     source = write(folder / "source.mp4", moving(60), options={"bf": "3", "x264-params": gop})
     return copy_from(source, folder / "v.mp4", 2, 1.1)
 
 
 def _broken(name: str, edit: Callable[[bytearray], object], **kwargs: object) -> Callable[[Path], Path]:
+    """Return a ``Case.make`` that encodes a video and then damages its bytes with ``edit``."""
     return lambda folder: damaged(write(folder / name, **kwargs), edit)  # type: ignore[arg-type]
 
 
 _FASTSTART = {"movflags": "faststart"}
-_PIECES = {"movflags": "frag_keyframe+empty_moov"}
+_FRAGMENTED = {"movflags": "frag_keyframe+empty_moov"}
 _TIMES = [0, 40, 80, 200, 240, 300, 500, 540, 900, 940, 960, 1000]
-_TWELVE = lambda: moving()[:12]  # noqa: E731
-
 _EMPTY_SLOTS = [40 * (i + 3 * (i // 7)) for i in range(FRAMES)]
 
 CASES = [
@@ -166,7 +176,7 @@ CASES = [
         "ok",
         "frames as coded, none repeated or dropped; fps is the average",
         _file("v.mkv", moving()[:12], times=_TIMES),
-        truth=_TWELVE,
+        truth=lambda: moving()[:12],
         fps=11.0,
     ),
     Case(
@@ -238,7 +248,7 @@ CASES = [
         lambda folder: cover_first(write(folder / "v.mp4", before=cover)),
     ),
     Case("subtitles as first stream", "ok", "only the video is read", _file("v.mkv", before=subtitles)),
-    Case("MP4 in fragments", "ok", "as any other", _file("v.mp4", container=_PIECES)),
+    Case("MP4 in fragments", "ok", "as any other", _file("v.mp4", container=_FRAGMENTED)),
     Case(
         "name like --ü;'\"$(a):b%d{x} and a newline",
         "ok",
@@ -275,7 +285,7 @@ CASES = [
         "MP4 in fragments, cut short",
         "repaired",
         "the whole frames before the cut",
-        _broken("v.mp4", keep(0.7), container=_PIECES),
+        _broken("v.mp4", keep(0.7), container=_FRAGMENTED),
         "left out",
     ),
     Case(

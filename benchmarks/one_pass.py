@@ -35,28 +35,30 @@ class Timer:
     """Times extractions with the settings of ``small`` on one thread; networks are loaded once."""
 
     def __init__(self, folder: Path) -> None:
-        self.folder, self.recipe = folder, load_config(PROGRAM / "config.yaml").recipes["small"]
+        self.folder = folder
+        self.recipe = load_config(PROGRAM / "config.yaml").recipes["small"]
         self._networks: dict[Any, Any] = {}
 
     def seconds(self, video: Path, views: Sequence[str], **changed: Any) -> float:
-        """CPU seconds of one pass for views and pretrained models, with other values of ``DECODING``."""
-        extraction, folder = self.recipe.extraction, Path(tempfile.mkdtemp(dir=self.folder))
+        """Return the CPU seconds of one pass for these views; ``changed`` overrides decoding settings."""
+        extraction = self.recipe.extraction
+        folder = Path(tempfile.mkdtemp(dir=self.folder))
         began = time.process_time()
-        extractors = [
-            extractor_of(view, dump_settings(getattr(extraction, view)))
-            if view in VIEWS
-            else extractor_of(
-                PUBLISHED, dump_settings(PublishedSettings(model=view, **dict(extraction.published)))
-            )
-            for view in views
-        ]
-        outputs = [Output(each, folder / f"{each.view}.h5") for each in extractors]
+        extractors = []
+        for view in views:
+            if view in VIEWS:
+                extractors.append(extractor_of(view, dump_settings(getattr(extraction, view))))
+            else:
+                settings = PublishedSettings(model=view, **dict(extraction.published))
+                extractors.append(extractor_of(PUBLISHED, dump_settings(settings)))
+        outputs = [Output(extractor, folder / f"{extractor.view}.h5") for extractor in extractors]
         decoding = extraction.model_dump(include={*DECODING}) | changed
         extract({"video": video}, outputs, resources=Resources(1, "cpu"), networks=self._networks, **decoding)
         return time.process_time() - began
 
 
 def _ffmpeg_seconds(video: Path) -> float:
+    """Return the CPU seconds that FFmpeg needs to decode a video on one thread."""
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
     command = ["ffmpeg", "-nostdin", "-v", "error", "-threads", "1", "-i", str(video), "-f", "null", "-"]
     subprocess.run(command, check=True)
@@ -65,7 +67,7 @@ def _ffmpeg_seconds(video: Path) -> float:
 
 
 def _measure(width: int, height: int, frames: int, timer: Timer) -> dict[str, float]:
-    """CPU seconds for a pan across a texture with the noise of a camera, at about 0.25 bit per pixel."""
+    """Time the extraction of a pan across a texture with camera noise, at about 0.25 bit per pixel."""
     noise = np.random.default_rng(0).integers(0, 7, (height + frames, width, 3), np.uint8)
     pictures = [cv2.resize(frame, (width, height)) for frame in moving(frames, 240, 320)]
     pictures = [cv2.add(picture, noise[row : row + height]) for row, picture in enumerate(pictures)]
@@ -84,15 +86,22 @@ def main() -> None:
     parser.add_argument("--smoke", action="store_true", help="3 small frames")
     args = parser.parse_args()
     sizes = [(320, 240)] if args.smoke else [(426, 240), (854, 480), (1920, 1080)]
-    frames = 3 if args.smoke else 100 if args.quick else 400
+    if args.smoke:
+        frames = 3
+    elif args.quick:
+        frames = 100
+    else:
+        frames = 400
     with tempfile.TemporaryDirectory() as folder:
         timer = Timer(Path(folder))
-        found = {f"{width}x{height}": _measure(width, height, frames, timer) for width, height in sizes}
-    small, large = (found["{}x{}".format(*sizes[end])] for end in (0, -1))
+        by_size = {f"{width}x{height}": _measure(width, height, frames, timer) for width, height in sizes}
+    timings = list(by_size.values())
+    small = timings[0]
+    large = timings[-1]
     figures = {"ratio": large["ratio"]}
     if "ffmpeg" in large:
         figures["of_budget"] = large["one_pass"] / (small["one_pass"] + 1.2 * large["ffmpeg"])
-    print(json.dumps(found | figures))
+    print(json.dumps(by_size | figures))
 
 
 if __name__ == "__main__":

@@ -40,18 +40,22 @@ MEASURES = "frame accuracy", "F1@0.5", "frame F1"
 
 
 def _with(data: Annotated, **values: Any) -> Decoding:
+    """Return the tuned decoding with these values replaced in each set of mutually exclusive classes."""
     decoding = decoding_of(data)
-    exclusive = [own.model_copy(update=values) for own in decoding.exclusive]
+    exclusive = [group.model_copy(update=values) for group in decoding.exclusive]
     return decoding.model_copy(update={"exclusive": exclusive})
 
 
 def _tuned_with(data: Annotated, **values: Any) -> Decoding:
+    """Return the decoding that is tuned while these constants are replaced."""
     with patch.multiple(constants, **values):
         return decoding_of(data)
 
 
 def _without_stillness(data: Annotated) -> Decoding:
-    decoding, anywhere = decoding_of(data), {"stillest": [UNVISITED for _ in data.classes]}
+    """Return the tuned decoding with its stillness rule turned off."""
+    decoding = decoding_of(data)
+    anywhere = {"stillest": [UNVISITED for _ in data.classes]}
     return decoding.model_copy(update={"stillness": decoding.stillness.model_copy(update=anywhere)})
 
 
@@ -65,7 +69,10 @@ OF_DECODING: dict[str, Callable[[Annotated], Decoding]] = {
 }
 #: what turns each part of the regressions off
 OF_FITTING: dict[str, tuple[Any, dict[str, Any]]] = {
-    "alone": (fit, {"readers_of": lambda views: [own for own in readers_of(views) if own.prior == 1]}),
+    "alone": (
+        fit,
+        {"readers_of": lambda views: [reader for reader in readers_of(views) if reader.prior == 1]},
+    ),
     "invariant": (fit, {"invariant_views": lambda _: []}),
     "pooling": (constants, {"POOLED": 1, "POOLED_ALONE": 1}),
     "stacking": (constants, {"PRIOR_EVENTS": 1e9}),
@@ -76,23 +83,26 @@ OF_FITTING: dict[str, tuple[Any, dict[str, Any]]] = {
 
 
 class Folds:
-    """The timelines of the folds by their classifiers, and the :data:`MEASURES` of these in per cent."""
+    """Predicts each fold with a classifier of the other folds; ``figures`` has :data:`MEASURES` in %."""
 
     def __init__(self, held_out: HeldOut, learn: Callable[[Annotated], StepClassifier]) -> None:
         self.held_out = held_out
-        self._predictions = [predict(own, learn(others)) for others, own in held_out.pairs()]
+        self._predictions = [predict(tested, learn(training)) for training, tested in held_out.pairs()]
         self.figures = self._measured(self._predictions)
 
     @classmethod
     def fitted(cls, held_out: HeldOut, effort: Effort) -> "Folds":
-        """As the report's are."""
+        """Fit and predict the folds in the same way as the report does."""
         return cls(held_out, lambda others: fit.fit(others, held_out.projections, effort))
 
     def with_decoding(self, decoding: Callable[[Annotated], Decoding]) -> np.ndarray:
-        """The figures of the same scores, decoded in another way."""
-        both = zip(self.held_out.pairs(), self._predictions, strict=True)
+        """Return the figures of the same scores, decoded in another way."""
+        folds = zip(self.held_out.pairs(), self._predictions, strict=True)
         return self._measured(
-            [p._replace(events=decoding(others).events(p.curve)) for (others, _), p in both]
+            [
+                prediction._replace(events=decoding(training).events(prediction.curve))
+                for (training, _), prediction in folds
+            ]
         )
 
     def _measured(self, predictions: Sequence[Prediction]) -> np.ndarray:
@@ -104,7 +114,7 @@ class Folds:
 def gains(
     results: Path, is_wanted: Callable[[str], bool], effort: Effort
 ) -> Iterator[tuple[str, np.ndarray]]:
-    """The figures of ``all``, and then what each part adds to them."""
+    """Yield the figures of the complete classifier as ``all``, and then what each part and view adds."""
     rows = [row for row in read_events(results / "events.csv") if row.split != TEST]
     files = sorted((results / "instants").glob("*.npz"), key=lambda file: (file.stem != PHOTOGRAPH, file))
     features = {file.stem: StepFeatures.read(file) for file in files if file.stem != SPARSE_SILHOUETTE}
@@ -121,7 +131,7 @@ def gains(
                 without = Folds.fitted(held_out, effort)
             yield name, complete(effort).figures - without.figures
     for view in filter(is_wanted, features):
-        if others := {name: own for name, own in features.items() if name != view}:
+        if others := {name: stored for name, stored in features.items() if name != view}:
             yield view, complete(effort).figures - Folds.fitted(HeldOut.of(rows, others), effort).figures
 
 
@@ -132,7 +142,8 @@ def main(argv: Sequence[str] | None = None) -> None:
     parser.add_argument("--seeds", type=int, default=3)
     parser.add_argument("--only", nargs="+", metavar="NAME", help="parts and views")
     parser.add_argument("--full", action="store_true", help="fit all as the model is: four times the time")
-    args, means = parser.parse_args(argv), {}
+    args = parser.parse_args(argv)
+    means = {}
     effort = FULL if args.full else PROBE
     for results in args.results:
         runs = defaultdict(list)
@@ -141,12 +152,14 @@ def main(argv: Sequence[str] | None = None) -> None:
                 for name, figures in gains(results, lambda name: name in (args.only or [name]), effort):
                     runs[name].append(figures)
         table = [[str(results), *MEASURES]]
-        for name, own in runs.items():
+        for name, per_seed in runs.items():
             table.append(
-                [name, *(f"{x.mean():.1f} ({x.min():.1f} to {x.max():.1f})" for x in np.transpose(own))]
+                [name, *(f"{x.mean():.1f} ({x.min():.1f} to {x.max():.1f})" for x in np.transpose(per_seed))]
             )
         print(aligned(table), end="\n\n", flush=True)
-        means[str(results)] = {name: np.mean(own, 0).round(2).tolist() for name, own in runs.items()}
+        means[str(results)] = {
+            name: np.mean(per_seed, 0).round(2).tolist() for name, per_seed in runs.items()
+        }
     print(json.dumps({"measures": MEASURES, "gains": means}))
 
 

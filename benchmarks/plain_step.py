@@ -12,6 +12,8 @@ from torch import Tensor, nn
 
 
 class Block(nn.Module):
+    """A residual block whose convolutions span time only if ``temporal`` is set."""
+
     def __init__(self, inputs: int, outputs: int, stride: int, temporal: bool, final_relu: bool) -> None:
         super().__init__()
         kernel, padding = ((3, 3, 3), (1, 1, 1)) if temporal else ((1, 3, 3), (0, 1, 1))
@@ -56,16 +58,20 @@ class View(nn.Module):
         )
 
     def encode(self, x_BNCKHW: Tensor) -> Tensor:
+        """Return the L2-normalised features of all blocks, (B, N, D, S, S)."""
         x = F.relu(self.norm(self.conv(x_BNCKHW.flatten(0, 1))))
         x = self.blocks(F.max_pool3d(x, (1, 3, 3), (1, 2, 2), (0, 1, 1)))
         return F.normalize(x.mean(2), dim=1).unflatten(0, x_BNCKHW.shape[:2])
 
     def gru(self, x: Tensor, h: Tensor) -> Tensor:
+        """Return the state after one step of the convolutional GRU."""
         xh = torch.cat([x, h], 1)
-        update, reset = torch.sigmoid(self.update(xh)), torch.sigmoid(self.reset(xh))
+        update = torch.sigmoid(self.update(xh))
+        reset = torch.sigmoid(self.reset(xh))
         return (1 - update) * h + update * torch.tanh(self.candidate(torch.cat([x, reset * h], 1)))
 
     def forward(self, x_BNCKHW: Tensor, predicted: int) -> tuple[Tensor, Tensor]:
+        """Return the features of all blocks, and the predictions of the last ``predicted`` blocks."""
         z = self.encode(x_BNCKHW)
         state = torch.zeros_like(z[:, 0])
         for block in range(z.shape[1] - predicted):
@@ -79,7 +85,7 @@ class View(nn.Module):
 
 
 def loss_of(outputs: dict[str, tuple[Tensor, Tensor]], temperature: float, weight: float) -> Tensor:
-    """L_cpc of every view, and weight times (L_sync + L_sim) of every pair."""
+    """Sum L_cpc over the views and ``weight`` * (L_sync + L_sim) over the pairs of views."""
     total = torch.zeros(())
     for z, p in outputs.values():
         rows = p.permute(0, 1, 3, 4, 2).flatten(0, 3)
@@ -87,7 +93,8 @@ def loss_of(outputs: dict[str, tuple[Tensor, Tensor]], temperature: float, weigh
         scores = rows @ candidates.t() / temperature
         total = total + F.cross_entropy(scores, torch.arange(len(rows)))
     for a, b in combinations(outputs, 2):
-        ha, hb = instances(outputs[a][0]), instances(outputs[b][0])
+        ha = instances(outputs[a][0])
+        hb = instances(outputs[b][0])
         total = total + weight * ((ha @ ha.t()) - (hb @ hb.t())).abs().mean()
         cosine = ha @ hb.t()
         same = torch.eye(len(ha), dtype=torch.bool)
@@ -97,6 +104,7 @@ def loss_of(outputs: dict[str, tuple[Tensor, Tensor]], temperature: float, weigh
 
 
 def instances(z_BNDSS: Tensor) -> Tensor:
+    """Pool each block's feature map into an L2-normalised vector, (B * N, D)."""
     z = z_BNDSS.flatten(0, 1)
     if z.shape[-1] == 4:
         z = F.max_pool2d(z, 2)
@@ -104,7 +112,7 @@ def instances(z_BNDSS: Tensor) -> Tensor:
 
 
 def copy_weights(source: nn.Module, target: nn.Module) -> None:
-    """Both list their parameters in the same order."""
+    """Copy the weights between two networks that list their parameters in the same order."""
     with torch.no_grad():
         for ours, plain in zip(source.parameters(), target.parameters(), strict=True):
             plain.copy_(ours.reshape(plain.shape))

@@ -31,8 +31,11 @@ from cocon.config.load import stacked
 
 REPOSITORY = Path(__file__).parent.parent
 NAME = "kinetics400"
-#: clips that can still be had, and classes; clips per class for validation
-CLIPS, CLASSES, VALIDATION = 240_000, 400, 50
+#: clips that can still be downloaded
+CLIPS = 240_000
+CLASSES = 400
+#: validation clips per class
+VALIDATION = 50
 OTHER_SHARDS = (100, 200, 800, 1200)
 
 
@@ -47,33 +50,33 @@ class Plan:
 
 
 def write_data_set(folder: Path, classes: int) -> int:
-    """The official tables, and an empty file for every clip; returns the number of clips."""
-    of_class = CLIPS // CLASSES
-    for name, first, last in (("train", VALIDATION, of_class), ("val", 0, VALIDATION)):
+    """Write tables in the official format and an empty file for every clip; return the number of clips."""
+    clips_per_class = CLIPS // CLASSES
+    for name, first, last in (("train", VALIDATION, clips_per_class), ("val", 0, VALIDATION)):
         rows = []
         for label in (f"action number {n}" for n in range(classes)):
-            below = folder / "videos" / name / label.replace(" ", "_")
-            below.mkdir(parents=True)
+            class_folder = folder / "videos" / name / label.replace(" ", "_")
+            class_folder.mkdir(parents=True)
             for n in range(first, last):
                 clip = f"{label[14:]:-<4}{n:07}"
-                os.close(os.open(below / f"{clip}_000010_000020.mp4", os.O_CREAT | os.O_WRONLY))
+                os.close(os.open(class_folder / f"{clip}_000010_000020.mp4", os.O_CREAT | os.O_WRONLY))
                 rows.append((label, clip, 10, 20, name))
         with (folder / f"{name}.csv").open("w", newline="") as handle:
             writer = csv.writer(handle)
             writer.writerow(("label", "youtube_id", "time_start", "time_end", "split"))
             writer.writerows(rows)
-    return classes * of_class
+    return classes * clips_per_class
 
 
 def shipped() -> dict[str, Any]:
-    """The shipped configuration, with what it includes."""
+    """Return the shipped configuration, with what it includes."""
     document, _ = stacked([REPOSITORY / "config.yaml"])
     del document["include"]
     return document
 
 
 def write_config(folder: Path, shards: int) -> None:
-    """The shipped configuration, with Kinetics-400 in the folder, all views and this many shards."""
+    """Write the shipped configuration with Kinetics-400 in the folder, all views and this many shards."""
     config = shipped()
     changes = {"videos": "videos", "lists": ".", "views": config["views"], "shards": shards}
     config["datasets"][NAME] |= changes
@@ -81,7 +84,7 @@ def write_config(folder: Path, shards: int) -> None:
 
 
 def plan(folder: Path, shards: int, target: str = f"eval_{NAME}") -> Plan:
-    """One dry run; by default of everything."""
+    """Measure one dry run of a target, by default the whole evaluation."""
     write_config(folder, shards)
     command = [sys.executable, "-m", "snakemake", "--snakefile", str(REPOSITORY / "Snakefile")]
     command += ["--directory", str(folder), "--cores", "2", "--nocolor", "--dry-run", target]
@@ -100,6 +103,7 @@ def plan(folder: Path, shards: int, target: str = f"eval_{NAME}") -> Plan:
 
 
 def median(plans: Iterable[Plan]) -> dict[str, float]:
+    """Return the median times and the largest peak memory of several dry runs."""
     plans = list(plans)
     return {
         "jobs": plans[0].jobs,
@@ -116,16 +120,16 @@ def main() -> None:
     parser.add_argument("--quick", action="store_true", help="without other numbers of shards, under 50 s")
     parser.add_argument("--smoke", action="store_true", help="the smallest size, to see that it runs")
     options = parser.parse_args()
-    usual = int(shipped()["datasets"][NAME]["shards"])  # values are read as text
-    usual = min(usual, 2) if options.smoke else usual
+    default_shards = int(shipped()["datasets"][NAME]["shards"])  # values are read as text
+    default_shards = min(default_shards, 2) if options.smoke else default_shards
     quick = options.quick or options.smoke
-    numbers = [usual] if quick else sorted({usual, *OTHER_SHARDS})
+    shard_counts = [default_shards] if quick else sorted({default_shards, *OTHER_SHARDS})
     curve = {}
     with tempfile.TemporaryDirectory() as name:
         clips = write_data_set(Path(name), 2 if options.smoke else CLASSES)
         if not options.smoke:
-            plan(Path(name), 1, "export_demo")  # whatever happens once
-        for shards in numbers:
+            plan(Path(name), 1, "export_demo")  # a warm-up, so that one-time costs are not measured
+        for shards in shard_counts:
             curve[shards] = median(plan(Path(name), shards) for _ in range(1 if quick else 3))
             print(
                 f"{shards:5} shards of {clips // shards:4} clips: "
@@ -134,9 +138,14 @@ def main() -> None:
             )
     with tempfile.TemporaryDirectory() as name:
         write_data_set(Path(name), 2)
-        alone = round(plan(Path(name), usual).cpu_seconds / curve[usual]["cpu_seconds"], 2)
-    others = {"jobs_alone": alone, "clips": clips, "shards": usual, "load": round(os.getloadavg()[0], 2)}
-    print(json.dumps({**curve[usual], **others, "curve": curve}))
+        alone = round(plan(Path(name), default_shards).cpu_seconds / curve[default_shards]["cpu_seconds"], 2)
+    others = {
+        "jobs_alone": alone,
+        "clips": clips,
+        "shards": default_shards,
+        "load": round(os.getloadavg()[0], 2),
+    }
+    print(json.dumps({**curve[default_shards], **others, "curve": curve}))
 
 
 if __name__ == "__main__":

@@ -32,6 +32,7 @@ from view_extractors.published.int8 import int8_encoder
 
 
 def _best(function: Callable[[], Any], repeats: int) -> tuple[float, Any]:
+    """Return the CPU seconds of the fastest call, and the result of the last."""
     seconds = []
     for _ in range(repeats):
         began = time.process_time()
@@ -41,7 +42,7 @@ def _best(function: Callable[[], Any], repeats: int) -> tuple[float, Any]:
 
 
 def _model(source: str, repeats: int) -> dict[str, float]:
-    """CPU seconds per forward pass, and the mean cosine of the vectors, on a pan across a photograph."""
+    """Compare our encoder with transformers on a pan across a photograph: CPU seconds and mean cosine."""
     import torch
     from sklearn.datasets import load_sample_image
 
@@ -49,7 +50,9 @@ def _model(source: str, repeats: int) -> dict[str, float]:
 
     torch.set_num_threads(1)
     files = model_files(source)
-    inputs, model, photo = Inputs.of(files), load_model(files), load_sample_image("china.jpg")
+    inputs = Inputs.of(files)
+    model = load_model(files)
+    photo = load_sample_image("china.jpg")
     frames = [cv2.resize(photo[:, 20 * step :][:, :480], inputs.size) for step in range(inputs.frames)]
     x_TCHW = inputs.normalised(frames)
 
@@ -60,13 +63,13 @@ def _model(source: str, repeats: int) -> dict[str, float]:
         return torch.cat([hidden[:, 0], hidden[:, 1:].mean(1)], 1).numpy()
 
     theirs, expected = _best(plain, repeats)
-    ours, found = _best(partial(int8_encoder(files, inputs, 1), x_TCHW), repeats)
-    cosine = float((unit_rows(found) * unit_rows(expected)).sum(1).mean())
+    ours, actual = _best(partial(int8_encoder(files, inputs, 1), x_TCHW), repeats)
+    cosine = float((unit_rows(actual) * unit_rows(expected)).sum(1).mean())
     return {"transformers": theirs, "ours": ours, "ratio": theirs / ours, "cosine": cosine}
 
 
 def _ranking(windows: int, width: int) -> float:
-    """CPU seconds to find the best 10 of so many windows."""
+    """Return the CPU seconds needed to find the nearest 10 among this many windows."""
     vectors = np.random.default_rng(0).random((windows, width), np.float32)
     times = np.arange(windows)[:, None] * 1.2 + [0, 2.4]
     index = Index(["video"], np.zeros(windows, int), times, np.zeros(windows, bool), vectors)
@@ -74,10 +77,14 @@ def _ranking(windows: int, width: int) -> float:
 
 
 def _folds(results: Path) -> dict[str, dict[str, float]]:
-    """Accuracy (%) with each group of the training videos held out in turn: of the stored features, and with
-    the pretrained models in float32."""
-    config, videos = read_config(results / "model"), read_manifest(results / "manifest.csv")
-    split, groups = labelled_split(videos, splits_of(videos)[0]), {video.id: video.group for video in videos}
+    """Compare the accuracy (%) of the stored features with that of the pretrained models in float32.
+
+    Each group of the training videos is held out in turn.
+    """
+    config = read_config(results / "model")
+    videos = read_manifest(results / "manifest.csv")
+    split = labelled_split(videos, splits_of(videos)[0])
+    groups = {video.id: video.group for video in videos}
     stored = {
         view: read_features(results / "features" / config.pretraining / f"{view}.h5") for view in config.views
     }
@@ -96,9 +103,8 @@ def _folds(results: Path) -> dict[str, dict[str, float]]:
 
     def accuracy(features: dict[str, Features]) -> float:
         fitted = fit_classifier(features, split.train, len(split.classes), groups, "weighted", {}, Linear())
-        return round(
-            100 * float(np.mean([p_C.argmax() == split.train[v] for v, p_C in fitted.held_out.items()])), 1
-        )
+        correct = [p_C.argmax() == split.train[video_id] for video_id, p_C in fitted.held_out.items()]
+        return round(100 * float(np.mean(correct)), 1)
 
     return {
         name: {view: accuracy({view: features[view]}) for view in exact} | {"all views": accuracy(features)}

@@ -49,13 +49,14 @@ Jpegs = dict[str, dict[str, list[list[bytes]]]]
 
 
 def sources(options: argparse.Namespace, scratch: Path) -> dict[str, Path]:
-    """Real clips that are long enough; where there are none, one that is rendered into ``scratch``."""
+    """Return real clips that are long enough or, if there are none, one rendered into ``scratch``."""
     if options.smoke:
         return {"0": write_sample(scratch / "rendered.mkv", int(CLIP[-1]) + 2, (48, 64), "libx264")}
-    folder, quick = options.videos, options.quick
+    folder = options.videos
+    quick = options.quick
     default = Path(os.environ.get("COCON_SHARED_DATA", "../shared/data"), "clips", "ucf101")
-    found = sorted(path for path in Path(folder or default).glob("**/*") if path.suffix in (".avi", ".mp4"))
-    long_enough = [path for path in found if frames_of(path) > CLIP[-1]]
+    paths = sorted(path for path in Path(folder or default).glob("**/*") if path.suffix in (".avi", ".mp4"))
+    long_enough = [path for path in paths if frames_of(path) > CLIP[-1]]
     chosen = long_enough[: 3 if quick else None]
     chosen = chosen or [write_sample(scratch / "rendered.mkv", 160, (240, 320), "libx264")]
     return {str(number): path for number, path in enumerate(chosen)}
@@ -66,6 +67,7 @@ def frames_of(path: Path) -> int:
 
 
 def write_shards(videos: dict[str, Path], folder: Path, smoke: bool) -> dict[str, Shard]:
+    """Extract the four views of the videos, and return the shard of each."""
     movenet = {"movenet": {"frame_long_side": 32}} if smoke else {}
     settings = {
         "rgb": RgbExtraction(),
@@ -83,13 +85,13 @@ def write_shards(videos: dict[str, Path], folder: Path, smoke: bool) -> dict[str
 
 
 def as_jpegs(shards: dict[str, Shard]) -> Jpegs:
-    """The same content in the formats that are common in the field."""
+    """Convert the content of the shards to JPEGs, as is common in the field."""
     jpegs: Jpegs = {view: {} for view in CHANNELS}
     for video_id, info in shards["rgb"].videos.items():
-        every = range(info.frames)
-        jpegs["rgb"][video_id] = [[data] for data in shards["rgb"].stored(video_id, every)]
+        all_frames = range(info.frames)
+        jpegs["rgb"][video_id] = [[data] for data in shards["rgb"].stored(video_id, all_frames)]
         for view in ("flow", "mask", "pose"):
-            frames_THWC = shards[view].read(video_id, every)
+            frames_THWC = shards[view].read(video_id, all_frames)
             planes = [
                 [frame[..., :1], frame[..., 1:]] if view == "flow" else [frame] for frame in frames_THWC
             ]
@@ -98,13 +100,15 @@ def as_jpegs(shards: dict[str, Shard]) -> Jpegs:
 
 
 def decoded(view: str, frames: Sequence[Sequence[bytes | np.ndarray]]) -> np.ndarray:
-    """The frames of a clip in one array; rgb (T, H, W, 3), others (T, C H, W), whatever is fastest."""
+    """Decode the JPEGs of a clip and stack them, without spending time on rearranging channels."""
     flag = cv2.IMREAD_COLOR_RGB if view == "rgb" else cv2.IMREAD_GRAYSCALE
     pictures = [cv2.imdecode(np.frombuffer(data, np.uint8), flag) for frame in frames for data in frame]
     return np.stack(pictures)
 
 
 class Folder:
+    """Stores every JPEG in a file of its own."""
+
     def __init__(self, path: Path, jpegs: Jpegs) -> None:
         self.path = path
         for view, videos in jpegs.items():
@@ -129,6 +133,8 @@ class Folder:
 
 
 class Lmdb:
+    """Stores one LMDB value per video and view: the number of JPEGs, their offsets, and their bytes."""
+
     def __init__(self, path: Path, jpegs: Jpegs) -> None:
         self.path = path
         with lmdb.open(str(path), map_size=1 << 34) as environment, environment.begin(write=True) as writing:
@@ -156,6 +162,8 @@ class Lmdb:
 
 
 class VariableLength:
+    """Stores one HDF5 data set per video and view, with a variable-length row per JPEG."""
+
     def __init__(self, path: Path, jpegs: Jpegs) -> None:
         self.path = path
         with h5py.File(path, "w") as file:
@@ -172,7 +180,9 @@ class VariableLength:
     def read(self, video_id: str, indices: Sequence[int]) -> list[np.ndarray]:
         self._file = self._file or h5py.File(self.path)
         clip = []
-        begin, end, step = indices[0], indices[-1] + 1, indices[1] - indices[0]
+        begin = indices[0]
+        end = indices[-1] + 1
+        step = indices[1] - indices[0]
         for view in CHANNELS:
             data_set = self._file[f"{view}/{video_id}"]
             if view == "flow":
@@ -190,11 +200,12 @@ Reader = Callable[[str, Sequence[int]], list[np.ndarray]]
 
 
 def all_views(shards: Collection[Shard]) -> Reader:
+    """Return a reader that reads a clip from each of the shards."""
     return lambda video_id, indices: [shard.read(video_id, indices) for shard in shards]
 
 
 def times(readers: dict[str, Reader], lengths: dict[str, int], clips: int, seed: int) -> dict[str, float]:
-    """Median CPU seconds per clip and reader; the readers take turns with every clip."""
+    """Return median CPU seconds per clip and reader; the readers take turns with every clip."""
     cv2.setNumThreads(1)
     rng = np.random.default_rng(seed)
     taken: dict[str, list[float]] = {name: [] for name in readers}
@@ -212,7 +223,7 @@ def times(readers: dict[str, Reader], lengths: dict[str, int], clips: int, seed:
 def clips_per_second(
     readers: dict[str, Reader], lengths: dict[str, int], clips: int, workers: int
 ) -> dict[str, float]:
-    """Of all workers together."""
+    """Return the clips per CPU second of each reader, summed over the worker processes."""
     context = multiprocessing.get_context("fork")
     results: multiprocessing.Queue[dict[str, float]] = context.Queue()
 
@@ -222,14 +233,14 @@ def clips_per_second(
     processes = [context.Process(target=work, args=(seed,)) for seed in range(workers)]
     for process in processes:
         process.start()
-    found = [results.get() for _ in processes]
+    worker_times = [results.get() for _ in processes]
     for process in processes:
         process.join()
-    return {name: sum(1 / result[name] for result in found) for name in readers}
+    return {name: sum(1 / result[name] for result in worker_times) for name in readers}
 
 
 def size_of(*paths: Path) -> int:
-    """Bytes on disk, with what the file system adds to small files."""
+    """Return the bytes on disk, including what the file system adds to small files."""
     files = [file for path in paths for file in (path.rglob("*") if path.is_dir() else [path])]
     return sum(file.stat().st_blocks * 512 for file in files if file.is_file())
 
@@ -242,6 +253,12 @@ def main() -> None:
     parser.add_argument("--smoke", action="store_true", help="the smallest size, to see that it runs")
     parser.add_argument("--videos", type=Path, help="folder of videos (default: the real clips, or rendered)")
     options = parser.parse_args()
+    if options.smoke:
+        clips = 1
+    elif options.quick:
+        clips = 25
+    else:
+        clips = 200
     keep_freed_memory()
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
@@ -259,7 +276,6 @@ def main() -> None:
         frames = sum(video.frames for video in shards["rgb"].videos.values())
         sizes = {"shards": size_of(*(shard.path for shard in shards.values()))}
         sizes |= {name: size_of(path) for name, (_, path) in others.items()}
-        clips = 1 if options.smoke else 25 if options.quick else 200
         speeds = {n: clips_per_second(readers, lengths, clips, n) for n in (1, 2)}
         views = view_milliseconds(shards, jpegs, lengths, clips)
         checks = cost_of_checks(shards, lengths, 2 * clips)
@@ -284,17 +300,19 @@ class WithCrc32(Unchecked):
 
 
 def cost_of_checks(shards: dict[str, Shard], lengths: dict[str, int], clips: int) -> dict[str, float]:
-    """By checksum: the part by which it lengthens the reading of all four views."""
+    """Return the fraction by which each kind of checksum lengthens the reading of all four views."""
     kinds = {"none": Unchecked, "xxh64": Shard, "crc32": WithCrc32}
-    readers = {name: all_views([kind(each.path) for each in shards.values()]) for name, kind in kinds.items()}
-    found = times(readers, lengths, clips, 5)
-    return {name: found[name] / found["none"] - 1 for name in ("xxh64", "crc32")}
+    readers = {
+        name: all_views([kind(shard.path) for shard in shards.values()]) for name, kind in kinds.items()
+    }
+    seconds = times(readers, lengths, clips, 5)
+    return {name: seconds[name] / seconds["none"] - 1 for name in ("xxh64", "crc32")}
 
 
 def view_milliseconds(
     shards: dict[str, Shard], jpegs: Jpegs, lengths: dict[str, int], clips: int
 ) -> dict[str, float]:
-    """CPU time per clip of every view alone, from shards and from JPEGs in memory."""
+    """Return the CPU milliseconds per clip of each view alone, from shards and from JPEGs in memory."""
     readers: dict[str, Reader] = {}
     for name in shards:
         readers[f"{name}, shard"] = lambda video_id, indices, name=name: [
@@ -315,16 +333,17 @@ def report(
     others: list[str],
     clips: int,
 ) -> None:
+    """Print the tables, and then all figures as one JSON object."""
     for name, milliseconds in views.items():
         print(f"{name:<24} {milliseconds:7.2f} ms per clip")
     for name, size in sizes.items():
-        row = "  ".join(f"{speed[name]:7.1f} clips/s with {n}" for n, speed in speeds.items())
+        row = "  ".join(f"{speed[name]:7.1f} clips/s with {workers}" for workers, speed in speeds.items())
         print(f"{name:<24} {row} {size:9.0f} bytes a frame")
-    best = {n: max(speed[name] for name in others) for n, speed in speeds.items()}
-    ratios = {n: speed["shards"] / best[n] for n, speed in speeds.items()}
+    best = {workers: max(speed[name] for name in others) for workers, speed in speeds.items()}
+    ratios = {workers: speed["shards"] / best[workers] for workers, speed in speeds.items()}
     figures = {
         name: {
-            **{f"clips_per_second_{n}": round(speed[name], 1) for n, speed in speeds.items()},
+            **{f"clips_per_second_{workers}": round(speed[name], 1) for workers, speed in speeds.items()},
             "bytes_per_frame": round(size),
         }
         for name, size in sizes.items()
@@ -333,7 +352,7 @@ def report(
         json.dumps(
             {
                 "ratio": round(min(ratios.values()), 3),
-                "ratio_by_workers": {str(n): round(ratio, 3) for n, ratio in ratios.items()},
+                "ratio_by_workers": {str(workers): round(ratio, 3) for workers, ratio in ratios.items()},
                 "checks": {name: round(part, 4) for name, part in checks.items()},
                 "clips": clips,
                 "milliseconds": {name: round(value, 2) for name, value in views.items()},

@@ -35,74 +35,90 @@ from cocon.features.steps.components import StepFeatures
 from cocon.features.steps.tracks import Track
 from cocon.inference.outputs.results import Results
 
-#: of the forest: trees, time steps that it learns from, and those of each rolling mean
-TREES, STEPS, MEANS = 60, 20_000, (1, 5, 15)
+TREES = 60
+#: most time steps that the forest learns from
+STEPS = 20_000
+#: lengths of the rolling means, in time steps
+MEANS = (1, 5, 15)
 METHODS = ("cocon", "measures_alone", "forest")
 
 
 def rolling(track: Track) -> np.ndarray:
+    """Return the forest's inputs at each time step: rolling means of the track's features."""
     x_TC = np.nan_to_num(np.hstack([*track.components.values()], dtype=np.float32))
     return np.hstack([uniform_filter1d(x_TC, steps, axis=0) for steps in MEANS])
 
 
 def forest_of_fold(training: Annotated, tested: Annotated) -> Prediction:
-    """One class per time step, by scores that are smoothed over five steps, or over three short ones."""
-    classes, times_N = len(training.classes), np.concatenate([track.times_T for track in training.watched])
+    """Fit a forest and predict one class per time step of the tested recordings.
+
+    The scores are smoothed over five steps, or over three if a step is shorter than 0.2 s.
+    """
+    classes = len(training.classes)
+    times_N = np.concatenate([track.times_T for track in training.watched])
     labels_N = np.full(len(times_N), classes)
     for number, events_E2 in enumerate(training.events):
         labels_N[holding(events_E2, times_N) >= 0] = number
-    rows = np.random.default_rng(0).permutation(np.flatnonzero(holding(training.known_K2, times_N) >= 0))[
-        :STEPS
-    ]
+    annotated_rows = np.flatnonzero(holding(training.known_K2, times_N) >= 0)
+    rows = np.random.default_rng(0).permutation(annotated_rows)[:STEPS]
     model = RandomForestClassifier(
         TREES, min_samples_leaf=3, class_weight="balanced_subsample", random_state=0
     )
     model.fit(np.concatenate([rolling(track) for track in training.watched])[rows], labels_N[rows])
-    scores, best = [], []
+    scores = []
+    best = []
     for track in tested.watched:
         p_TC = np.zeros((len(track.times_T), classes + 1))
         p_TC[:, model.classes_] = model.predict_proba(rolling(track))
         p_TC = uniform_filter1d(p_TC, 5 if tested.step >= 0.2 else 3, axis=0)
         scores.append(TrackScores(track.times_T[0], track.end, track.times_T, p_TC[:, :classes]))
         best.append(p_TC.argmax(1))
-    spans_M2 = np.concatenate([own.times_T for own in scores])[:, None] + np.array([-0.5, 0.5]) * tested.step
+    times_M = np.concatenate([track_scores.times_T for track_scores in scores])
+    spans_M2 = times_M[:, None] + np.array([-0.5, 0.5]) * tested.step
     return Prediction(
-        Curve.of(scores, 0), [merged(spans_M2[np.concatenate(best) == c]) for c in range(classes)]
+        Curve.of(scores, 0), [merged(spans_M2[np.concatenate(best) == label]) for label in range(classes)]
     )
 
 
 def forest(held_out: HeldOut) -> Prediction:
+    """Return the forest's prediction of the test set or, without one, of all folds."""
     folds = [forest_of_fold(*pair) for pair in held_out.pairs()]
     return folds[0] if held_out.has_test else joined(held_out.training, folds)
 
 
 def tables(rows: Sequence[Event], labelled: int | None, draws: int) -> Iterator[Sequence[Event]]:
-    """The table as it is, or with some groups to learn from and all others to test."""
-    for draw in range(draws if labelled else 0):
-        few = set(np.random.default_rng(draw).permutation(sorted({row.group for row in rows}))[:labelled])
-        yield [row._replace(split=TRAIN if row.group in few else TEST) for row in rows]
+    """Yield random splits with ``labelled`` training groups or, without that number, the table as it is."""
     if not labelled:
         yield rows
+        return
+    groups = sorted({row.group for row in rows})
+    for draw in range(draws):
+        training_groups = set(np.random.default_rng(draw).permutation(groups)[:labelled])
+        yield [row._replace(split=TRAIN if row.group in training_groups else TEST) for row in rows]
 
 
 def figures(method: str, rows: Sequence[Event], features: dict[str, StepFeatures]) -> dict[str, float]:
+    """Return the accuracy and the CPU seconds of one of the :data:`METHODS`."""
     if method != "cocon":
-        features = {view: own for view, own in features.items() if view.endswith(".measures")}
-    held_out, began = HeldOut.of(rows, features), time.process_time()
+        features = {view: stored for view, stored in features.items() if view.endswith(".measures")}
+    held_out = HeldOut.of(rows, features)
+    began = time.process_time()
     prediction = forest(held_out) if method == "forest" else held_out.predicted(FULL)
-    seconds, found = time.process_time() - began, measure(held_out.tested, prediction, held_out.tested.step)
+    seconds = time.process_time() - began
+    metrics = measure(held_out.tested, prediction, held_out.tested.step)
     return {
-        "frame_accuracy": found.frame_accuracy,
-        "f1": found.f1[-1],
-        "frame_f1": found.frame_f1 or 0.0,
+        "frame_accuracy": metrics.frame_accuracy,
+        "f1": metrics.f1[-1],
+        "frame_f1": metrics.frame_f1 or 0.0,
         "seconds": seconds,
     }
 
 
 def speed(results: Path, files: Path) -> dict[str, float]:
-    """Of the whole command, with its start and the reading of the files."""
+    """Time the whole ``cocon predict`` command, including its start and the reading of the files."""
     with tempfile.TemporaryDirectory() as folder:
-        output, before = Path(folder, "scores.npz"), os.times()
+        output = Path(folder, "scores.npz")
+        before = os.times()
         timed(
             "-m",
             "cocon",
@@ -116,7 +132,7 @@ def speed(results: Path, files: Path) -> dict[str, float]:
             "--output",
             output,
         )
-        seconds = sum(os.times()[2:4]) - sum(before[2:4])
+        seconds = sum(os.times()[2:4]) - sum(before[2:4])  # user and system time of child processes
         played = sum(result.over_time.span[1] for result in Results.load(output) if result.over_time)
     return {"seconds": seconds, "played": played, "ratio": played / seconds}
 
@@ -135,12 +151,13 @@ def main() -> None:
         print(json.dumps(speed(args.results, args.predict)))
         return
     features = {path.stem: StepFeatures.read(path) for path in sorted(args.results.glob("instants/*.npz"))}
-    rows, means = read_events(args.results / "events.csv"), {}
+    rows = read_events(args.results / "events.csv")
+    means = {}
     for method in args.methods:
         with threadpool_limits(1):
             draws = [figures(method, table, features) for table in tables(rows, args.labelled, args.draws)]
-        means[method] = {key: round(float(np.mean([own[key] for own in draws])), 3) for key in draws[0]}
-        print(f"{method}: frame F1", *(f"{own['frame_f1']:.2f}" for own in draws), flush=True)
+        means[method] = {key: round(float(np.mean([draw[key] for draw in draws])), 3) for key in draws[0]}
+        print(f"{method}: frame F1", *(f"{draw['frame_f1']:.2f}" for draw in draws), flush=True)
     print(json.dumps(means))
 
 

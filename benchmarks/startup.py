@@ -28,16 +28,19 @@ _SETTINGS = {
     },
     "recipes": {"small": {"pretraining": {"stage1": _TWO_STEPS, "stage2": _TWO_STEPS, "warmup_steps": 0}}},
 }
-#: on top of these: one view, which is only extracted
+#: The smoke test adds these settings: it has one view, and only extracts it.
 _SMOKE = {"views": ["rgb"]}
-_TARGET, _SMOKE_TARGETS = "eval_tiny", ("extract_tiny", "results/tiny/manifest.csv")
-_RUN, _OPTIONS = ("-m", "cocon", "run"), ("--configfile", "settings.yaml")
+_TARGET = "eval_tiny"
+_SMOKE_TARGETS = ("extract_tiny", "results/tiny/manifest.csv")
+_RUN = ("-m", "cocon", "run")
+_OPTIONS = ("--configfile", "settings.yaml")
 
 
 def seconds(folder: Path, *arguments: str, forked: bool = True) -> dict[str, float]:
-    """CPU and wall time of Python with these arguments, and of all that it starts."""
+    """Run Python with these arguments and return its CPU and wall time, including its child processes."""
     environment = os.environ | {"COCON_PRELOAD": str(int(forked))}
-    before, began = os.times(), time.perf_counter()
+    before = os.times()
+    began = time.perf_counter()
     subprocess.run(
         [sys.executable, *arguments], cwd=folder, env=environment, check=True, stdout=subprocess.DEVNULL
     )
@@ -47,7 +50,7 @@ def seconds(folder: Path, *arguments: str, forked: bool = True) -> dict[str, flo
 
 
 def write_project(folder: Path, smoke: bool = False) -> None:
-    """Videos of a second, dark and light ones, their table and the settings."""
+    """Write eight dark or light videos of one second, their table and the settings."""
     (folder / "videos").mkdir()
     rows = ["path,label,split"]
     for number in range(8):
@@ -62,28 +65,33 @@ def write_project(folder: Path, smoke: bool = False) -> None:
 
 
 def fixed_cost() -> dict[str, float]:
-    """CPU seconds of the run, and their ratio to those of importing torch."""
+    """Return the CPU seconds of a tiny run, and their ratio to those of importing torch."""
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         write_project(folder)
-        run = seconds(folder, *_RUN, _TARGET, *_OPTIONS)["cpu"]
-        torch = min(seconds(folder, "-c", "import torch")["cpu"] for _ in range(2))
-    return {"run_cpu_seconds": round(run, 1), "imports_of_torch": round(run / torch, 1)}
+        run_seconds = seconds(folder, *_RUN, _TARGET, *_OPTIONS)["cpu"]
+        import_seconds = min(seconds(folder, "-c", "import torch")["cpu"] for _ in range(2))
+    return {
+        "run_cpu_seconds": round(run_seconds, 1),
+        "imports_of_torch": round(run_seconds / import_seconds, 1),
+    }
 
 
 def run_and_round(forked: bool, smoke: bool) -> dict[str, dict[str, float]]:
-    """The seconds and jobs of a first run, and of another after one label has changed."""
-    found, targets = {}, _SMOKE_TARGETS if smoke else (_TARGET,)
+    """Return the seconds and jobs of a first run, and of another after one label has changed."""
+    figures = {}
+    targets = _SMOKE_TARGETS if smoke else (_TARGET,)
     with tempfile.TemporaryDirectory() as name:
-        folder, table = Path(name), Path(name, "table.csv")
+        folder = Path(name)
+        table = Path(name, "table.csv")
         write_project(folder, smoke)
         for step in ("first_run", "round"):
             began = time.time()
-            found[step] = seconds(folder, *_RUN, *targets, *_OPTIONS, forked=forked)
+            figures[step] = seconds(folder, *_RUN, *targets, *_OPTIONS, forked=forked)
             logs = (folder / "results").rglob("*.log")
-            found[step]["jobs"] = sum(log.stat().st_mtime > began for log in logs)
+            figures[step]["jobs"] = sum(log.stat().st_mtime > began for log in logs)
             table.write_text(table.read_text().replace("0.mp4,dark", "0.mp4,light"))
-    return found
+    return figures
 
 
 def main() -> None:
@@ -91,7 +99,8 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--smoke", action="store_true", help="only list the videos and extract one view")
     smoke = parser.parse_args().smoke
-    forked, started = run_and_round(True, smoke), run_and_round(False, smoke)
+    forked = run_and_round(True, smoke)
+    started = run_and_round(False, smoke)
     ratio = started["round"]["cpu"] / forked["round"]["cpu"]
     print(json.dumps({"ratio": round(ratio, 2), "forked": forked, "started": started}))
 

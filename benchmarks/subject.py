@@ -47,22 +47,25 @@ def clips(folder: Path, per_class: int) -> dict[str, Any]:
         video = f"{label}_{seed}.mp4"
         if not (folder / video).exists():
             Arena(_SECONDS, seed, only=events).write(folder / video)
-        rows.append({"video": video, "label": label, "split": "" if seed // len(_EVENTS) % 3 else "train"})
+        number_in_class = seed // len(_EVENTS)
+        split = "train" if number_in_class % 3 == 0 else ""
+        rows.append({"video": video, "label": label, "split": split})
     write_csv(folder / "table.csv", rows, list(rows[0]))
-    places = {"videos": str(folder), "table": str(folder / "table.csv")}
+    paths = {"videos": str(folder), "table": str(folder / "table.csv")}
     return {
         "kind": "folder",
         "recipe": "small",
         "shards": 1,
         "folds": 3,
         "pretrain_split": "common",
-        **places,
+        **paths,
     }
 
 
 def settings(section: dict[str, Any]) -> dict[str, dict[str, Any]]:
-    """By framing, the settings of a data set of that name."""
-    config, videos = load_config(PROGRAM / "config.yaml"), list_videos(FolderDataset(**section))
+    """Return the settings for each framing; its data set is named after the framing."""
+    config = load_config(PROGRAM / "config.yaml")
+    videos = list_videos(FolderDataset(**section))
     changes = {
         "whole": {"datasets": {"whole": {"views": ["rgb", "flow"]}}},
         "mask": without_persons(config, "mask", "small", videos)[1],
@@ -77,11 +80,11 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--workdir", type=Path, default=Path("results/subject"), help="where the project is")
     parser.add_argument("--per-class", type=int, default=21, help="clips of each class (default: 21)")
-    args, others = parser.parse_known_args()
+    args, run_options = parser.parse_known_args()
     figures = {}
     for name, document in settings(clips(args.workdir.absolute() / "clips", args.per_class)).items():
         (args.workdir / f"{name}.yaml").write_text(yaml.safe_dump(document))
-        command = [sys.executable, "-m", "cocon", "run", f"eval_{name}", *others]
+        command = [sys.executable, "-m", "cocon", "run", f"eval_{name}", *run_options]
         subprocess.run(command, cwd=args.workdir, stdout=sys.stderr, check=True)
         means = means_over_splits(read_summary(args.workdir / "results" / name / "summary.json").results)
         figures[name] = {mean["view"]: round(100 * mean["top1"], 1) for mean in means}

@@ -46,7 +46,7 @@ def neighbour() -> Iterator[None]:
 
 
 def seconds_of_steps(trainer: Trainer, threads: int, by_views: bool, steps: int) -> list[float]:
-    """Seconds of each step, loading included."""
+    """Return the wall-clock seconds of each step, including the loading of its batch."""
     torch.set_num_threads(threads)
     with trainer.threads() if by_views else contextlib.nullcontext():
         times = []
@@ -62,27 +62,39 @@ def main() -> None:
     parser.add_argument("--quick", action="store_true", help="fewer steps, about a minute")
     parser.add_argument("--smoke", action="store_true", help=argparse.SUPPRESS)
     options = parser.parse_args()
-    rounds, steps = (1, 1) if options.smoke else (2, 4) if options.quick else (5, 8)
-    small, cores = load_config(PROGRAM / "config.yaml").recipes["small"], available_cores()
+    if options.smoke:
+        rounds = 1
+        steps = 1
+    elif options.quick:
+        rounds = 2
+        steps = 4
+    else:
+        rounds = 5
+        steps = 8
+    small = load_config(PROGRAM / "config.yaml").recipes["small"]
+    cores = available_cores()
     batch = 2 if options.smoke else small.pretraining.stage2.batch_size
     ways = {"one thread": (1, False), "views": (cores, True), "operations": (cores, False)}
-    found: dict[tuple[str, str], list[float]] = defaultdict(list)
+    step_times: dict[tuple[str, str], list[float]] = defaultdict(list)
     with tempfile.TemporaryDirectory() as folder, world("cpu", 1):
-        clips, settings = Noise(small.clip, batch * (steps + 1)), small.pretraining.model_dump()
+        clips = Noise(small.clip, batch * (steps + 1))
+        settings = small.pretraining.model_dump()
         trainer = make_trainer(
             small.clip, batch, settings, Path(folder), clips=clips, network=small.network, preset="cmc_sync"
         )
         seconds_of_steps(trainer, 1, False, 1)
-        for load, beside in rounds * [("quiet", contextlib.nullcontext), ("busy", neighbour)]:
-            with beside():
+        for load, background in rounds * [("quiet", contextlib.nullcontext), ("busy", neighbour)]:
+            with background():
                 for name, way in ways.items():
-                    found[name, load] += seconds_of_steps(trainer, *way, steps)
+                    step_times[name, load] += seconds_of_steps(trainer, *way, steps)
     seconds = {
-        name: {load: round(median(found[name, load]), 3) for load in ("quiet", "busy")} for name in ways
+        name: {load: round(median(step_times[name, load]), 3) for load in ("quiet", "busy")} for name in ways
     }
     for name, row in seconds.items():
         print(f"{name:<11} {row['quiet']:6.3f} s a step quiet, {row['busy']:6.3f} busy", flush=True)
-    quiet, busy = (round(one / seconds["views"][load], 2) for load, one in seconds["one thread"].items())
+    quiet, busy = (
+        round(one_thread / seconds["views"][load], 2) for load, one_thread in seconds["one thread"].items()
+    )
     cost = {} if options.smoke else fixed_cost()
     print(json.dumps({"ratio": quiet, "busy_ratio": busy, "cores": cores, "seconds": seconds, **cost}))
 

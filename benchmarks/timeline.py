@@ -36,9 +36,10 @@ def join(recordings: Sequence[Path], output: Path, empty: int = 0) -> dict[Path,
     """Write recordings one after the other, each after ``empty`` times its length of its median picture.
 
     Returns:
-        When each begins, s; under ``output``, when the last ends.
+        The start of each recording in seconds, and the total duration under the key ``output``.
     """
-    starts, count = {}, 0
+    starts = {}
+    count = 0
     with open_video(recordings[0]) as first:
         rate = Fraction(first.rate).limit_denominator(1001)
     with av.open(str(output), "w") as container:
@@ -47,10 +48,10 @@ def join(recordings: Sequence[Path], output: Path, empty: int = 0) -> dict[Path,
         for path in recordings:
             with open_video(path) as video:
                 assert abs(video.rate - rate) < 0.01, f"{path} has another frame rate"
-                take = [cv2.resize(frame, SIZE, interpolation=cv2.INTER_AREA) for frame in video]
-            room = np.median(take[:: len(take) // 16 + 1], axis=0).astype(np.uint8)
-            starts[path] = float((count + empty * len(take)) / rate)
-            for frame in chain(filmed(repeat(room, empty * len(take)), 2.0, float(rate)), take):
+                frames = [cv2.resize(frame, SIZE, interpolation=cv2.INTER_AREA) for frame in video]
+            empty_room = np.median(frames[:: len(frames) // 16 + 1], axis=0).astype(np.uint8)
+            starts[path] = float((count + empty * len(frames)) / rate)
+            for frame in chain(filmed(repeat(empty_room, empty * len(frames)), 2.0, float(rate)), frames):
                 container.mux(stream.encode(av.VideoFrame.from_ndarray(frame, format="rgb24")))
                 count += 1
         container.mux(stream.encode(None))
@@ -60,7 +61,7 @@ def join(recordings: Sequence[Path], output: Path, empty: int = 0) -> dict[Path,
 def measured(
     model: Path, videos: Path, annotated: Mapping[Path, Sequence[Event]], scores: Path, *options: str
 ) -> dict[str, float]:
-    """The accuracy of the timelines, and the seconds of video per second of the command."""
+    """Return the accuracy of the timelines, and the seconds of video per second of the command."""
     command = [sys.executable, "-m", "cocon", "predict", str(videos), "--model", str(model), "--timeline"]
     began = time.perf_counter()
     subprocess.run([*command, "-q", "--output", str(scores), *options], check=True, stdout=subprocess.DEVNULL)
@@ -78,25 +79,30 @@ def measured(
 def joined_events(
     annotated: Mapping[Path, Sequence[Event]], starts: Mapping[Path, float], video: Path
 ) -> dict[Path, list[Event]]:
-    """The annotations of the video of :func:`join`, in which all time is known."""
+    """Shift the annotations to the times of the video from :func:`join`, all of which counts as annotated."""
     events = [
         event._replace(start=event.start + starts[path], end=event.end + starts[path])
-        for path, own in annotated.items()
-        for event in own
+        for path, recording_events in annotated.items()
+        for event in recording_events
     ]
     return {video.resolve(): [*events, Event("", 0.0, starts[video], NONE, "", "")]}
 
 
 def transformers_xclip(video: Path, seconds: float = 24.0) -> float:
-    """Times real time of X-CLIP as transformers runs it, on 8 frames of every 2.4 s; without loading it."""
+    """Return how many times faster than real time X-CLIP runs in transformers.
+
+    It reads 8 frames of every 2.4 s. Loading the model is not timed.
+    """
     import torch
     from transformers import AutoProcessor, XCLIPModel
 
     from cocon.files.hub import model_files
 
     folder = model_files("xclip").folder
-    model, processor = XCLIPModel.from_pretrained(folder).eval(), AutoProcessor.from_pretrained(folder)
-    began, windows = time.perf_counter(), 0
+    model = XCLIPModel.from_pretrained(folder).eval()
+    processor = AutoProcessor.from_pretrained(folder)
+    began = time.perf_counter()
+    windows = 0
     with open_video(video) as reader, torch.inference_mode():
         frames = (instant.frame for instant in reader.instants(8 / 2.4))
         while 2.4 * windows < seconds and len(window := list(islice(frames, 8))) == 8:
@@ -114,9 +120,11 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser.add_argument("--empty", action="store_true", help="also with nine tenths of an empty room")
     parser.add_argument("--alternative", action="store_true", help="also time X-CLIP in transformers")
     args = parser.parse_args(arguments)
-    annotated, rows = annotated_time(args.recordings, args.table), {}
+    annotated = annotated_time(args.recordings, args.table)
+    rows = {}
     with tempfile.TemporaryDirectory() as temporary:
-        scores, video = Path(temporary, "scores.npz"), Path(temporary, "joined.mp4")
+        scores = Path(temporary, "scores.npz")
+        video = Path(temporary, "joined.mp4")
         events = joined_events(annotated, join(list(annotated), video), video)
         rows["joined"] = measured(args.model, video, events, scores)
         rows["fast"] = measured(args.model, video, events, scores, "--fast")

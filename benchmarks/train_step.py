@@ -49,7 +49,9 @@ SWITCHES: dict[str, dict[str, Any]] = {
     "compile": {"compile": True},
 }
 PRODUCTS = ("convolution", "mm", "addmm", "bmm", "baddbmm", "linear")
-QUICK_BATCH, BATCH, SEED = 2, 4, 0
+QUICK_BATCH = 2
+BATCH = 4
+SEED = 0
 SMOKE: dict[str, Any] = {
     "blocks": 2,
     "frames_per_block": 2,
@@ -64,27 +66,25 @@ class Noise(Dataset[Clips]):
     per_video = 1
 
     def __init__(self, clip: Clip, count: int) -> None:
-        self.clip, self.count = clip, count
+        self.clip = clip
+        self.count = count
 
     def __len__(self) -> int:
         return self.count
 
     def __getitem__(self, key: tuple[int, int]) -> Clips:
-        generator = torch.Generator().manual_seed(key[1])
-        return Clips(
-            str(key[1]),
-            {
-                view: torch.randint(
-                    256, (self.clip.frames, size, size, VIEWS[view].channels), dtype=torch.uint8,
-                    generator=generator,
-                ).permute(0, 3, 1, 2)
-                for view, size in self.clip.crop.items()
-            },
-        )  # fmt: skip
+        _, number = key
+        generator = torch.Generator().manual_seed(number)
+        views = {}
+        for view, size in self.clip.crop.items():
+            shape = (self.clip.frames, size, size, VIEWS[view].channels)
+            frames_THWC = torch.randint(256, shape, dtype=torch.uint8, generator=generator)
+            views[view] = frames_THWC.permute(0, 3, 1, 2)
+        return Clips(str(number), views)
 
 
 class Plain(Augmenter):
-    """Bytes as network input, unchanged."""
+    """An augmenter that only converts bytes to network input."""
 
     def batch(
         self, views: Mapping[str, Tensor], device: torch.device, generator: torch.Generator
@@ -93,6 +93,7 @@ class Plain(Augmenter):
 
 
 def clip_of(quick: bool) -> Clip:
+    """Return the paper's clip settings, with crops of 64 px if ``quick``."""
     return Clip(crop=dict.fromkeys(VIEWS, 64)) if quick else Clip()
 
 
@@ -106,8 +107,9 @@ def make_trainer(
     network: Network = NETWORK,
     preset: str = "cocon",
 ) -> Trainer:
-    """The trainer, by default on the CPU and of random bytes."""
-    here, settings = World(device or torch.device("cpu")), Pretraining(**switches)
+    """Return a trainer of all views, by default on the CPU and with random bytes as its clips."""
+    here = World(device or torch.device("cpu"))
+    settings = Pretraining(**switches)
     context = RunContext(here, SEED, RunState(folder, {}), Reporter("benchmark", silent=True), Loggers(None))
     return Trainer(
         context,
@@ -122,7 +124,7 @@ def make_trainer(
 
 
 def plain_steps(trainer: Trainer, clip: Clip, shape: Network) -> Any:
-    """The plain step, from the weights and with the settings of the trainer."""
+    """Return a function that takes a plain step, starting from the trainer's weights and settings."""
     models = torch.nn.ModuleDict(
         {
             view: plain_step.View(VIEWS[view].channels, shape.layers, shape.width, shape.features)
@@ -147,7 +149,10 @@ def plain_steps(trainer: Trainer, clip: Clip, shape: Network) -> Any:
 
 
 def measure(variant: str, clip: Clip, batch: int, steps: int, network: Network = NETWORK) -> dict[str, Any]:
-    """In a process of its own: first loss, CPU seconds of the fastest step, peak memory in MiB, shares."""
+    """Return a variant's first loss, CPU seconds of its fastest step, peak MiB and profile.
+
+    The peak is that of the whole process, so each variant needs a process of its own.
+    """
     torch.set_num_threads(1)
     torch.set_flush_denormal(True)
     if variant != "plain":
@@ -160,12 +165,14 @@ def measure(variant: str, clip: Clip, batch: int, steps: int, network: Network =
             step = plain_steps(trainer, clip, network)
             del trainer
         else:
-            augment, trainer.augment = trainer.augment, Plain(Augmentation(), clip)
+            augment = trainer.augment
+            trainer.augment = Plain(Augmentation(), clip)
 
             def step(data: Clips) -> float:
                 return trainer.train_step([data]).read()["loss"]
 
-        losses, seconds = [], []
+        losses = []
+        seconds = []
         for _ in range(1 + steps):
             start = time.process_time()
             losses.append(step(data))
@@ -185,7 +192,7 @@ def measure(variant: str, clip: Clip, batch: int, steps: int, network: Network =
 
 
 def shares(trainer: Trainer, data: Clips) -> dict[str, float]:
-    """Shares of the CPU time of a step, augmentation included, by kind of operation."""
+    """Return the share of each kind of operation in the CPU time of a step, including augmentation."""
     with profile(activities=[ProfilerActivity.CPU]) as profiler:
         trainer.train_step([data])
     events = [(event.key, event.self_cpu_time_total) for event in profiler.key_averages()]
@@ -197,6 +204,7 @@ def shares(trainer: Trainer, data: Clips) -> dict[str, float]:
 
 
 def in_a_process(*arguments: str) -> dict[str, Any]:
+    """Run this benchmark in a new process and return the JSON object that it prints last."""
     command = [sys.executable, "-m", "benchmarks.train_step", *arguments]
     output = subprocess.run(
         command, check=True, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True
@@ -221,26 +229,29 @@ def main() -> None:
     if options.variant:
         print(json.dumps(measure(options.variant, clip_of(options.quick), clips, 1 if options.quick else 2)))
         return
-    variants = ["plain", *SWITCHES][: -1 if options.quick else None]
-    figures, share = {}, 0.0
+    variants = ["plain", *SWITCHES]
+    if options.quick:
+        variants.remove("compile")
+    figures = {}
+    share = 0.0
     for variant in variants:
-        found = in_a_process("--variant", variant, *quick)
+        result = in_a_process("--variant", variant, *quick)
         figures[variant] = {
-            "cpu_seconds": round(found["seconds"], 3),
-            "clips_per_second": round(clips / found["seconds"], 3),
-            "peak_mb": round(found["peak"]),
-            "first_loss": round(found["loss"], 3),
-            "first_step_seconds": round(found["first"], 1),
+            "cpu_seconds": round(result["seconds"], 3),
+            "clips_per_second": round(clips / result["seconds"], 3),
+            "peak_mb": round(result["peak"]),
+            "first_loss": round(result["loss"], 3),
+            "first_step_seconds": round(result["first"], 1),
         }
         print(
-            f"{variant:<17} {found['seconds']:7.2f} CPU s a step {clips / found['seconds']:6.2f} clips/s "
-            f"{found['peak']:6.0f} MiB  first loss {found['loss']:.3f}",
+            f"{variant:<17} {result['seconds']:7.2f} CPU s a step {clips / result['seconds']:6.2f} clips/s "
+            f"{result['peak']:6.0f} MiB  first loss {result['loss']:.3f}",
             flush=True,
         )
-        if found["shares"]:
-            share = found["shares"].pop("products")
+        if result["shares"]:
+            share = result["shares"].pop("products")
             print(f"  of it, augmentation included, convolutions and matrix products {share:.1%}; then")
-            print("  " + ", ".join(f"{name} {part:.1%}" for name, part in found["shares"].items()))
+            print("  " + ", ".join(f"{name} {part:.1%}" for name, part in result["shares"].items()))
     ratio = figures["plain"]["cpu_seconds"] / figures["trainer"]["cpu_seconds"]
     print(json.dumps({"ratio": round(ratio, 3), "clips": clips, "products": round(share, 3), **figures}))
 

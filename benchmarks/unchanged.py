@@ -22,8 +22,9 @@ from cocon.video import open_video
 
 
 def filmed(scenes: Iterable[np.ndarray], noise: float = 4.0, rate: float = RATE) -> Iterator[np.ndarray]:
-    """RGB frames as a cheap camera gives them: with noise (sigma, levels), 4 % of flicker, and a clock."""
-    random, grain = np.random.default_rng(0), None
+    """Yield RGB frames as from a cheap camera: with noise (sigma in grey levels), 4 % flicker and a clock."""
+    random = np.random.default_rng(0)
+    grain = None
     for number, scene in enumerate(scenes):
         height, width = scene.shape[:2]
         if grain is None:
@@ -37,6 +38,7 @@ def filmed(scenes: Iterable[np.ndarray], noise: float = 4.0, rate: float = RATE)
 
 
 def _take(options: argparse.Namespace, folder: Path) -> list[np.ndarray]:
+    """Return the frames in which something happens: from the given video, or rendered."""
     if options.smoke:
         return moving(2)
     if not options.video:
@@ -59,15 +61,22 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         take = _take(options, folder)
-        empty = [np.median(take[:: len(take) // 16 + 1], axis=0).astype(np.uint8)] * (9 * len(take) // 2)
+        empty_room = np.median(take[:: len(take) // 16 + 1], axis=0).astype(np.uint8)
+        empty = [empty_room] * (9 * len(take) // 2)
         frames = list(filmed([*empty, *take, *empty]))
         video = write(folder / "room.mp4", frames, options={"crf": "23", "g": "50"})
         timer = Timer(folder)
         timer.seconds(write(folder / "warm.mp4", frames[:2]), options.views)
-        ours, every = (timer.seconds(video, options.views, skip_unchanged=skip) for skip in (True, False))
+        skipping = timer.seconds(video, options.views, skip_unchanged=True)
+        every_frame = timer.seconds(video, options.views, skip_unchanged=False)
     length = len(frames) / RATE
-    found = {"video": length, "skipping": ours, "every_frame": every, "times_real_time": length / ours}
-    print(json.dumps(found | {"ratio": every / ours}))
+    figures = {
+        "video": length,
+        "skipping": skipping,
+        "every_frame": every_frame,
+        "times_real_time": length / skipping,
+    }
+    print(json.dumps(figures | {"ratio": every_frame / skipping}))
 
 
 if __name__ == "__main__":

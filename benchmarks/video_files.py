@@ -9,14 +9,18 @@ import av
 import cv2
 import numpy as np
 
-HEIGHT, WIDTH, FRAMES, GROUP, RATE = 96, 128, 40, 10, 25
+HEIGHT = 96
+WIDTH = 128
+FRAMES = 40
+GROUP = 10  # frames from one keyframe to the next
+RATE = 25
 
 _MATRIX = struct.Struct(">9i")
-_ONE = 1 << 16
+_ONE = 1 << 16  # 1.0 in the fixed-point format of a display matrix
 
 
 def moving(frames: int = FRAMES, height: int = HEIGHT, width: int = WIDTH) -> list[np.ndarray]:
-    """RGB frames (height, width, 3) of a window that moves over a smooth random texture."""
+    """Return RGB frames (height, width, 3) of a window that moves over a smooth random texture."""
     noise = np.random.default_rng(0).normal(size=(height, width + 2 * frames, 3)).astype(np.float32)
     smooth = cv2.normalize(cv2.GaussianBlur(noise, (0, 0), 3), None, 30, 220, cv2.NORM_MINMAX)
     wide = smooth.astype(np.uint8)
@@ -59,14 +63,15 @@ def write(
         for number, picture in enumerate(frames):
             frame = av.VideoFrame.from_ndarray(picture, format="rgb24")
             if times is not None:
-                frame.pts, frame.time_base = times[number], Fraction(1, 1000)
+                frame.pts = times[number]
+                frame.time_base = Fraction(1, 1000)
             output.mux(stream.encode(frame))
         output.mux(stream.encode(None))
     return path
 
 
 def silence(path: Path, codec: str = "pcm_s16le", covered: bool = False) -> Path:
-    """A file with sound, and a cover picture if wanted, but no video."""
+    """Write a file with silent audio and no video; ``covered`` adds a cover picture."""
     with av.open(str(path), "w") as output:
         stream = output.add_stream(codec, rate=44100, layout="mono")
         pictures = cover(output) if covered else []
@@ -83,7 +88,9 @@ def silence(path: Path, codec: str = "pcm_s16le", covered: bool = False) -> Path
 def cover(output: av.container.OutputContainer) -> list[av.Packet]:
     """Add a black JPEG as an attached picture; returns its packets."""
     stream = output.add_stream("mjpeg", rate=1)
-    stream.height, stream.width, stream.pix_fmt = 32, 32, "yuvj420p"
+    stream.height = 32
+    stream.width = 32
+    stream.pix_fmt = "yuvj420p"
     stream.disposition = av.stream.Disposition.attached_pic.value
     frame = av.VideoFrame.from_ndarray(np.zeros((32, 32, 3), np.uint8), format="rgb24")
     frame.pts = 0
@@ -94,7 +101,9 @@ def subtitles(output: av.container.OutputContainer) -> list[av.Packet]:
     """Add a stream of subtitles; returns its packets."""
     packet = av.Packet(b"words")
     packet.stream = output.add_mux_stream("subrip")
-    packet.pts, packet.dts, packet.duration = 0, 0, 400
+    packet.pts = 0
+    packet.dts = 0
+    packet.duration = 400
     packet.time_base = Fraction(1, 1000)
     return [packet]
 
@@ -103,8 +112,8 @@ def splice(path: Path, old: bytes, new: bytes, after: bytes = b"") -> Path:
     """Overwrite bytes in place, the first time that ``old`` follows ``after``."""
     assert len(old) == len(new)
     data = path.read_bytes()
-    at = data.index(old, data.index(after))
-    path.write_bytes(data[:at] + new + data[at + len(old) :])
+    offset = data.index(old, data.index(after))
+    path.write_bytes(data[:offset] + new + data[offset + len(old) :])
     return path
 
 
@@ -118,9 +127,9 @@ def turn(path: Path, a: int, b: int, c: int, d: int) -> Path:
 def start_later(path: Path, frames: int) -> Path:
     """Let the edit list of an MP4 file (time scale 12800) begin after some frames."""
     data = path.read_bytes()
-    at = data.index(b"elst") + 4 + 4 + 4 + 4  # version, count, duration
-    begin = int.from_bytes(data[at : at + 4]) + frames * 12800 // RATE
-    path.write_bytes(data[:at] + begin.to_bytes(4) + data[at + 4 :])
+    offset = data.index(b"elst") + 4 + 4 + 4 + 4  # version, count, duration
+    begin = int.from_bytes(data[offset : offset + 4]) + frames * 12800 // RATE
+    path.write_bytes(data[:offset] + begin.to_bytes(4) + data[offset + 4 :])
     return path
 
 
@@ -131,15 +140,15 @@ def copy_from(source: Path, path: Path, keyframe: int, start: float) -> Path:
     """
     with av.open(str(source)) as given, av.open(str(path), "w") as output:
         stream = given.streams.video[0]
-        copied, begin, keyframes = (
-            output.add_stream_from_template(stream),
-            round(start / stream.time_base),
-            -1,
-        )
+        copied = output.add_stream_from_template(stream)
+        begin = round(start / stream.time_base)
+        keyframes = -1
         for packet in given.demux(stream):
             keyframes += packet.is_keyframe
             if packet.dts is not None and keyframes >= keyframe:
-                packet.pts, packet.dts, packet.stream = packet.pts - begin, packet.dts - begin, copied
+                packet.pts -= begin
+                packet.dts -= begin
+                packet.stream = copied
                 output.mux(packet)
     return path
 
@@ -148,14 +157,15 @@ def cover_first(path: Path) -> Path:
     """Move the box with the cover of an MP4 file before its tracks, so that it becomes stream 0."""
     data = path.read_bytes()
     moov = data.index(b"moov") - 4
-    track, extra = data.index(b"trak", moov) - 4, data.index(b"udta", moov) - 4
+    track = data.index(b"trak", moov) - 4
+    extra = data.index(b"udta", moov) - 4
     end = moov + int.from_bytes(data[moov : moov + 4])
     path.write_bytes(data[:track] + data[extra:end] + data[track:extra] + data[end:])
     return path
 
 
 def twin(path: Path) -> Path:
-    """Where :func:`damaged` keeps the undamaged file."""
+    """Return the path at which :func:`damaged` keeps the undamaged file."""
     return path.with_name(f"whole{path.suffix}")
 
 
@@ -170,7 +180,7 @@ def damaged(path: Path, edit: Callable[[bytearray], object]) -> Path:
 
 
 def keep(fraction: float) -> Callable[[bytearray], None]:
-    """Cut off what lies behind this fraction of a file."""
+    """Return an edit for :func:`damaged` that keeps only this fraction of a file."""
 
     def edit(data: bytearray) -> None:
         del data[int(len(data) * fraction) :]
@@ -179,36 +189,36 @@ def keep(fraction: float) -> Callable[[bytearray], None]:
 
 
 def zero(begin: float, length: int) -> Callable[[bytearray], None]:
-    """Zero bytes, as an unreadable sector gives them."""
+    """Return an edit that zeroes ``length`` bytes at the fraction ``begin``, like an unreadable sector."""
 
     def edit(data: bytearray) -> None:
-        at = int(len(data) * begin)
-        data[at : at + length] = bytes(length)
+        offset = int(len(data) * begin)
+        data[offset : offset + length] = bytes(length)
 
     return edit
 
 
 def remove(begin: float, length: int) -> Callable[[bytearray], None]:
-    """Take bytes out, as a lost network packet does."""
+    """Return an edit that deletes ``length`` bytes at the fraction ``begin``, like a lost packet."""
 
     def edit(data: bytearray) -> None:
-        at = int(len(data) * begin)
-        del data[at : at + length]
+        offset = int(len(data) * begin)
+        del data[offset : offset + length]
 
     return edit
 
 
 def huge_header(path: Path, width: int, height: int) -> Path:
-    """A whole Motion-JPEG AVI whose headers promise frames of another size."""
+    """Write an intact Motion-JPEG AVI whose headers claim frames of another size."""
     write(path, moving(3), "mjpeg", "yuvj420p")
     data = bytearray(path.read_bytes())
     header = data.index(b"strf") + 12
     data[header : header + 8] = struct.pack("<ii", width, height)
     main = data.index(b"avih") + 8 + 32
     data[main : main + 8] = struct.pack("<ii", width, height)
-    at = 0
-    while (at := data.find(b"\xff\xc0", at)) >= 0:  # the frame header of each JPEG
-        data[at + 5 : at + 9] = struct.pack(">HH", height, width)
-        at += 9
+    offset = 0
+    while (offset := data.find(b"\xff\xc0", offset)) >= 0:  # the frame header of each JPEG
+        data[offset + 5 : offset + 9] = struct.pack(">HH", height, width)
+        offset += 9
     path.write_bytes(data)
     return path

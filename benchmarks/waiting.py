@@ -32,42 +32,54 @@ from cocon.video import duration, open_video
 
 
 def timed(*arguments: str | Path, folder: Path | None = None) -> float:
-    """Wall-clock seconds of Python with these arguments."""
+    """Run Python with these arguments and return the wall-clock seconds."""
     began = time.perf_counter()
     subprocess.run([sys.executable, *arguments], cwd=folder, check=True, stdout=subprocess.DEVNULL)
     return time.perf_counter() - began
 
 
 def timelines(model: Path, videos: Sequence[Path]) -> float:
+    """Return the wall-clock seconds of ``cocon predict --timeline`` on the videos."""
     return timed("-m", "cocon", "predict", *videos, "--model", model, "--timeline", "-q")
 
 
 def a_round(
     recordings: Path, table: Path, options: Sequence[str], repeats: int, folder: Path
 ) -> dict[str, float]:
+    """Time a first ``cocon run``, and further runs after the table's last row is deleted or restored."""
     copy = Path(shutil.copyfile(table, folder / "events.csv"))
     command = "-m", "cocon", "run", recordings.absolute(), "--table", copy, "-q", *options
     first = timed(*command, folder=folder)
-    rows, rounds = copy.read_bytes().rstrip().splitlines(), []
+    rows = copy.read_bytes().rstrip().splitlines()
+    rounds = []
     for number in range(repeats):
         copy.write_bytes(b"\n".join(rows if number % 2 else rows[:-1]))
         rounds.append(timed(*command, folder=folder))
-    again = float(np.median(rounds))
-    return {"seconds": again, "slowest": max(rounds), "first_run": first, "ratio": again / first}
+    median_seconds = float(np.median(rounds))
+    return {
+        "seconds": median_seconds,
+        "slowest": max(rounds),
+        "first_run": first,
+        "ratio": median_seconds / first,
+    }
 
 
 def short(model: Path, recording: Path, repeats: int, folder: Path) -> dict[str, float]:
+    """Time the timeline of a recording's first 5 s against importing torch."""
     with open_video(recording) as video:
         frames = list(islice(video, round(5 * video.rate)))
     times = [round(1000 * number / video.rate) for number in range(len(frames))]
     clip = write(folder / "short.mp4", frames, times=times, options={"crf": "23"})
     pairs = [(timelines(model, [clip]), timed("-c", "import torch")) for _ in range(repeats)]
-    seconds, torch = np.median(pairs, axis=0).tolist()
-    return {"seconds": seconds, "import_torch": torch, "ratio": seconds / torch}
+    seconds, import_seconds = np.median(pairs, axis=0).tolist()
+    return {"seconds": seconds, "import_torch": import_seconds, "ratio": seconds / import_seconds}
 
 
 def long(model: Path, recordings: Sequence[Path]) -> dict[str, float]:
-    before, seconds, after = os.times(), timelines(model, recordings), os.times()
+    """Time the timelines of whole recordings against their duration."""
+    before = os.times()
+    seconds = timelines(model, recordings)
+    after = os.times()
     cpu = after.children_user + after.children_system - before.children_user - before.children_system
     played = sum(map(duration, recordings))
     return {"seconds": seconds, "cpu_seconds": cpu, "played": played, "ratio": played / seconds}
@@ -84,7 +96,9 @@ def main(arguments: Sequence[str] | None = None) -> None:
     args, options = parser.parse_known_args(arguments)
     if args.model and options:
         parser.error(f"unrecognized arguments: {' '.join(options)}")
-    recordings, model, rows = list(islice(videos_below(args.recordings), 10)), args.model, {}
+    recordings = list(islice(videos_below(args.recordings), 10))
+    model = args.model
+    rows = {}
     with tempfile.TemporaryDirectory() as temporary:
         if args.table:
             rows["round"] = a_round(args.recordings, args.table, options, args.repeats, Path(temporary))

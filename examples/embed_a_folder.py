@@ -13,21 +13,23 @@ import numpy as np
 
 from cocon import load_encoder
 
-folder, output = Path(sys.argv[1]), Path(sys.argv[3])
+folder = Path(sys.argv[1])
+output = Path(sys.argv[3])
 encoder = load_encoder(sys.argv[2])
-found = encoder.embed(folder)
+embeddings = encoder.embed(folder)
 
-vectors = found.multi_view  # float32 (videos, D): the views side by side, each of length 1
+vectors = embeddings.multi_view  # float32 (videos, D): the views side by side, each of length 1
 if output.suffix == ".csv":
     with output.open("w", newline="") as file:
-        csv.writer(file).writerows([video, *row] for video, row in zip(found.ids, vectors, strict=True))
+        csv.writer(file).writerows([video, *row] for video, row in zip(embeddings.ids, vectors, strict=True))
 else:
-    np.savez(output, ids=found.ids, vectors=vectors)
+    np.savez(output, ids=embeddings.ids, vectors=vectors)
 
 cosines = vectors @ vectors.T / len(encoder.views)
 np.fill_diagonal(cosines, -1)  # a video is not its own neighbour
-for video, row in zip(found.ids, cosines, strict=True):
+for video, row in zip(embeddings.ids, cosines, strict=True):
     nearest = row.argsort()[::-1][: min(3, len(row) - 1)]
-    print(video, "is most like", ", ".join(f"{found.ids[i]} ({row[i]:.3f})" for i in nearest) or "no other")
-for video, reason in found.skipped.items():
+    neighbours = ", ".join(f"{embeddings.ids[i]} ({row[i]:.3f})" for i in nearest)
+    print(video, "is most like", neighbours or "no other")
+for video, reason in embeddings.skipped.items():
     print(video, "was skipped:", reason)

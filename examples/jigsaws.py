@@ -21,8 +21,9 @@ _FPS = 30
 
 
 def rows(transcription: Path) -> list[dict[str, str]]:
-    """One row per line ``first last gesture``; frames count from 1, and the last one belongs to it."""
+    """Return a row for each line ``first last gesture``; frames count from 1, and ``last`` is included."""
     trial = transcription.stem
+    lines = [line.split() for line in transcription.read_text().splitlines() if line.strip()]
     return [
         {
             "video": f"{trial}.avi",
@@ -31,7 +32,7 @@ def rows(transcription: Path) -> list[dict[str, str]]:
             "label": gesture,
             "group": trial.rpartition("_")[2][0],  # Suturing_B001 is a trial of the surgeon B
         }
-        for first, last, gesture in map(str.split, filter(str.strip, transcription.read_text().splitlines()))
+        for first, last, gesture in lines
     ]
 
 

@@ -21,21 +21,21 @@ _NAME = re.compile(r"set(?P<set>[12])_seq(?P<sequence>\d+)_.*\.(avi|mp4|mkv|mov)
 
 
 def rows(folder: Path) -> list[dict[str, str]]:
-    """One row per video of the folder, by class and name."""
-    found = []
+    """Return one row per video of the folder, sorted by class and name."""
+    table = []
     for path in sorted(folder.glob("*/*")):
         if match := _NAME.fullmatch(path.name):
-            first = match["set"] == "1"
-            found.append(
+            in_first_set = match["set"] == "1"
+            table.append(
                 {
                     "video": path.relative_to(folder).as_posix(),
                     "label": path.parent.name,
                     "group": f"set{match['set']}seq{match['sequence']}",
-                    "split_1": "train" if first else "test",
-                    "split_2": "test" if first else "train",
+                    "split_1": "train" if in_first_set else "test",
+                    "split_2": "test" if in_first_set else "train",
                 }
             )
-    return found
+    return table
 
 
 def main() -> None:

@@ -19,7 +19,7 @@ def measurements(task: Task) -> Iterator[Measurement]:
 
 
 def product(task: Task, name: str) -> Row:
-    """Square matrices."""
+    """Measure products of square matrices in the precision ``name``."""
     side = 64 if task.quick else 8192
     dtype = torch.bfloat16 if name == "bf16" else torch.float32
     a, b = (torch.randn(side, side, device=task.place).to(dtype) for _ in range(2))
@@ -34,24 +34,24 @@ def product(task: Task, name: str) -> Row:
 
 
 def copy(task: Task) -> Row:
-    """From the card's memory to the card's memory; bytes read and bytes written."""
+    """Measure copies within the card's memory, counting the bytes read and the bytes written."""
     size = 1 << (16 if task.quick else 30)
-    here, there = (torch.zeros(size, dtype=torch.uint8, device=task.place) for _ in range(2))
-    rate = _rate(task, lambda: there.copy_(here), _TOGETHER)
+    source, target = (torch.zeros(size, dtype=torch.uint8, device=task.place) for _ in range(2))
+    rate = _rate(task, lambda: target.copy_(source), _TOGETHER)
     return {"rate": _rounded(rate * 2 * size / 1e9), "unit": "GB/s"}
 
 
 def upload(task: Task) -> Row:
-    """From pinned memory of the host."""
+    """Measure copies from the host's pinned memory to the card."""
     size = 1 << (16 if task.quick else 28)
     host = torch.zeros(size, dtype=torch.uint8, pin_memory=task.place.type == "cuda")
-    there = torch.empty(size, dtype=torch.uint8, device=task.place)
-    rate = _rate(task, lambda: there.copy_(host, non_blocking=True), _TOGETHER)
+    target = torch.empty(size, dtype=torch.uint8, device=task.place)
+    rate = _rate(task, lambda: target.copy_(host, non_blocking=True), _TOGETHER)
     return {"rate": _rounded(rate * size / 1e9), "unit": "GB/s"}
 
 
 def _rate(task: Task, call: object, together: int) -> float:
-    """Calls per second."""
+    """Return the calls per second, waiting for the GPU only after every ``together`` calls."""
     assert callable(call)
 
     def several() -> None:
@@ -63,5 +63,5 @@ def _rate(task: Task, call: object, together: int) -> float:
 
 
 def _rounded(peak: float) -> float:
-    """To four digits, and so never to 0: other rates are divided by it."""
+    """Round to four significant digits, and so never to 0: other rates are divided by the result."""
     return float(f"{peak:.4g}")

@@ -28,19 +28,19 @@ from view_extractors.registry import extractor_of
 
 @dataclass(frozen=True)
 class Sort:
-    """Videos of one content: how many, frames of each, height and width in px."""
+    """A set of identical videos: their number, the frames of each, and their height and width in px."""
 
     count: int
     frames: int
     size: tuple[int, int]
 
     def tiny(self) -> Sort:
-        """For the smoke test."""
+        """Return the small set that the smoke test uses instead."""
         return Sort(2, 6, (48, 64))
 
 
 USUAL = Sort(16, 180, (240, 320))
-#: batches are of several videos
+#: videos so short that a batch spans several of them
 SHORT = Sort(128, 30, (128, 128))
 
 
@@ -48,7 +48,8 @@ def measurements(task: Task) -> Iterator[Measurement]:
     usual, short = (USUAL.tiny(), SHORT.tiny()) if task.quick else (USUAL, SHORT)
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        videos, clips = write(usual, folder / "videos"), write(short, folder / "short")
+        videos = write(usual, folder / "videos")
+        clips = write(short, folder / "short")
         for preset in ("exact", "fast"):
             name = f"extraction flow {preset}"
             yield Measurement(name, 15, partial(flow, task, usual, videos, folder, preset))
@@ -58,7 +59,7 @@ def measurements(task: Task) -> Iterator[Measurement]:
 
 
 def write(sort: Sort, folder: Path) -> dict[str, Path]:
-    """The videos, rendered."""
+    """Render the videos and return their paths by id."""
     folder.mkdir()
     first = write_sample(folder / "0.mkv", sort.frames, sort.size, "libx264")
     videos = {"0": first}
@@ -68,12 +69,13 @@ def write(sort: Sort, folder: Path) -> dict[str, Path]:
 
 
 def settings(task: Task, preset: str) -> str:
+    """Return the settings of the flow extraction as YAML."""
     side = ", short_side: 32" if task.quick else ""
     return f"{{backend: tvl1, tvl1: {{preset: {preset}}}{side}}}"
 
 
 def flow(task: Task, sort: Sort, videos: dict[str, Path], folder: Path, preset: str) -> Row:
-    """In this process, after one video that is not counted: kernels compile in it."""
+    """Measure flow extraction in this process, after one untimed video on which the kernels compile."""
     resources = Resources(available_cores(), task.device)
 
     def run(chosen: dict[str, Path], run_name: str) -> tuple[float, dict[str, float], int]:
@@ -99,7 +101,7 @@ def flow(task: Task, sort: Sort, videos: dict[str, Path], folder: Path, preset: 
 
 
 def command(task: Task, folder: Path) -> Row:
-    """``view-extractors flow`` from its start to its end."""
+    """Measure the whole command ``view-extractors flow``, including its start."""
     if task.quick:
         raise Skipped("not in the smoke test")
     arguments = ("flow", str(folder / "videos"), "--output", str(folder / "command.h5"))

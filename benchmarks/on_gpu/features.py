@@ -44,6 +44,7 @@ def network_of(task: Task, view: str) -> ViewNetwork:
 
 
 def encoded(task: Task, shards_: ShardSet, videos: int, device: torch.device, workers: int) -> Any:
+    """Return the features of the first ``videos`` videos from an untrained network."""
     clip = SMALL_CLIP if task.quick else clip_of(False)
     ids = [str(number) for number in range(videos)]
     return encode_videos(
@@ -60,18 +61,18 @@ def encoded(task: Task, shards_: ShardSet, videos: int, device: torch.device, wo
 
 
 def check(task: Task, shards_: ShardSet) -> Row:
-    """The features of a video against the CPU's, which are not in half precision."""
-    ours = encoded(task, shards_, 1, torch.device("cpu"), 0)
-    found = encoded(task, shards_, 1, task.place, 0)
-    apart = {}
+    """Compare a video's features with those of the CPU, which does not use half precision."""
+    on_cpu = encoded(task, shards_, 1, torch.device("cpu"), 0)
+    on_device = encoded(task, shards_, 1, task.place, 0)
+    errors = {}
     for name in ("encoder", "encoder_max", "context"):
-        wanted = getattr(ours, name)
-        apart[name] = float(np.abs(getattr(found, name) - wanted).mean() / np.abs(wanted).mean())
-    return {"agrees": max(apart.values()) < 0.01, **{k: float(f"{v:.2g}") for k, v in apart.items()}}
+        expected = getattr(on_cpu, name)
+        errors[name] = float(np.abs(getattr(on_device, name) - expected).mean() / np.abs(expected).mean())
+    return {"agrees": max(errors.values()) < 0.01, **{k: float(f"{v:.2g}") for k, v in errors.items()}}
 
 
 def alone(task: Task) -> Row:
-    """The network on windows that are on the device."""
+    """Measure the network alone, on windows that are already on the device."""
     clip = SMALL_CLIP if task.quick else clip_of(False)
     network = network_of(task, "rgb").to(task.place).eval()
     side = crop_size(clip, "rgb")
@@ -99,7 +100,7 @@ def alone(task: Task) -> Row:
 
 
 def of_videos(task: Task, shards_: ShardSet, videos: int) -> Row:
-    """From shards, with as many workers as there are cores, their start included."""
+    """Measure encoding from shards with a worker per spare core, including the workers' start."""
     workers = 0 if task.quick else max(1, min(available_cores() - 1, 16))
     forget_peak(task.place)
     began = time.perf_counter()

@@ -21,7 +21,7 @@ from pathlib import Path
 from benchmarks.on_gpu.rows import Measurement, Row, Task, measured
 
 _MARK = "row of benchmarks.gpu: "
-#: by name, the most important first: module and function
+#: The module and the function of each part, the most important part first.
 PARTS = {
     "card": ("card", "measurements"),
     "tvl1": ("tvl1", "measurements"),
@@ -35,16 +35,16 @@ PARTS = {
 
 
 def rows_of(name: str, task: Task) -> Iterator[tuple[str, Row]]:
-    """The rows of a part, in this process."""
+    """Measure a part in this process and yield its rows."""
     module, function = PARTS[name]
-    of_part: Callable[[Task], Iterable[Measurement]] = getattr(
+    list_measurements: Callable[[Task], Iterable[Measurement]] = getattr(
         importlib.import_module(f"benchmarks.on_gpu.{module}"), function
     )
-    yield from measured(task, name, of_part(task))
+    yield from measured(task, name, list_measurements(task))
 
 
 def in_a_process(name: str, task: Task) -> Iterator[tuple[str, Row]]:
-    """The rows of a part, from a process that is stopped when the minutes are over.
+    """Yield the rows of a part from a new process, which is stopped when the time is up.
 
     A process that fails adds a row, named after the part, with the last line of its standard error.
     """
@@ -59,10 +59,10 @@ def in_a_process(name: str, task: Task) -> Iterator[tuple[str, Row]]:
             env={**os.environ, "PYTHONPATH": path},
             start_new_session=True,
         )
-        late = threading.Event()
+        timed_out = threading.Event()
 
         def stop() -> None:
-            late.set()
+            timed_out.set()
             _kill(process)
 
         timer = threading.Timer(max(1.0, task.left()), stop)
@@ -78,11 +78,12 @@ def in_a_process(name: str, task: Task) -> Iterator[tuple[str, Row]]:
             timer.cancel()
             _kill(process)
             process.wait()
-        if late.is_set():
+        if timed_out.is_set():
             yield name, {"skipped": "the minutes are over"}
         elif status:
             messages.seek(0)
-            last = ([text.strip() for text in messages if text.strip()] or [""])[-1][:200]
+            lines = [text.strip() for text in messages if text.strip()]
+            last = lines[-1][:200] if lines else ""
             yield name, {"failed": f"exit status {status}: {last}"}
 
 

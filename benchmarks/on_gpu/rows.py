@@ -8,7 +8,8 @@ from typing import Any, NamedTuple
 
 import torch
 
-#: rate and unit; share: of the card's peak; memory_mb: peak; agrees: with the CPU; any others
+#: The usual keys are ``rate``, its ``unit``, its ``share`` of the card's peak, the peak ``memory_mb``, and
+#: whether the result ``agrees`` with the CPU's. Further keys are printed after these.
 Row = dict[str, Any]
 _COLUMNS = ("rate", "unit", "share", "memory_mb", "agrees")
 _WIDTH = 34
@@ -19,10 +20,10 @@ class Task:
     """What all parts of a run share.
 
     Attributes:
-        device: of torch; ``cpu`` with ``quick`` is the smoke test.
+        device: name of the torch device; ``cpu`` with ``quick`` is the smoke test.
         quick: whether sizes are as small as possible.
-        end: when the minutes are over, in seconds of ``time.time``.
-        peaks: of the card: TFLOP/s as ``bf16``, ``tf32``, ``fp32``; GB/s as ``copy``.
+        end: the deadline, in seconds of ``time.time``.
+        peaks: the card's peak rates: TFLOP/s as ``bf16``, ``tf32``, ``fp32``; GB/s as ``copy``.
     """
 
     device: str
@@ -35,31 +36,31 @@ class Task:
         return torch.device(self.device)
 
     def left(self) -> float:
-        """Seconds until the end."""
+        """Return the seconds until the deadline."""
         return self.end - time.time()
 
     def seconds(self, normal: float) -> float:
-        """How long to measure a rate."""
+        """Return how long to measure a rate: ``normal`` seconds, or only a moment in the smoke test."""
         return 0.05 if self.quick else normal
 
     def share(self, per_second: float, peak: str) -> float | None:
-        """Of the peak; ``per_second`` are FLOP, or bytes for ``copy``."""
+        """Return FLOP/s (bytes/s for ``copy``) as a fraction of the card's peak; None if that is unknown."""
         if not self.peaks.get(peak):
             return None
         return round(per_second / self.peaks[peak] / (1e9 if peak == "copy" else 1e12), 4)
 
 
 class Skipped(Exception):  # noqa: N818
-    """There is no row, for the reason given."""
+    """Raised by a measurement that does not apply; the message gives the reason."""
 
 
 class Measurement(NamedTuple):
-    """A row to come.
+    """A row that is still to be measured.
 
     Attributes:
-        name: of the row.
-        seconds: that it takes, about; with fewer left it is not begun.
-        work: measures it.
+        name: name of the row.
+        seconds: the expected duration; the row is skipped if less time is left.
+        work: the function that measures the row.
     """
 
     name: str
@@ -68,7 +69,11 @@ class Measurement(NamedTuple):
 
 
 def measured(task: Task, part: str, measurements: Iterable[Measurement]) -> Iterator[tuple[str, Row]]:
-    """The rows, one by one; an exception becomes the row ``failed``, in preparations that of the part."""
+    """Run the measurements one by one, and yield each name with its row.
+
+    An exception becomes a row with the key ``failed``. If it occurs while the measurements are being
+    prepared, the row is named after the part.
+    """
     rest = iter(measurements)
     while True:
         try:
@@ -95,7 +100,7 @@ def measured(task: Task, part: str, measurements: Iterable[Measurement]) -> Iter
 
 
 def reason_of(error: BaseException) -> str:
-    """An exception in one line."""
+    """Describe an exception in one line."""
     text = " ".join(str(error).split())[:200]
     return f"{type(error).__name__}: {text}"
 
@@ -113,15 +118,16 @@ def forget_peak(device: torch.device) -> None:
 
 
 def peak_mb(device: torch.device) -> float | None:
-    """Peak memory of torch's tensors, MB; None on a CPU."""
+    """Return the peak memory of torch's tensors in MB, or None on a CPU."""
     return round(torch.cuda.max_memory_allocated(device) / 1e6) if device.type == "cuda" else None
 
 
 def calls_per_second(call: Callable[[], Any], device: torch.device, seconds: float) -> float:
-    """Over all calls of so many seconds, at least two, after one that is not counted."""
+    """Return the rate of a call, over at least ``seconds`` and two calls, after one call to warm up."""
     call()
     synchronise(device)
-    began, count = time.perf_counter(), 0
+    began = time.perf_counter()
+    count = 0
     while count < 2 or time.perf_counter() - began < seconds:
         call()
         synchronise(device)
@@ -134,25 +140,26 @@ def header() -> str:
 
 
 def line(name: str, row: Row) -> str:
-    """A row as text."""
+    """Format a row as a line of the table."""
     for outcome in ("failed", "skipped"):
         if outcome in row:
             return f"{name:{_WIDTH}}{outcome}: {row[outcome]}"
     share = row.get("share")
     agrees = {True: "yes", False: "NO"}.get(row.get("agrees"), "")  # type: ignore[arg-type]
     memory = row.get("memory_mb")
+    share_text = "" if share is None else format(share, ".1%")
+    memory_text = "" if memory is None else str(memory)
     more = ", ".join(
         f"{key} {value}" for key, value in row.items() if key not in _COLUMNS and value is not None
     )
     return (
         f"{name:{_WIDTH}}{row.get('rate', '')!s:>10} {row.get('unit', ''):12}"
-        f"{'' if share is None else format(share, '.1%'):>8}{'' if memory is None else memory!s:>9}"
-        f"{agrees:>8}  {more}"
+        f"{share_text:>8}{memory_text:>9}{agrees:>8}  {more}"
     ).rstrip()
 
 
 def figures(rows: dict[str, Row]) -> dict[str, Any]:
-    """All rows in one flat object: ``<name>: <column>`` to figure, the rate under its unit."""
+    """Flatten the rows into one mapping with keys ``<name>: <column>``; a rate's column is its unit."""
     flat: dict[str, Any] = {}
     for name, row in rows.items():
         for key, value in row.items():

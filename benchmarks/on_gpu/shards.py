@@ -23,8 +23,8 @@ def write(folder: Path, videos: int, frames: int) -> dict[str, ShardSet]:
 
     Args:
         folder: gets a folder per view.
-        videos: their number.
-        frames: of each.
+        videos: number of videos.
+        frames: number of frames per video.
     """
     sample = {"0": write_sample(folder / "sample.mkv", frames, SOURCE, "libx264")}
     extractors = [Rgb(RgbExtraction()), Dis(FlowExtraction(backend="dis"))]
@@ -42,6 +42,7 @@ def write(folder: Path, videos: int, frames: int) -> dict[str, ShardSet]:
 def _write(
     folder: Path, view: str, codec: object, videos: int, size: tuple[int, int], **content: object
 ) -> None:
+    """Write the shard of one view, with the same content for every video."""
     (folder / view).mkdir()
     ids = [str(number) for number in range(videos)]
     path = folder / view / "00000.h5"
@@ -52,7 +53,7 @@ def _write(
 
 
 def _masks(frames: int) -> list[bytes]:
-    """An upright ellipse that moves."""
+    """Return encoded masks of an upright ellipse that moves."""
     y, x = np.mgrid[: _SMALL[0], : _SMALL[1]]
     middles = 50 + 20 * np.sin(np.arange(frames) / 10)
     inside = [((x - middle) / 12) ** 2 + ((y - 40) / 30) ** 2 < 1 for middle in middles]
@@ -60,7 +61,7 @@ def _masks(frames: int) -> list[bytes]:
 
 
 def _keypoints(frames: int) -> list[np.ndarray]:
-    """One person per frame."""
+    """Return the keypoints of one swaying person, (1, 17, 3) per frame."""
     place = np.random.default_rng(0).uniform(0.2, 0.8, (1, 17, 2))
     moved = [place + 0.05 * np.sin(number / 10) for number in range(frames)]
     return [np.concatenate([p, np.full((1, 17, 1), 0.9)], -1).astype(np.float32) for p in moved]

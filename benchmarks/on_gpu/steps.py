@@ -38,7 +38,7 @@ from cocon.training.trainer import Trainer
 BATCHES = (64, 16)
 SMALL = Network(layers=(1, 1, 1, 1), width=8, features=16, dropout=0.0)
 SMALL_CLIP = Clip(blocks=4, frames_per_block=2, predicted_blocks=1, crop=dict.fromkeys(VIEWS, 32))
-#: the defaults, but for one; tf32 matters where amp is off
+#: Each variant turns one default switch off; tf32 matters only where amp is off too.
 VARIANTS: dict[str, dict[str, Any]] = {
     "amp off": {"amp": "off"},
     "amp, tf32 off": {"amp": "off", "tf32": False},
@@ -54,7 +54,7 @@ def batches(task: Task) -> tuple[int, ...]:
 
 
 def measurements(task: Task) -> Iterator[Measurement]:
-    """The check and the rows from memory, without compilation."""
+    """Yield the check against the CPU and the measurements from memory, without compilation."""
     yield Measurement("step check", 15, partial(check, task))
     for clips in batches(task):
         yield Measurement(f"step {clips}", 10, partial(from_memory, task, clips, {}))
@@ -64,7 +64,7 @@ def measurements(task: Task) -> Iterator[Measurement]:
 
 
 def with_shards(task: Task) -> Iterator[Measurement]:
-    """The rows from shards, with as many workers as there are cores."""
+    """Yield the measurements that load their batches from shards."""
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
         videos = max(batches(task))
@@ -76,24 +76,25 @@ def with_shards(task: Task) -> Iterator[Measurement]:
 
 
 def compiled(task: Task) -> Iterator[Measurement]:
+    """Yield the measurements with ``torch.compile``."""
     for clips in batches(task):
         yield Measurement(f"step {clips} compile", 60, partial(from_memory, task, clips, {"compile": True}))
 
 
 def graphs(task: Task) -> Iterator[Measurement]:
-    """What a CUDA graph of the step would gain."""
+    """Yield the measurements of what a CUDA graph of the step would gain."""
     for clips in batches(task):
         yield Measurement(f"step {clips} graph", 15, partial(as_a_graph, task, clips))
 
 
 def trainer_of(task: Task, clips: int, folder: str, settings: dict[str, Any], data: Any = None) -> Trainer:
-    """A trainer on the device."""
+    """Return a trainer on the device."""
     clip, network = (SMALL_CLIP, SMALL) if task.quick else (clip_of(False), NETWORK)
     return make_trainer(clip, clips, settings, Path(folder), task.place, data, network)
 
 
 def from_memory(task: Task, clips: int, switches: dict[str, Any]) -> Row:
-    """One batch that lies in the host's memory, again and again; sent to the GPU and augmented each time."""
+    """Measure steps on one batch in host memory, which is sent to the GPU and augmented each time."""
     if task.place.type == "cpu" and switches.get("compile"):
         raise Skipped("on a GPU only")
     with tempfile.TemporaryDirectory() as folder:
@@ -103,7 +104,7 @@ def from_memory(task: Task, clips: int, switches: dict[str, Any]) -> Row:
 
 
 def from_shards(task: Task, clips: int, sets: Any, videos: int) -> Row:
-    """Batches as a training loads them, without a cache of frames."""
+    """Measure steps on batches that a worker per spare core loads from shards, without a frame cache."""
     clip = SMALL_CLIP if task.quick else clip_of(False)
     workers = 1 if task.quick else max(1, min(available_cores() - 1, 16))
     ids = [str(number) for number in range(videos)]
@@ -115,51 +116,54 @@ def from_shards(task: Task, clips: int, sets: Any, videos: int) -> Row:
 
 
 def augmentation(task: Task, clips: int) -> Row:
-    """A batch on the device, of all views, by the kernels and by operations of torch.
+    """Measure the augmentation of a batch on the device, by fused kernels and by torch operations.
 
     The share counts what has to be moved: every byte read once, and every value written once as float32.
     """
     with tempfile.TemporaryDirectory() as folder:
         trainer = trainer_of(task, clips, folder, {})
         views = {view: x.to(task.place) for view, x in next(iter(trainer.loader)).views.items()}
-        augmenter, clip = trainer.augment, trainer.clip
+        augmenter = trainer.augment
+        clip = trainer.clip
     draws = {}
     for view, x in views.items():
         drawn = augmenter._draw(len(x), x.shape[1], view, torch.Generator().manual_seed(0))
         draws[view] = {name: values.to(task.place) for name, values in drawn.items()}
 
-    def by(way: Augment) -> dict[str, torch.Tensor]:
+    def augment_with(way: Augment) -> dict[str, torch.Tensor]:
         return {view: way(x, view, draws[view], clip) for view, x in views.items()}
 
     way = way_on(task.place)
-    found, wanted = by(way), by(by_operations)
-    apart = max(float((found[view] - wanted[view]).abs().max()) for view in views)
-    del found, wanted
+    actual = augment_with(way)
+    expected = augment_with(by_operations)
+    difference = max(float((actual[view] - expected[view]).abs().max()) for view in views)
+    del actual, expected
     forget_peak(task.place)
-    rate = calls_per_second(lambda: by(way), task.place, task.seconds(1))
+    rate = calls_per_second(lambda: augment_with(way), task.place, task.seconds(1))
     memory = peak_mb(task.place)
-    slower = calls_per_second(lambda: by(by_operations), task.place, task.seconds(1))
+    unfused_rate = calls_per_second(lambda: augment_with(by_operations), task.place, task.seconds(1))
     return {
         "rate": round(rate * clips, 1),
         "unit": "clips/s",
         "share": task.share(rate * 5 * sum(x.numel() for x in views.values()), "copy"),
         "memory_mb": memory,
-        "agrees": apart < 1e-3,
-        "by_operations": round(slower * clips, 1),
+        "agrees": difference < 1e-3,
+        "by_operations": round(unfused_rate * clips, 1),
         "fused": way is not by_operations,
     }
 
 
 def epochs(trainer: Trainer) -> Iterator[Clips]:
-    """The batches of all epochs."""
+    """Yield the batches of one epoch after another, without end."""
     for epoch in itertools.count():
         trainer.order.epoch = epoch
         yield from trainer.loader
 
 
 def rate_of(task: Task, trainer: Trainer, clips: int, data: Iterator[Clips]) -> Row:
-    """Steps one after the other; the values of each are read when the next is launched, as in a training."""
-    device, compiled = task.place, trainer.switches.compiled
+    """Measure consecutive steps; as in training, a step's values are read after the next is launched."""
+    device = task.place
+    compiled = trainer.switches.compiled
     if device.type == "cpu":
         keep_freed_memory()
     trainer.model.train()
@@ -176,7 +180,9 @@ def rate_of(task: Task, trainer: Trainer, clips: int, data: Iterator[Clips]) -> 
     for _ in range(0 if task.quick else 3):
         trainer.train_step([next(data)]).read()
     synchronise(device)
-    waited, steps, unread = 0.0, 0, None
+    waited = 0.0
+    steps = 0
+    unread = None
     began = time.perf_counter()
     seconds = task.seconds(SECONDS)
     while steps < (1 if task.quick else 3) or time.perf_counter() - began < seconds:
@@ -193,7 +199,12 @@ def rate_of(task: Task, trainer: Trainer, clips: int, data: Iterator[Clips]) -> 
     took = time.perf_counter() - began
     rate = clips * steps / took
     switches = trainer.switches
-    peak = "bf16" if switches.amp != "off" else "tf32" if switches.tf32 else "fp32"
+    if switches.amp != "off":
+        peak = "bf16"
+    elif switches.tf32:
+        peak = "tf32"
+    else:
+        peak = "fp32"
     return {
         "rate": round(rate, 2),
         "unit": "clips/s",
@@ -209,7 +220,7 @@ def rate_of(task: Task, trainer: Trainer, clips: int, data: Iterator[Clips]) -> 
 
 
 def as_a_graph(task: Task, clips: int) -> Row:
-    """The step on inputs that stay on the device, as one CUDA graph; ``gain``: over the same step without.
+    """Measure the step as one CUDA graph on inputs that stay on the device; ``gain`` is its speed-up.
 
     Augmentation, the schedule and the values for the log are left out. On a CPU there is no graph.
     """
@@ -252,7 +263,7 @@ def as_a_graph(task: Task, clips: int) -> Row:
 
 
 def steps_per_second(step: Callable[[], object], task: Task) -> float:
-    """No step waits for the one before, as in a training; the first two are not counted."""
+    """Return the rate of steps that are launched without waiting, as in training, after two to warm up."""
     step()
     synchronise(task.place)
     began = time.perf_counter()
@@ -269,7 +280,10 @@ def steps_per_second(step: Callable[[], object], task: Task) -> float:
 def captured(
     step: Callable[[], torch.Tensor], device: torch.device
 ) -> tuple[Callable[[], object], torch.Tensor]:
-    """A call that runs the step as a CUDA graph, and where the loss is then; on a CPU the step itself."""
+    """Return a function that replays the step as a CUDA graph, and the tensor that receives its loss.
+
+    On a CPU, the function is the step itself.
+    """
     if device.type != "cuda":
         return step, step()
     side = torch.cuda.Stream(device)  # a capture must follow runs on another stream than the default one
@@ -285,7 +299,11 @@ def captured(
 
 
 def check(task: Task) -> Row:
-    """Loss and gradient of the first step against the CPU's: float32 within 0.1 and 1 %, default 5 %."""
+    """Compare the first step with the CPU's.
+
+    In float32, the loss must agree within 0.1 % and the gradient norm within 1 %. With the default
+    switches, the loss must agree within 5 %.
+    """
     clip, network = (SMALL_CLIP, SMALL) if task.quick else (clip_of(True), NETWORK)
     exact = {"amp": "off", "tf32": False}
 
@@ -296,17 +314,19 @@ def check(task: Task) -> Row:
             assert trainer.world == World(place)
             return trainer.train_step([next(iter(trainer.loader))]).read()
 
-    ours = values(torch.device("cpu"), exact)
-    found, default = values(task.place, exact), values(task.place, {})
+    on_cpu = values(torch.device("cpu"), exact)
+    on_device = values(task.place, exact)
+    default = values(task.place, {})
 
-    def apart(a: dict[str, float], name: str) -> float:
-        return abs(a[name] - ours[name]) / abs(ours[name])
+    def relative_error(result: dict[str, float], name: str) -> float:
+        return abs(result[name] - on_cpu[name]) / abs(on_cpu[name])
 
-    loss, gradient = apart(found, "loss"), apart(found, "gradient_norm")
-    rounded = apart(default, "loss")
+    loss_error = relative_error(on_device, "loss")
+    gradient_error = relative_error(on_device, "gradient_norm")
+    default_error = relative_error(default, "loss")
     return {
-        "agrees": bool(loss < 1e-3 and gradient < 1e-2 and rounded < 0.05),
-        "loss_apart": float(f"{loss:.2g}"),
-        "gradient_apart": float(f"{gradient:.2g}"),
-        "default_apart": float(f"{rounded:.2g}"),
+        "agrees": bool(loss_error < 1e-3 and gradient_error < 1e-2 and default_error < 0.05),
+        "loss_apart": float(f"{loss_error:.2g}"),
+        "gradient_apart": float(f"{gradient_error:.2g}"),
+        "default_apart": float(f"{default_error:.2g}"),
     }

@@ -38,8 +38,9 @@ SIZES = ((240, 320), (128, 128), (720, 1280))
 QUICK_SIZES = ((48, 64), (32, 32), (40, 40))
 PRESETS = ("exact", "fast")
 CLIP = Path("clips/ucf101/SoccerJuggling/v_SoccerJuggling_g23_c01.avi")
-STORED_SIDE, BOUND = 150, 20.0
-#: seconds that are measured of each
+STORED_SIDE = 150
+BOUND = 20.0
+#: how long each row is measured
 SECONDS = 3.0
 #: pairs of the smaller batches
 SMALLER = (30, 120)
@@ -49,7 +50,7 @@ Pictures = list[np.ndarray]
 
 
 def real(count: int) -> Pictures:
-    """Grey frames of a clip, or none."""
+    """Return grey frames of the real clip, or an empty list if it is missing."""
     from cocon.video import decode
 
     folder = Path(os.environ.get("COCON_SHARED_DATA", Path(__file__).parents[3] / "shared" / "data"))
@@ -59,7 +60,7 @@ def real(count: int) -> Pictures:
 
 
 def rendered(count: int) -> Pictures:
-    """A texture that is bent and moved, by up to 3 px per frame."""
+    """Return frames of a texture that is bent and moved by up to 3 px per frame."""
     noise = np.random.default_rng(0).normal(size=(240, 320)).astype(np.float32)
     texture = cv2.normalize(cv2.GaussianBlur(noise, (0, 0), 2), None, 10, 245, cv2.NORM_MINMAX)
     y, x = np.mgrid[:240, :320].astype(np.float32)
@@ -69,6 +70,7 @@ def rendered(count: int) -> Pictures:
 
 
 def photometric(pictures: Pictures, flows: np.ndarray) -> float:
+    """Return the mean absolute difference between each picture and the next one warped back."""
     height, width = pictures[0].shape
     y, x = np.mgrid[:height, :width].astype(np.float32)
     errors = []
@@ -80,19 +82,19 @@ def photometric(pictures: Pictures, flows: np.ndarray) -> float:
 
 
 def compared(pictures: Pictures, scheme: Scheme, gpu: on_gpu.Tvl1OnGpu) -> dict[str, float | bool]:
-    """The GPU's result against the CPU's."""
-    ours = np.stack(list(cpu.flows(np.stack(pictures), scheme)))
-    found = gpu.flows(pictures)
-    distance = np.linalg.norm(found - ours, axis=-1)
-    lost = photometric(pictures, found) - photometric(pictures, ours)
+    """Compare the GPU's flow and stored bytes with the CPU's."""
+    cpu_flows = np.stack(list(cpu.flows(np.stack(pictures), scheme)))
+    gpu_flows = gpu.flows(pictures)
+    distance = np.linalg.norm(gpu_flows - cpu_flows, axis=-1)
+    extra_error = photometric(pictures, gpu_flows) - photometric(pictures, cpu_flows)
     stored = stored_size(pictures)
-    wanted = np.stack([flow_to_bytes(rescale_flow(flow, stored), BOUND) for flow in ours]).astype(int)
+    cpu_bytes = np.stack([flow_to_bytes(rescale_flow(flow, stored), BOUND) for flow in cpu_flows]).astype(int)
     return {
         "mean": round(float(distance.mean()), 5),
         "max": round(float(distance.max()), 3),
-        "photometric": round(lost, 5),
-        "bytes": round(float((np.abs(gpu.stored(pictures, stored, BOUND) - wanted) > 1).mean()), 5),
-        "agrees": bool(distance.mean() < 0.05 and abs(lost) < 0.01),
+        "photometric": round(extra_error, 5),
+        "bytes": round(float((np.abs(gpu.stored(pictures, stored, BOUND) - cpu_bytes) > 1).mean()), 5),
+        "agrees": bool(distance.mean() < 0.05 and abs(extra_error) < 0.01),
     }
 
 
@@ -101,7 +103,7 @@ def stored_size(pictures: Pictures) -> tuple[int, int]:
 
 
 def pairs_per_second(pictures: Pictures, gpu: on_gpu.Tvl1OnGpu, batch: int, seconds: float) -> float:
-    """Median over calls with ``batch`` pictures each, without the first, in which kernels compile."""
+    """Return the median rate of calls with ``batch`` pictures; the first compiles and is left out."""
     starts = range(0, max(1, len(pictures) - batch + 1), max(1, batch - 1))
     rates: list[float] = []
     end = time.perf_counter() + seconds
@@ -116,7 +118,7 @@ def pairs_per_second(pictures: Pictures, gpu: on_gpu.Tvl1OnGpu, batch: int, seco
 
 
 def pixel_iterations(scheme: Scheme, height: int, width: int) -> int:
-    """Of a pair, at most: some leave a level early."""
+    """Return an upper bound on the pixel updates for one pair; some pairs leave a level early."""
     return sum(
         h * w * scheme.warps_at(level) * scheme.iterations_at(level)
         for level, (h, w) in enumerate(scheme.sizes(height, width))
@@ -137,20 +139,21 @@ def measurements(task: Task) -> Iterator[Measurement]:
 
 
 def row(task: Task, frames: Pictures, size: tuple[int, int], wanted: int, preset: str, fused: bool) -> Row:
-    """The row of a size and preset, with so many pictures."""
+    """Measure one size and preset on ``wanted`` pictures."""
     scaled = [resize(frame, size) for frame in frames[:wanted]]
     there_and_back = itertools.cycle(scaled + scaled[-2:0:-1])
     pictures = list(itertools.islice(there_and_back, wanted))
-    scheme, device = scheme_of(Tvl1PresetParameters.model_validate({"preset": preset})), task.place
+    scheme = scheme_of(Tvl1PresetParameters.model_validate({"preset": preset}))
+    device = task.place
     gpu = on_gpu.Tvl1OnGpu(scheme, device)
-    checked = compared(
-        pictures[: max(2, 1 + (7_000 if task.quick else 700_000) // pictures[0].size)], scheme, gpu
-    )
+    checked_pixels = 7_000 if task.quick else 700_000
+    checked_pictures = max(2, 1 + checked_pixels // pictures[0].size)
+    checked = compared(pictures[:checked_pictures], scheme, gpu)
     forget_peak(device)
     seconds = task.seconds(SECONDS)
     rate = pairs_per_second(pictures, gpu, len(pictures), seconds)
     memory = peak_mb(device)
-    found: Row = {
+    result: Row = {
         "rate": round(rate, 1),
         "unit": "pairs/s",
         "share": task.share(rate * TRAFFIC * pixel_iterations(scheme, *size), "copy") if fused else None,
@@ -159,14 +162,14 @@ def row(task: Task, frames: Pictures, size: tuple[int, int], wanted: int, preset
         "fused": fused,
     }
     if memory is not None:
-        found["mb_per_pair"] = round(memory / (len(pictures) - 1), 1)
+        result["mb_per_pair"] = round(memory / (len(pictures) - 1), 1)
     for pairs in SMALLER:
         if pairs < len(pictures) - 1:
-            found[f"of_{pairs}"] = round(pairs_per_second(pictures, gpu, 1 + pairs, seconds / 3), 1)
+            result[f"of_{pairs}"] = round(pairs_per_second(pictures, gpu, 1 + pairs, seconds / 3), 1)
     if fused and size == SIZES[0] and task.left() > 60:
         if device.type == "cuda":
             torch.cuda.empty_cache()
-        single = on_gpu.Tvl1OnGpu(scheme, device, batched.refine)
+        unfused = on_gpu.Tvl1OnGpu(scheme, device, batched.refine)
         half = pictures[: 1 + len(pictures) // 2]
-        found["torch"] = round(pairs_per_second(half, single, len(half), seconds / 2), 1)
-    return found
+        result["torch"] = round(pairs_per_second(half, unfused, len(half), seconds / 2), 1)
+    return result
