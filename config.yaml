@@ -169,7 +169,13 @@ recipes:
       decoupled_weight_decay: true
       schedule: cosine
       warmup_steps: 40
-      loss: {temperature: 0.1, contrast_temperature: 0.1, cooperation: 1, earned: 20}
+      loss:
+        temperature: 0.1
+        contrast_temperature: 0.1
+        cooperation: 1
+        earned: 20
+        recordings_per_batch: 2   # negatives come from the same recording
+        measures: 3               # encoders of tracks and sensors also predict their measures
       augmentation:
         resized_crop: [rgb, flow, mask]
         crop_area: [0.6, 1.0]
@@ -210,7 +216,13 @@ recipes:
       decoupled_weight_decay: true
       schedule: cosine
       warmup_steps: 40
-      loss: {temperature: 0.1, contrast_temperature: 0.1, cooperation: 1, earned: 20}
+      loss:
+        temperature: 0.1
+        contrast_temperature: 0.1
+        cooperation: 1
+        earned: 20
+        recordings_per_batch: 4   # negatives come from the same recording
+        measures: 3               # encoders of tracks and sensors also predict their measures
       augmentation: {time_shift: 12}   # of the same moment, one view would only be computed from the other
       validation_fraction: 0.0
     evaluation:

@@ -419,6 +419,12 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         margin: 1.0
         # tau of every InfoNCE: sim: infonce, and the presets cmc, nce and coclr (Wu et al. 2018) [number > 0]
         contrast_temperature: 0.07
+        # cmc and cmc_sync: a batch comes from about this many recordings, and negatives from a clip's own recording; 0:
+        # from all clips [integer ≥ 0]
+        recordings_per_batch: 0
+        # cmc and cmc_sync: weight of L_measures, by which each encoder of tracks or of a sensor predicts their measures
+        # [number ≥ 0]
+        measures: 0.0
         # with coclr: number of clips from past batches that are kept as further candidates (Han, Xie and Zisserman
         # 2020) [integer ≥ 1]
         queue: 2048

@@ -67,7 +67,7 @@ class Clips(NamedTuple):
     Attributes:
         video_id: the id; in a batch a list of ids.
         views: ``uint8`` (T, C, crop, crop) per view; in a batch (B, T, C, crop, crop). Of an observed
-            view, the blocks of :mod:`cocon.data.observed`.
+            view, the blocks and targets of :mod:`cocon.data.observed`.
     """
 
     video_id: str

@@ -20,6 +20,7 @@ from torch.utils.data import DataLoader, Dataset, Sampler, default_collate, defa
 from cocon.config.schema import Clip
 from cocon.config.schema.training import Workers
 from cocon.data.clips import Key, crop_size
+from cocon.data.order import RecordingRuns
 from cocon.errors import CoConError, DatasetError
 from cocon.registry.encoders import TCN_STEPS
 from cocon.registry.views import view_named
@@ -69,6 +70,7 @@ class EpochBatches(Sampler[list[Key]]):
         rank: number of this process.
         size: number of processes.
         per_video: clips of a video in a batch, one after another; ``batch_size`` is a multiple of it.
+        runs: keeps videos of the same recording together; None: their order is entirely random.
 
     Attributes:
         epoch: which epoch to iterate over.
@@ -85,6 +87,7 @@ class EpochBatches(Sampler[list[Key]]):
     rank: int = 0
     size: int = 1
     per_video: int = 1
+    runs: RecordingRuns | None = None
 
     def __post_init__(self) -> None:
         self.epoch = self.first = 0
@@ -95,11 +98,14 @@ class EpochBatches(Sampler[list[Key]]):
 
     def __iter__(self) -> Iterator[list[Key]]:
         pass_, part = divmod(self.epoch, self.per_video)
-        order = np.random.default_rng([self.seed, pass_]).permutation(self.videos).tolist()
+        generator = np.random.default_rng([self.seed, pass_])
+        order_V = generator.permutation(self.videos)
+        if self.runs:
+            order_V = self.runs.arrange(order_V, generator)
         share = self.batch_size // self.per_video
         for step in range(part * self.steps + self.first, (part + 1) * self.steps):
             begin = (step * self.size + self.rank) * share
-            yield _keys(self.epoch, order[begin : begin + share], self.per_video)
+            yield _keys(self.epoch, order_V[begin : begin + share].tolist(), self.per_video)
 
 
 def _keys(epoch: int, numbers: Iterable[int], per_video: int) -> list[Key]:

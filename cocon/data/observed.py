@@ -17,34 +17,52 @@ from cocon.signals.sampling import Parts
 
 
 def encoder_input(parts: Parts, view: str) -> np.ndarray:
-    """The measures of a view in the C channels of its encoder, float16 (T, C); 0 where it is absent.
+    """Return the measures of a view in the C channels of its encoder, float16 (T, C); 0 where it is absent.
 
-    So one network suits any skeleton. Where there are more measures than channels, several share one.
+    The fixed number of channels lets one network suit any skeleton. Where there are more measures than
+    channels, several share one.
     """
-    x_TM, channels = getattr(parts, view.partition(".")[2]), view_named(view).channels
-    sharing = math.ceil(x_TM.shape[1] / channels)
+    x_TM = getattr(parts, view.partition(".")[2])
+    channels = view_named(view).channels
+    per_channel = math.ceil(x_TM.shape[1] / channels)
     x_TM = np.pad(np.nan_to_num(x_TM.astype(np.float32)), ((0, 0), (0, -x_TM.shape[1] % channels)))
-    return np.asarray(x_TM.reshape(len(x_TM), sharing, channels).sum(1) / sharing**0.5, np.float16)
+    return np.asarray(x_TM.reshape(len(x_TM), per_channel, channels).sum(1) / per_channel**0.5, np.float16)
+
+
+def targets_key(view: str) -> str:
+    """Return the key under which a clip holds the measures that the encoder of a view is to predict."""
+    return f"{view}:targets"
 
 
 class ObservedClips:
-    """The measures of some ranges of recordings, in memory.
+    """Holds the measures of some ranges of recordings in memory, and cuts blocks out of them.
 
     Args:
-        shard: of the tracks or the sensor.
-        views: its encoded views that are read.
+        shard: holds the tracks or the sensor's samples.
+        views: the encoded views that are read, such as ``tracks.static``.
         video_ids: the ranges.
         shift: time steps by which a block may be moved.
+        with_targets: whether :meth:`blocks` also returns the targets of L_measures.
 
     Raises:
         DatasetError: none of the ranges has samples.
     """
 
     def __init__(
-        self, shard: SignalShard, views: Sequence[str], video_ids: Sequence[str], shift: int
+        self,
+        shard: SignalShard,
+        views: Sequence[str],
+        video_ids: Sequence[str],
+        shift: int,
+        with_targets: bool = False,
     ) -> None:
-        self.views, self.step, self._shift = views, shard.measures.step, shift
+        self.views = views
+        self.step = shard.measures.step
+        self._shift = shift
+        self._with_targets = with_targets
+        #: by recording, the kept time steps of each view
         self._inputs: dict[str, list[np.ndarray]] = {}
+        #: by range, its recording and its first row in these
         self._places: dict[str, tuple[str, int]] = {}
         for recording, ids in groupby(sorted(video_ids, key=range_of), lambda video: range_of(video)[0]):
             if recording in shard.videos:
@@ -53,40 +71,59 @@ class ObservedClips:
             raise DatasetError(
                 f"no training recording has the view '{shard.view}'", "add its files, or leave the view out"
             )
-        self._shown = list(self._places)
+        self._complete_ranges = list(self._places)
 
     def _keep(self, recording: str, parts: Parts, ids: Iterable[str]) -> None:
-        """Only the steps near the ranges: beyond ``max_hours`` these are a small part of a recording."""
-        reach, kept, firsts = TCN_STEPS // 2 + self._shift + 1, set[int](), {}
+        """Keep only the steps near the ranges: beyond ``max_hours`` these are a small part of a recording."""
+        reach = TCN_STEPS // 2 + self._shift + 1
+        kept: set[int] = set()
+        first_steps = {}
         for video in ids:
             first, stop = (round(min(time / self.step, len(parts.static))) for time in range_of(video)[1:])
             if stop > first and np.isfinite(parts.static[first:stop, 0]).all():
                 kept.update(range(first - reach, stop + reach))
-                firsts[video] = first
-        if steps := sorted(kept):
-            self._inputs[recording] = [
-                encoder_input(parts, v).take(steps, 0, mode="clip") for v in self.views
-            ]
-            self._places |= {video: (recording, bisect_left(steps, first)) for video, first in firsts.items()}
+                first_steps[video] = first
+        if not kept:
+            return
+        steps = sorted(kept)
+        self._inputs[recording] = [
+            encoder_input(parts, view).take(steps, 0, mode="clip") for view in self.views
+        ]
+        for video, first in first_steps.items():
+            self._places[video] = (recording, bisect_left(steps, first))
 
     def has(self, video_id: str) -> bool:
-        """Whether there are samples throughout a range."""
+        """Return whether there are samples throughout a range."""
         return video_id in self._places
 
     def blocks(
         self, video_id: str, times_N: np.ndarray, generator: np.random.Generator | None
     ) -> dict[str, np.ndarray]:
-        """The blocks around N times of a range (s of its recording), float16 (N, K, C) by view.
+        """Return the blocks around N times of a range, float16 (N, K, C) by view.
 
         A range without samples gets those of another one: batch norm and the terms of a single view then
-        see real data, and the terms between views leave it out.
+        see real data, and the terms between views leave it out. The targets of a view, under
+        :func:`targets_key`, are the measures of all V views at the middle of its blocks, (N, V C).
+
+        Args:
+            video_id: the range.
+            times_N: seconds of its recording.
+            generator: draws the shift of each block in each view; None: no block is moved.
         """
         steps_N = np.rint(times_N / self.step).astype(int) - round(range_of(video_id)[1] / self.step)
         if not self.has(video_id):
-            video_id = self._shown[zlib.crc32(video_id.encode(errors="surrogateescape")) % len(self._shown)]
+            checksum = zlib.crc32(video_id.encode(errors="surrogateescape"))
+            video_id = self._complete_ranges[checksum % len(self._complete_ranges)]
         recording, first = self._places[video_id]
-        rows_NK, found = first + steps_N[:, None] + np.arange(TCN_STEPS) - TCN_STEPS // 2, {}
-        for view, x_TC in zip(self.views, self._inputs[recording], strict=True):
-            off = generator.integers(-self._shift, self._shift + 1, (len(rows_NK), 1)) if generator else 0
-            found[view] = x_TC.take(rows_NK + off, 0, mode="clip")
-        return found
+        inputs = self._inputs[recording]
+        around_K = np.arange(TCN_STEPS) - TCN_STEPS // 2
+        blocks = {}
+        for view, x_TC in zip(self.views, inputs, strict=True):
+            middles_N = first + steps_N
+            if generator:
+                middles_N += generator.integers(-self._shift, self._shift + 1, len(middles_N))
+            blocks[view] = x_TC.take(middles_N[:, None] + around_K, 0, mode="clip")
+            if self._with_targets:
+                targets = [measures_TC.take(middles_N, 0, mode="clip") for measures_TC in inputs]
+                blocks[targets_key(view)] = np.concatenate(targets, axis=1)
+        return blocks

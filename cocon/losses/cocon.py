@@ -5,11 +5,12 @@ Source: Rai et al. 2021, arXiv 2104.14764.
 
 import hashlib
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import combinations
 from math import prod
 from pkgutil import resolve_name
+from typing import NamedTuple
 
 import torch
 from torch import Tensor
@@ -19,10 +20,15 @@ from cocon.errors import ConfigError
 from cocon.losses.clip_vectors import ClipQueue, ClipVectors, clip_features
 from cocon.losses.cpc import location_rows
 from cocon.losses.instances import instance_features
+from cocon.losses.negatives import same_recording_candidates
 from cocon.machine.distributed import gather_together
 from cocon.machine.host_to_device import constant, sent
-from cocon.registry.pretrainings import CLIPS, PAIRS, PREDICTIONS, PRESETS, TERMS
+from cocon.registry.pretrainings import CLIPS, MEASURES, PAIRS, PREDICTIONS, PRESETS, TERMS
 from cocon.registry.views import VIEWS
+from cocon.shards.ranges import range_of
+
+#: the inputs of the terms by kind and view, as ``("instances", "rgb")``; the view is empty if all share one
+_Inputs = dict[tuple[str, str], Tensor]
 
 
 @dataclass(frozen=True)
@@ -30,11 +36,20 @@ class LossTerms:
     """The loss to minimise, and its unweighted terms by name, without gradient.
 
     Names: ``cpc/rgb``, ``nce/rgb`` or ``coclr/rgb`` with ``accuracy/rgb`` per view; ``sync/rgb-flow``,
-    ``sim/rgb-flow`` and ``cmc/rgb-flow`` per pair.
+    ``sim/rgb-flow`` and ``cmc/rgb-flow`` per pair; ``measures/tracks.static`` per view of a signal.
     """
 
     total: Tensor
     terms: dict[str, Tensor]
+
+
+class _TermValue(NamedTuple):
+    """One unweighted term of a view, as ``rgb``, or of a pair of views, as ``rgb-flow``."""
+
+    term: str
+    views: str
+    value: Tensor
+    accuracy: Tensor | None = None
 
 
 class CoConLoss:
@@ -49,6 +64,7 @@ class CoConLoss:
 
     Attributes:
         predicts: whether predictions count; if not, aggregator and predictor get no gradient at all.
+        recordings_per_batch: how many recordings a batch should come from; 0: any number.
 
     Raises:
         ConfigError: if there is no such preset.
@@ -62,13 +78,15 @@ class CoConLoss:
         self.preset = preset
         self.queue = queue
         self.predicts = chosen.predicts
-        self.of_predictions = [name for name in chosen.terms if TERMS[name].of == PREDICTIONS]
-        self.of_clips = [name for name in chosen.terms if TERMS[name].of == CLIPS]
-        self.of_pairs = [name for name in chosen.terms if TERMS[name].of == PAIRS]
-        self._compute = {name: resolve_name(TERMS[name].path) for name in chosen.terms}
-        self._weight = {
-            name: prod(getattr(self.loss, key) for key in TERMS[name].weight) for name in chosen.terms
-        }
+        terms = chosen.active_terms(self.loss.model_dump())
+        self.of_predictions = [name for name in terms if TERMS[name].of == PREDICTIONS]
+        self.of_clips = [name for name in terms if TERMS[name].of == CLIPS]
+        self.of_pairs = [name for name in terms if TERMS[name].of == PAIRS]
+        self.of_measures = [name for name in terms if TERMS[name].of == MEASURES]
+        self._compute = {name: resolve_name(TERMS[name].path) for name in terms}
+        self._weight = {name: prod(getattr(self.loss, key) for key in TERMS[name].weight) for name in terms}
+        self._within_recordings = [name for name in terms if "recordings_per_batch" in TERMS[name].reads]
+        self.recordings_per_batch = self.loss.recordings_per_batch if self._within_recordings else 0
         self.needs_views = all(TERMS[name].between_views for name in chosen.terms)
 
     def __call__(
@@ -79,17 +97,20 @@ class CoConLoss:
         mining: bool = True,
         keep: bool = True,
         present: Mapping[str, Sequence[bool]] | None = None,
+        measures: Mapping[str, Tensor] | None = None,
     ) -> LossTerms:
-        """The loss of one batch; computed without autocast, in float32 or better (on a GPU TF32, by default).
+        """Return the loss of one batch, without autocast: in float32 or better (TF32 on a GPU, by default).
 
         Args:
             outputs: for each view z (B, N, D, S, S) and p (B, P, D, S, S) as from ``ViewNetwork``; the
                 last P blocks of z are the targets of p. B and N are common to all views.
-            videos: the ids of the B clips' videos, for presets with several clips of a video.
+            videos: the ids of the B clips' videos, for presets with several clips of a video and for
+                ``recordings_per_batch``.
             mining: whether L_coclr mines positives from the other views.
             keep: whether the clips join the queue.
             present: which of the B clips have a view, if not all need to. The terms of a pair of views are
                 computed on the clips that have both, and are 0 without any.
+            measures: the targets (B, N, C) of L_measures, for the views that have any.
 
         Raises:
             ValueError: if there is no view, shapes do not match, or a term needs another clip of the same
@@ -101,95 +122,134 @@ class CoConLoss:
         if len(outputs) == 1 and self.needs_views:
             raise ConfigError(f"the loss '{self.preset}' compares views", "train two views or more together")
         views = canonical_order(outputs)
-        device = outputs[views[0]][0].device.type
-        with torch.autocast(device, enabled=False):
-            full = {view: (_full(outputs[view][0]), _full(outputs[view][1])) for view in views}
-            return self._sum(full, videos, mining, keep, present or {})
+        device = outputs[views[0]][0].device
+        with torch.autocast(device.type, enabled=False):
+            local = self._feature_inputs(outputs)
+            local |= self._clip_inputs(outputs[views[0]][0], videos, present or {}, measures or {})
+            # Each process compares its own predictions, but everything else is of all processes.
+            gathered = gather_together({key: x for key, x in local.items() if key[0] != "predictions"})
+            blocks = outputs[views[0]][0].shape[1]
+            values = [
+                *self._prediction_terms(views, local, gathered),
+                *self._clip_terms(views, local, gathered, mining, keep),
+                *self._pair_terms(views, gathered, blocks),
+                *self._measure_terms(views, gathered),
+            ]
+            return self._weighted_sum(values)
 
-    def _sum(
-        self,
-        outputs: dict[str, tuple[Tensor, Tensor]],
-        videos: Sequence[str],
-        mining: bool,
-        keep: bool,
-        present: Mapping[str, Sequence[bool]],
-    ) -> LossTerms:
-        terms: dict[str, Tensor] = {}
-        parts: list[Tensor] = []
-        weights: list[float] = []
-
-        def add(name: str, where: str, value: Tensor) -> None:
-            parts.append(value)
-            weights.append(self._weight[name])
-            terms[f"{name}/{where}"] = value.detach()
-
-        own = self._own(outputs, videos)
-        for view, has_B in present.items():
-            z_BNDSS = outputs[view][0]
-            has_M = torch.tensor(has_B, dtype=torch.int64).repeat_interleave(z_BNDSS.shape[1])
-            own["present", view] = sent(has_M, z_BNDSS.device)
-        everyone = gather_together({key: x for key, x in own.items() if key[0] != "predictions"})
-        for name in self.of_predictions:
-            for view in outputs:
-                value, accuracy = self._compute[name](
-                    own["predictions", view], everyone["features", view], self.loss
-                )
-                add(name, view, value)
-                terms[f"accuracy/{view}"] = accuracy
-        if self.of_clips:
-            h, all_h = ({view: of["clips", view] for view in outputs} for of in (own, everyone))
-            all_videos = everyone["videos", ""]
-            clips = ClipVectors(h, own["videos", ""], all_h, all_videos, self.queue, mining)
-            for name in self.of_clips:
-                for view, (value, accuracy) in self._compute[name](clips, self.loss).items():
-                    add(name, view, value)
-                    terms[f"accuracy/{view}"] = accuracy
-            if self.queue is not None and keep:
-                self.queue.add(all_h, all_videos)
-        for a, b in combinations(outputs, 2):
-            for name in self.of_pairs:
-                ha_MD, hb_MD = everyone["instances", a], everyone["instances", b]
-                if masks := [everyone["present", view] > 0 for view in (a, b) if view in present]:
-                    ha_MD, hb_MD = (h_MD[masks[0] & masks[-1]] for h_MD in (ha_MD, hb_MD))
-                # An empty sum keeps both networks in the graph, whose gradients other processes wait for.
-                value = self._compute[name](ha_MD, hb_MD, self.loss) if len(ha_MD) else (ha_MD + hb_MD).sum()
-                add(name, f"{a}-{b}", value)
-        values = torch.stack(parts)
-        return LossTerms((values * constant(tuple(weights), values.device, values.dtype)).sum(), terms)
-
-    def _own(
-        self, outputs: dict[str, tuple[Tensor, Tensor]], videos: Sequence[str]
-    ) -> dict[tuple[str, str], Tensor]:
-        """What the terms compare, of this process's clips, by kind and view.
-
-        All but the predictions are compared with those of the other processes, and so are gathered.
-        """
-        own: dict[tuple[str, str], Tensor] = {}
-        for view, (z, p) in outputs.items():
+    def _feature_inputs(self, outputs: Mapping[str, tuple[Tensor, Tensor]]) -> _Inputs:
+        """Return the networks' outputs in the forms that the terms compare."""
+        inputs: _Inputs = {}
+        for view in canonical_order(outputs):
+            z_BNDSS, p_BPDSS = map(_at_least_float32, outputs[view])
             if self.of_predictions:
-                targets = z[:, z.shape[1] - p.shape[1] :]
-                own["predictions", view], own["features", view] = location_rows(p, targets)
+                targets_BPDSS = z_BNDSS[:, z_BNDSS.shape[1] - p_BPDSS.shape[1] :]
+                inputs["predictions", view], inputs["features", view] = location_rows(p_BPDSS, targets_BPDSS)
             if self.of_clips:
-                own["clips", view] = clip_features(z)
-            if self.of_pairs and len(outputs) > 1:
-                own["instances", view] = instance_features(z)
+                inputs["clips", view] = clip_features(z_BNDSS)
+            if self.of_measures or (self.of_pairs and len(outputs) > 1):
+                inputs["instances", view] = instance_features(z_BNDSS)
+        return inputs
+
+    def _clip_inputs(
+        self,
+        z_BNDSS: Tensor,
+        videos: Sequence[str],
+        present: Mapping[str, Sequence[bool]],
+        measures: Mapping[str, Tensor],
+    ) -> _Inputs:
+        """Return what else the terms need to know of the clips, on the device of the features."""
+        clips, blocks = z_BNDSS.shape[:2]
+        inputs: _Inputs = {}
         if self.of_clips:
-            z, _ = next(iter(outputs.values()))
-            own["videos", ""] = sent(_numbers(videos, len(z)), z.device)
-        return own
+            if len(videos) != clips or min(Counter(videos).values()) < 2:
+                raise ValueError("this loss needs the videos of all clips, and two clips or more of each")
+            inputs["videos", ""] = _hashed(videos)
+        if self.recordings_per_batch and videos:
+            recordings = [range_of(video)[0] for video in videos]
+            inputs["recordings", ""] = _hashed(recordings).repeat_interleave(blocks)
+        for view, has_B in present.items():
+            inputs["present", view] = torch.tensor(has_B, dtype=torch.int64).repeat_interleave(blocks)
+        inputs = {key: sent(x, z_BNDSS.device) for key, x in inputs.items()}
+        for view, measures_BNC in measures.items():
+            inputs["measures", view] = measures_BNC.flatten(0, 1)
+        return inputs
+
+    def _prediction_terms(self, views: list[str], local: _Inputs, gathered: _Inputs) -> Iterator[_TermValue]:
+        for name in self.of_predictions:
+            for view in views:
+                predictions_RD = local["predictions", view]
+                value, accuracy = self._compute[name](predictions_RD, gathered["features", view], self.loss)
+                yield _TermValue(name, view, value, accuracy)
+
+    def _clip_terms(
+        self, views: list[str], local: _Inputs, gathered: _Inputs, mining: bool, keep: bool
+    ) -> Iterator[_TermValue]:
+        if not self.of_clips:
+            return
+        local_vectors = {view: local["clips", view] for view in views}
+        all_vectors = {view: gathered["clips", view] for view in views}
+        all_videos = gathered["videos", ""]
+        clips = ClipVectors(local_vectors, local["videos", ""], all_vectors, all_videos, self.queue, mining)
+        for name in self.of_clips:
+            for view, (value, accuracy) in self._compute[name](clips, self.loss).items():
+                yield _TermValue(name, view, value, accuracy)
+        if self.queue is not None and keep:
+            self.queue.add(all_vectors, all_videos)
+
+    def _pair_terms(self, views: list[str], gathered: _Inputs, blocks: int) -> Iterator[_TermValue]:
+        for a, b in combinations(views, 2):
+            for name in self.of_pairs:
+                ha_MD = _where_present(gathered, ("instances", a), [a, b])
+                hb_MD = _where_present(gathered, ("instances", b), [a, b])
+                if not len(ha_MD):
+                    # An empty sum keeps both networks in the graph, whose gradients other processes wait for.
+                    value = (ha_MD + hb_MD).sum()
+                elif name in self._within_recordings and ("recordings", "") in gathered:
+                    recording_M = _where_present(gathered, ("recordings", ""), [a, b])
+                    candidates_MM = same_recording_candidates(recording_M, blocks)
+                    value = self._compute[name](ha_MD, hb_MD, self.loss, candidates_MM)
+                else:
+                    value = self._compute[name](ha_MD, hb_MD, self.loss)
+                yield _TermValue(name, f"{a}-{b}", value)
+
+    def _measure_terms(self, views: list[str], gathered: _Inputs) -> Iterator[_TermValue]:
+        # A clip without the view has the inputs and measures of another one, so no clip is left out here.
+        for name in self.of_measures:
+            for view in views:
+                if ("measures", view) in gathered:
+                    h_MD = gathered["instances", view]
+                    measures_MC = gathered["measures", view].to(h_MD.dtype)
+                    yield _TermValue(name, view, self._compute[name](h_MD, measures_MC))
+
+    def _weighted_sum(self, values: Sequence[_TermValue]) -> LossTerms:
+        logged = {}
+        for term, views, value, accuracy in values:
+            logged[f"{term}/{views}"] = value.detach()
+            if accuracy is not None:
+                logged[f"accuracy/{views}"] = accuracy
+        values_T = torch.stack([entry.value for entry in values])
+        weights = tuple(self._weight[entry.term] for entry in values)
+        weights_T = constant(weights, values_T.device, values_T.dtype)
+        return LossTerms((values_T * weights_T).sum(), logged)
 
 
-def _numbers(videos: Sequence[str], clips: int) -> Tensor:
-    """A number per clip, the same for clips of one video in any process and batch."""
-    counts = Counter(videos)
-    if len(videos) != clips or min(counts.values()) < 2:
-        raise ValueError("this loss needs the videos of all clips, and two clips or more of each")
-    digests = [hashlib.sha256(video.encode(errors="surrogateescape")).digest()[:8] for video in videos]
+def _where_present(inputs: _Inputs, key: tuple[str, str], views: Sequence[str]) -> Tensor:
+    """Return the rows of an input, one per instance, whose clips have all of these views."""
+    masks = [inputs["present", view] > 0 for view in views if ("present", view) in inputs]
+    if not masks:
+        return inputs[key]
+    return inputs[key][torch.stack(masks).all(0)]
+
+
+def _hashed(names: Sequence[str]) -> Tensor:
+    """Return a number for each name, which is the same in any process and batch."""
+    digests = [hashlib.sha256(name.encode(errors="surrogateescape")).digest()[:8] for name in names]
     return torch.tensor([int.from_bytes(digest, "little") >> 1 for digest in digests])
 
 
 def canonical_order(views: Iterable[str]) -> list[str]:
-    """The views in the order of :data:`cocon.registry.views.VIEWS`, then any others by name.
+    """Return the views in the order of :data:`cocon.registry.views.VIEWS`, then any others by name.
 
     The order of summation, and so the last bit of the loss, is always the same.
     """
@@ -197,5 +257,5 @@ def canonical_order(views: Iterable[str]) -> list[str]:
     return sorted(views, key=lambda view: (known.index(view) if view in known else len(known), view))
 
 
-def _full(x: Tensor) -> Tensor:
+def _at_least_float32(x: Tensor) -> Tensor:
     return x.float() if x.dtype in (torch.float16, torch.bfloat16) else x

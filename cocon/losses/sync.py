@@ -27,10 +27,14 @@ def sync_loss(ha_MD: Tensor, hb_MD: Tensor, kind: Literal["l1", "squared"] = "l1
 
 
 def sync_term(ha_MD: Tensor, hb_MD: Tensor, loss: Loss) -> Tensor:
-    """L_sync as a term of kind ``PAIRS``.
+    """Return L_sync, a term of kind ``PAIRS``.
 
-    With ``loss.earned`` it is multiplied by that, and by what the contrast of the two views has learned: 0 at
-    chance, 1 without an error. So views that make all instances equal, or show nothing, teach nothing.
+    Args:
+        ha_MD: instances of one view, L2-normalised.
+        hb_MD: the same instances in another view, L2-normalised.
+        loss: ``sync`` is the kind of distance. ``earned`` switches on an adaptive weight, which grows from 0,
+            while the contrast of the two views is at chance, to that value, when it makes no error. So views
+            that make all instances equal, or show nothing, teach nothing.
     """
     value = sync_loss(ha_MD, hb_MD, loss.sync)
     if not loss.earned:

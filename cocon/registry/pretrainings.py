@@ -23,6 +23,9 @@ STAGE1 = "stage1"
 PREDICTIONS = "predictions"
 CLIPS = "clips"
 PAIRS = "pairs"
+#: The input of a term that takes one view's instances (M, D) and the measures (M, C) of tracks or of a sensor
+#: at their times, and returns the value.
+MEASURES = "measures"
 
 
 @dataclass(frozen=True)
@@ -38,7 +41,7 @@ class Term:
             and accuracy by view.
         title: the title of its training curve.
         note: what the curve shows.
-        of: its kind of input: ``PREDICTIONS``, ``CLIPS`` or ``PAIRS``.
+        of: its kind of input: ``PREDICTIONS``, ``CLIPS``, ``PAIRS`` or ``MEASURES``.
         weight: the keys of ``loss`` whose product is the term's weight.
         reads: other keys of ``loss`` that it depends on.
         kinds: the variants of the term, each with the further keys of ``loss`` that it reads. The key with
@@ -94,7 +97,16 @@ TERMS: dict[str, Term] = {
         "L_cmc",
         "cross-entropy of an instance in another view, per pair of views",
         PAIRS,
-        reads=("contrast_temperature",),
+        # A term that reads the second key also takes the candidates of cocon.losses.negatives.
+        reads=("contrast_temperature", "recordings_per_batch"),
+    ),
+    "measures": Term(
+        "cocon.losses.measures:measures_loss",
+        "L_measures",
+        "share of the measures of tracks or of a sensor that the features do not predict, per view",
+        MEASURES,
+        weight=("measures",),
+        between_views=False,
     ),
     "nce": Term(
         "cocon.losses.nce:nce_term",
@@ -129,6 +141,7 @@ class PretrainingMethod:
             2 for the epochs of both stages.
         fixed: keys of ``loss`` with a fixed value that overrides the configuration.
         clips: how many clips of a video are in a batch.
+        optional_terms: further terms, which are computed only if their weight is not 0.
     """
 
     title: str
@@ -138,6 +151,12 @@ class PretrainingMethod:
     start: str = STAGE1
     fixed: Mapping[str, Any] = field(default_factory=dict)
     clips: int = 1
+    optional_terms: tuple[str, ...] = ()
+
+    def active_terms(self, loss: Mapping[str, Any]) -> list[str]:
+        """Return the terms that are computed with these values of the section ``loss``."""
+        weighted = [name for name in self.optional_terms if all(loss[key] for key in TERMS[name].weight)]
+        return [*self.terms, *weighted]
 
     @property
     def predicts(self) -> bool:
@@ -198,6 +217,7 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
         "contrastive multiview coding: views are compared, nothing is predicted",
         _CMC,
         terms=("cmc",),
+        optional_terms=("measures",),
         start=RANDOM,
     ),
     "nce": PretrainingMethod(
@@ -213,6 +233,7 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
         "CMC with CoCon's cooperation",
         f"{_CMC}; {_COCON}",
         terms=("cmc", "sync"),
+        optional_terms=("measures",),
         start=RANDOM,
     ),
     "cocon_nce": PretrainingMethod(
@@ -275,7 +296,7 @@ def keys_read(preset: str, loss: Mapping[str, Any], *, together: bool = True) ->
     method = PRESETS[preset]
     keys = set()
     values = {**loss, **method.fixed}
-    for name in method.terms:
+    for name in (*method.terms, *method.optional_terms):
         term = TERMS[name]
         if together or not term.between_views:
             keys |= {*term.weight, *term.reads}

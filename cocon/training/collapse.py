@@ -4,7 +4,7 @@ The last row of a training's log has the value of each contrastive term for netw
 the same (``chance/cmc/rgb-flow``), and by view the mean cosine of different videos (``alike/rgb``).
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from copy import copy, deepcopy
 from statistics import mean
 
@@ -26,11 +26,22 @@ _ALIKE = 0.95  # mean cosine
 
 @torch.no_grad()
 def terms_at_chance(
-    loss: CoConLoss, networks: Mapping[str, ViewNetwork], clips: ClipDataset, batch_size: int
+    loss: CoConLoss,
+    networks: Mapping[str, ViewNetwork],
+    clips: ClipDataset,
+    batch_size: int,
+    batches: Sequence[Sequence[str]] = (),
 ) -> Row:
-    """The contrastive terms of a batch if all its clips were the same to the networks.
+    """Return the contrastive terms of a batch if all its clips were the same to the networks.
 
     All processes must call this at the same point.
+
+    Args:
+        loss: the loss of the training.
+        networks: the networks by view.
+        clips: the training clips.
+        batch_size: clips of this process that enter a loss.
+        batches: the videos of some batches to average over; none: one batch of unrelated videos.
     """
     outputs = {}
     for view, network in networks.items():
@@ -44,9 +55,10 @@ def terms_at_chance(
         loss.queue = deepcopy(loss.queue)
         for view in networks:
             loss.queue.of(view).fill_(loss.queue.of(view).shape[1] ** -0.5)
-    videos = [str(number // clips.per_video) for number in range(batch_size)]
-    terms = loss(outputs, videos, keep=False).terms
-    values = {name: value.item() for name, value in terms.items() if name.partition("/")[0] in TERMS}
+    unrelated = [str(number // clips.per_video) for number in range(batch_size)]
+    results = [loss(outputs, videos, keep=False).terms for videos in batches or [unrelated]]
+    names = [name for name in results[0] if name.partition("/")[0] in TERMS]
+    values = {name: mean(terms[name].item() for terms in results) for name in names}
     return {f"chance/{name}": value for name, value in values.items() if value > 1e-3}
 
 

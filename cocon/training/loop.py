@@ -21,6 +21,7 @@ from torch.utils.data import Dataset
 from cocon.config.schema import Training
 from cocon.data.clips import Key
 from cocon.data.loader import EpochBatches, Loader, steps_per_epoch, workers_watched
+from cocon.data.order import RecordingRuns
 from cocon.errors import CheckpointError
 from cocon.files.checked import reading
 from cocon.machine.gpu_errors import is_out_of_memory, sized_by
@@ -90,6 +91,7 @@ class Loop(Optimisation[BatchT]):
         batches_per_loss: batches of this process that enter one loss.
         workers: processes that load batches; 0: this one.
         per_video: clips of a video in a batch.
+        runs: keeps videos of the same recording together; None: their order is entirely random.
         stage: of a pretraining, for hints; empty: this is a fine-tuning.
         keep_best: also keep the module with the lowest :meth:`selection_metric`, on a tie the first or the
             last; None: do not.
@@ -109,6 +111,7 @@ class Loop(Optimisation[BatchT]):
         batches_per_loss: int = 1,
         workers: int,
         per_video: int = 1,
+        runs: RecordingRuns | None = None,
         stage: str = "",
         keep_best: Literal["first", "last"] | None = None,
     ) -> None:
@@ -133,7 +136,13 @@ class Loop(Optimisation[BatchT]):
         self.keep_best, self.best_metric = keep_best, math.inf
         self._unwritten_best: dict[str, Any] | None = None
         self.order = EpochBatches(
-            videos, clips_per_loss, seed=self.seed, rank=world.rank, size=world.size, per_video=per_video
+            videos,
+            clips_per_loss,
+            seed=self.seed,
+            rank=world.rank,
+            size=world.size,
+            per_video=per_video,
+            runs=runs,
         )
         self.workers = min(workers, steps * accumulate * batches_per_loss)
         batches = _SplitBatches(self.order, batch_size)

@@ -220,7 +220,8 @@ def pretrain(job: PretrainJob, world: World) -> None:
     )
     run = Run(reporter.name, state.key, job.log, state.rows, state.description) if world.leads else None
     per_video, cache_bytes = PRESETS[job.preset].clips, settings.cache_megabytes * 2**20
-    observed = _observed(signals, selection, settings.augmentation.time_shift)
+    loss = CoConLoss(settings.loss, job.preset, queue)
+    observed = _observed(signals, selection, settings.augmentation.time_shift, bool(loss.of_measures))
     clips = partial(
         ClipDataset, shards, clip=job.settings.clip, seed=job.seed, per_video=per_video, observed=observed
     )
@@ -235,7 +236,7 @@ def pretrain(job: PretrainJob, world: World) -> None:
             stage=stage,
             epochs=epochs,
             settings=settings,
-            loss=CoConLoss(settings.loss, job.preset, queue),
+            loss=loss,
             probed=probed,
             choosing=choosing,
             stage_name=job.stage,
@@ -308,11 +309,13 @@ def _networks(job: PretrainJob) -> tuple[dict[str, ViewNetwork], dict[str, Any]]
     return {view: network for view, (network, _) in loaded.items()}, start
 
 
-def _observed(signals: dict[str, SignalShard], selection: Selection, shift: int) -> list[ObservedClips]:
+def _observed(
+    signals: dict[str, SignalShard], selection: Selection, shift: int, with_targets: bool
+) -> list[ObservedClips]:
     """The measures of each tracker or sensor, from the shards by view."""
     ids = [*selection.train, *selection.validation]
     sources = (list(views) for _, views in groupby(signals, shards_of))
-    return [ObservedClips(signals[views[0]], views, ids, shift) for views in sources]
+    return [ObservedClips(signals[views[0]], views, ids, shift, with_targets) for views in sources]
 
 
 def _content(shard: SignalShard, selection: Selection) -> dict[str, str]:

@@ -3,8 +3,9 @@
 import contextlib
 import math
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from functools import partial, reduce
-from itertools import chain
+from itertools import chain, islice
 from typing import Literal, cast
 
 import torch
@@ -14,10 +15,13 @@ from cocon.config.schema import Pretraining, Stage
 from cocon.data.augmentation import Augmenter, to_network_input
 from cocon.data.clips import ClipDataset, Clips, Key, crop_size
 from cocon.data.loader import Loader, clip_bytes, fixed_batches, number_of_workers, steps_per_epoch
+from cocon.data.observed import targets_key
+from cocon.data.order import RecordingRuns
 from cocon.data.training_videos import BestEpochVideos
 from cocon.losses.clip_vectors import ClipQueue, module_name
 from cocon.losses.cocon import CoConLoss
 from cocon.machine.distributed import alone
+from cocon.machine.host_to_device import sent
 from cocon.machine.threads import divided_threads, parallel_networks
 from cocon.models.network import ViewNetwork
 from cocon.registry.views import view_named
@@ -34,6 +38,8 @@ from cocon.training.sync_norm import synchronised
 
 #: default number of measurements for the best epoch
 _CHOICES = 20
+#: batches over which the loss at chance is averaged, where it differs between them
+_CHANCE_BATCHES = 32
 
 
 class ViewNetworks(nn.Module):
@@ -128,6 +134,9 @@ class Trainer(Loop[Clips]):
         # The accuracy of a probe takes few values, so ties occur; then the later epoch wins.
         of_equal: Literal["first", "last"] = "first" if choosing is None else "last"
         steps = steps_per_epoch(len(train), contrasted_clips, accumulate=stage.accumulate)
+        runs = None
+        if loss.recordings_per_batch:
+            runs = RecordingRuns(train.video_ids, math.ceil(stage.batch_size / loss.recordings_per_batch))
         super().__init__(
             context,
             module,
@@ -149,6 +158,7 @@ class Trainer(Loop[Clips]):
             batches_per_loss=self.contrasted_batches // world.size,
             workers=workers,
             per_video=train.per_video,
+            runs=runs,
             stage=stage_name,
             keep_best=of_equal if settings.result == "best" else None,
         )
@@ -174,7 +184,8 @@ class Trainer(Loop[Clips]):
 
     def loss_of(self, batch: Clips, number: int) -> dict[str, Tensor]:
         """Loss and terms of a batch of clips, augmented on the device."""
-        return self.compute_loss(self._augmented(batch, number, self.world.rank), batch.video_id)
+        inputs = self._augmented(batch, number, self.world.rank)
+        return self.compute_loss(inputs | self._targets([batch]), batch.video_id)
 
     def backward(self, batches: Sequence[Clips], number: int, losses: int) -> dict[str, Tensor]:
         """Add the gradient of one loss to the weights; several batches are joined by gradient caching."""
@@ -186,7 +197,7 @@ class Trainer(Loop[Clips]):
         ]
         videos = [video for batch in batches for video in batch.video_id]
         cache = GradientCache(self.networks, inputs, self.autocast)
-        values = self._loss_of_outputs(cache.forward(self.predicted_blocks), videos)
+        values = self._loss_of_outputs(cache.forward(self.predicted_blocks), videos, self._targets(batches))
         self.scaler.scale(values["loss"] / losses).backward()
         cache.backward()
         return values
@@ -199,18 +210,38 @@ class Trainer(Loop[Clips]):
     def _augmented(self, batch: Clips, number: int, position: int) -> dict[str, Tensor]:
         """Seed dropout and return the augmented inputs, alike in whichever process takes this position."""
         generator = self.seeded("network", "augmentation", self.epoch, number, position)
-        return self.augment.batch(batch.views, self.world.device, generator)
+        return self.augment.batch(self._without_targets(batch.views), self.world.device, generator)
+
+    def _without_targets(self, tensors: dict[str, Tensor]) -> dict[str, Tensor]:
+        return {key: x for key, x in tensors.items() if key in self.networks}
+
+    def _targets(self, batches: Sequence[Clips]) -> dict[str, Tensor]:
+        """Return the targets of L_measures that the batches hold, concatenated and on the device."""
+        keys = [key for key in map(targets_key, self.networks) if key in batches[0].views]
+        return {
+            key: sent(torch.cat([batch.views[key] for batch in batches]), self.world.device) for key in keys
+        }
 
     def compute_loss(self, inputs: dict[str, Tensor], videos: Sequence[str]) -> dict[str, Tensor]:
-        """Loss and terms of network inputs x_BNCKHW by view, of clips of these videos."""
-        with self.autocast():
-            outputs = self.model(inputs)
-        return self._loss_of_outputs(outputs, videos)
+        """Return the loss and its terms.
 
-    def _loss_of_outputs(self, outputs: Outputs, videos: Sequence[str]) -> dict[str, Tensor]:
+        Args:
+            inputs: the network inputs x_BNCKHW by view, and any targets under their :func:`targets_key`.
+            videos: the ids of the B clips' videos.
+        """
+        with self.autocast():
+            outputs = self.model(self._without_targets(inputs))
+        return self._loss_of_outputs(outputs, videos, inputs)
+
+    def _loss_of_outputs(
+        self, outputs: Outputs, videos: Sequence[str], targets: dict[str, Tensor]
+    ) -> dict[str, Tensor]:
         mining = self.epoch >= self.mines_from
         present = self.train.present(videos) if any(view_named(view).is_observed for view in outputs) else {}
-        terms = self.loss(outputs, videos, mining=mining, keep=self.model.training, present=present)
+        measures = {view: targets[targets_key(view)] for view in outputs if targets_key(view) in targets}
+        terms = self.loss(
+            outputs, videos, mining=mining, keep=self.model.training, present=present, measures=measures
+        )
         return {"loss": terms.total, **terms.terms}
 
     def evaluate(self) -> Row:
@@ -225,12 +256,23 @@ class Trainer(Loop[Clips]):
         if last:
             # A training that got more epochs has these figures in its former last row.
             self.rows = [without_collapse_figures(earlier) for earlier in self.rows]
-            row |= terms_at_chance(self.loss, self.networks, self.train, self.order.batch_size)
+            row |= terms_at_chance(
+                self.loss, self.networks, self.train, self.order.batch_size, self._sample_videos()
+            )
             if self.world.leads:
                 row |= likeness(self.networks, self.train, self.batch_size, self.switches.amp)
         if self.choosing and self.world.leads and (last or (self.epoch + 1) % self.chooses_every == 0):
             row |= choice(self.choosing, self._features(self.choosing.labels))
         return row
+
+    def _sample_videos(self) -> list[list[str]]:
+        """Return the videos of the first batches, if the number of negatives depends on their recordings."""
+        if not self.order.runs:
+            return []
+        batches = islice(replace(self.order), _CHANCE_BATCHES)  # a copy starts at the first epoch
+        return [
+            [self.train.video_ids[number // self.train.per_video] for _, number in keys] for keys in batches
+        ]
 
     def selection_metric(self, row: Row) -> float | None:
         """The validation loss, or the error rate of the selecting probe."""
@@ -269,7 +311,7 @@ class Trainer(Loop[Clips]):
             outputs = concatenate_outputs([self._validation_outputs(batch) for batch in batches])
             videos = [video for batch in batches for video in batch.video_id]
             with alone() if too_few else contextlib.nullcontext():
-                values = self._loss_of_outputs(outputs, videos)
+                values = self._loss_of_outputs(outputs, videos, self._targets(batches))
             found.append(torch.stack(list(values.values())).double())
         means = world.mean(reduce(torch.add, found) / len(found))
         return dict(zip(values, means.tolist(), strict=True))
@@ -291,7 +333,7 @@ class Trainer(Loop[Clips]):
     def _validation_outputs(self, batch: Clips) -> Outputs:
         inputs = {
             view: to_network_input(x.to(self.world.device, non_blocking=True), view, self.clip)
-            for view, x in batch.views.items()
+            for view, x in self._without_targets(batch.views).items()
         }
         with self.autocast():
             outputs: Outputs = self.model(inputs)

@@ -21,7 +21,9 @@ def test_terms_are_made_of_keys_of_the_loss() -> None:
     loss = Loss.model_fields
     for name, term in TERMS.items():
         assert not term.kinds or tuple(term.kinds) == get_args(loss[name].annotation)
-    assert {term for preset in PRESETS.values() for term in preset.terms} == TERMS.keys()
+    assert {
+        term for preset in PRESETS.values() for term in preset.terms + preset.optional_terms
+    } == TERMS.keys()
     every = {key for preset in PRESETS for key in keys_read(preset, Loss().model_dump())}
     assert every == loss.keys(), "a key that no preset reads"
 

@@ -49,6 +49,18 @@ class Loss(Section):
         0.07,
         description="tau of every InfoNCE: sim: infonce, and the presets cmc, nce and coclr (Wu et al. 2018)",
     )
+    recordings_per_batch: int = Field(
+        0,
+        ge=0,
+        description="cmc and cmc_sync: a batch comes from about this many recordings, and negatives from "
+        "a clip's own recording; 0: from all clips",
+    )
+    measures: float = Field(
+        0.0,
+        ge=0,
+        description="cmc and cmc_sync: weight of L_measures, by which each encoder of tracks or of a sensor "
+        "predicts their measures",
+    )
     queue: PositiveInt = Field(
         2048,
         description="with coclr: number of clips from past batches that are kept as further candidates "

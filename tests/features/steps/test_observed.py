@@ -9,7 +9,7 @@ import torch
 from cocon.config.schema import Augmentation, Clip, Loss
 from cocon.data.augmentation import to_network_input
 from cocon.data.clips import ClipDataset
-from cocon.data.observed import ObservedClips
+from cocon.data.observed import ObservedClips, encoder_input, targets_key
 from cocon.features.steps.observed import observed_features, stored_features
 from cocon.losses.cocon import CoConLoss
 from cocon.models.tcn import Tcn
@@ -63,6 +63,17 @@ def test_ranges_without_samples_are_known(shard: SignalShard) -> None:
     clips = ClipDataset({}, ids, CLIP, Augmentation(), observed=[ObservedClips(shard, [VIEW], ids, 2)])
     assert clips.present(ids) == {VIEW: [True, False, False]}
     assert all(clips[0, number].views[VIEW].std() > 0.1 for number in range(3))
+
+
+def test_targets_are_both_views_at_the_middle_of_a_shifted_block(shard: SignalShard) -> None:
+    views = ["tracks.static", VIEW]
+    clips = ObservedClips(shard, views, ["a@30.000-35.000"], shift=12, with_targets=True)
+    blocks = clips.blocks("a@30.000-35.000", np.array([31.0, 33.0]), np.random.default_rng(0))
+    inputs = {view: encoder_input(shard.measures(SIGNAL), view) for view in views}
+    for view in views:
+        steps = [(inputs[view] == middle).all(1).argmax() for middle in blocks[view][:, 7]]
+        assert steps != [155, 165]
+        np.testing.assert_equal(blocks[targets_key(view)], np.hstack([*inputs.values()])[steps])
 
 
 def test_clips_that_lack_a_view_are_left_out_of_its_pairs() -> None:

@@ -6,12 +6,16 @@ changed:
   recordings:
     pretraining.stage1.global_batch_size: null
     pretraining.stage2.global_batch_size: null
+    pretraining.loss.recordings_per_batch: 2
+    pretraining.loss.measures: 3.0
   recordings_cropped:
     pretraining.stage1.global_batch_size: null
     pretraining.stage2.global_batch_size: null
   signals:
     pretraining.stage1.global_batch_size: null
     pretraining.stage2.global_batch_size: null
+    pretraining.loss.recordings_per_batch: 4
+    pretraining.loss.measures: 3.0
   large:
     pretraining.stage1.global_batch_size: null
     pretraining.stage2.global_batch_size: null
