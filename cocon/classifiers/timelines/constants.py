@@ -57,7 +57,7 @@ TOO_LONG = 3.0
 EXCEPTIONS = 0.1
 #: Standard deviation of a decoded boundary's error, in time steps. Values of 3 and 14 do as well.
 BOUNDARY_REACH = 8
-#: Minimum score of a peak that becomes a point event.
+#: Minimum score of a peak that becomes a point event, unless cross-validated scores favour another.
 PEAK = 0.3
 #: Minimum time between two detected point events, as a fraction of their spacing in the table.
 APART = 0.6

@@ -9,7 +9,9 @@ import numpy as np
 from cocon.classifiers.timelines import constants
 from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.classifier import Head, Inputs, StepClassifier
+from cocon.classifiers.timelines.decoding import Decoding
 from cocon.classifiers.timelines.measures import SELECTED, Reduction, reduced
+from cocon.classifiers.timelines.peak_threshold import with_best_threshold
 from cocon.classifiers.timelines.ridge import Kernel, Regression
 from cocon.classifiers.timelines.stacking import stacked
 from cocon.classifiers.timelines.targets import Sample, sample_of
@@ -63,15 +65,17 @@ def fit(data: Annotated, projections: Projections, effort: Effort) -> StepClassi
         view_sets.append(views + selected_views)
     data = replace(data, tracks=[reduced(track, reductions) for track in data.watched])
 
-    heads = _fit_heads(data, [view for views in view_sets for view in views], effort)
+    attempts = [_fit_ensemble(data, [view for views in view_sets for view in views], effort)]
     if len(view_sets) > 1:
         # Heads on a single source serve recordings that lack the others.
-        for views in view_sets:
-            heads += _fit_heads(data, views, effort, constants.ONE_SOURCE)
+        attempts += [_fit_ensemble(data, views, effort, constants.ONE_SOURCE) for views in view_sets]
     if SPARSE_SILHOUETTE in projections:
-        heads += _fit_heads(data, [SPARSE_SILHOUETTE], effort._replace(components=COMPONENTS))
-    if not heads:
+        attempts.append(_fit_ensemble(data, [SPARSE_SILHOUETTE], effort._replace(components=COMPONENTS)))
+    ensembles = [ensemble for ensemble in attempts if ensemble is not None]
+    if not ensembles:
         raise DatasetError("no annotated time step has a whole view", "see `cocon shards show --status`")
+    heads = [head for ensemble in ensembles for head in ensemble.heads]
+    decoding = _with_peak_thresholds(decoding, data, ensembles[0])
     return StepClassifier(projections, heads, decoding, {}, data.step, reductions=reductions)
 
 
@@ -121,25 +125,49 @@ def _fit_reductions(
         yield view, reduction
 
 
-def _fit_heads(data: Annotated, views: Sequence[str], effort: Effort, weight: float = 1.0) -> list[Head]:
+class _Ensemble(NamedTuple):
+    """Weighted regressions, the N time steps that they were fitted on, and their cross-validated scores."""
+
+    heads: list[Head]
+    sample: Sample
+    held_out_NC: np.ndarray
+
+
+def _with_peak_thresholds(decoding: Decoding, data: Annotated, ensemble: _Ensemble) -> Decoding:
+    """Return the decoding with a cross-validated threshold for each class of point events."""
+    sample = ensemble.sample
+    times_N = np.concatenate([track.times_T[rows] for track, rows in sample.rows])
+    peaks = {}
+    for number, detector in decoding.peaks.items():
+        events_E = data.events[number].mean(1)
+        scores_N = ensemble.held_out_NC[:, number]
+        peaks[number] = with_best_threshold(detector, events_E, times_N, scores_N, sample.inclusion_N)
+    return decoding.model_copy(update={"peaks": peaks})
+
+
+def _fit_ensemble(
+    data: Annotated, views: Sequence[str], effort: Effort, weight: float = 1.0
+) -> _Ensemble | None:
     """Fit and weight the regressions on these views; they weigh less if the views are often absent."""
     sample = sample_of(data, views, effort.steps)
     if sample is None:
-        return []
+        return None
     readers = readers_of(views)
     further_landmarks = min(effort.landmarks, constants.FURTHER_LANDMARKS)
     fitted = [
         _fit_head(sample, reader, effort.components, further_landmarks if number else effort.landmarks)
         for number, reader in enumerate(readers)
     ]
-    errors_HNC = np.array([held_out_NC - sample.targets_NC for _, held_out_NC in fitted])
+    held_out_HNC = np.array([held_out_NC for _, held_out_NC in fitted])
+    errors_HNC = held_out_HNC - sample.targets_NC
     priors_H = np.array([reader.prior for reader in readers])
     shares_HC = stacked(errors_HNC, sample.weights_N, priors_H, sum(map(len, data.events)))
-    return [
+    heads = [
         replace(head, shares_C=weight * sample.coverage**2 * shares_C)
         for (head, _), shares_C in zip(fitted, shares_HC, strict=True)
         if shares_C.any()
     ]
+    return _Ensemble(heads, sample, np.einsum("hnc,hc->nc", held_out_HNC, shares_HC))
 
 
 def _fit_head(sample: Sample, reader: Reader, components: int, landmarks: int) -> tuple[Head, np.ndarray]:

@@ -28,6 +28,7 @@ class Sample(NamedTuple):
         weights_N: the sample weights.
         folds_N: the cross-validation fold of each step.
         coverage: the fraction of the annotated time that had the required views.
+        inclusion_N: the probability with which each step was drawn.
     """
 
     rows: Sequence[tuple[Track, np.ndarray]]
@@ -36,6 +37,7 @@ class Sample(NamedTuple):
     weights_N: np.ndarray
     folds_N: np.ndarray
     coverage: float
+    inclusion_N: np.ndarray
 
 
 def sample_of(data: Annotated, views: Sequence[str], size: int) -> Sample | None:
@@ -74,6 +76,7 @@ def sample_of(data: Annotated, views: Sequence[str], size: int) -> Sample | None
         weights_N=weights_L[drawn_N] / probabilities_K[is_drawn_K],
         folds_N=folds_N,
         coverage=len(usable_K) / np.count_nonzero(weights_L),
+        inclusion_N=probabilities_K[is_drawn_K],
     )
 
 
