@@ -26,12 +26,12 @@ from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
 from cocon.shards.ranges import range_of
 
-#: of a clip in a data set: epoch and number
+#: Identifies a clip in a data set by the epoch and the clip's number.
 Key = tuple[int, int]
 
 
 def scaled(frames_THWC: np.ndarray, size: int) -> np.ndarray:
-    """``uint8`` frames as squares of ``size`` px (bilinear, averaging when they shrink)."""
+    """Resize ``uint8`` frames to squares of ``size`` px (bilinear, averaging when they shrink)."""
     if frames_THWC.shape[1:3] == (size, size):
         return frames_THWC
     x_TCHW = torch.from_numpy(np.ascontiguousarray(frames_THWC)).permute(0, 3, 1, 2)
@@ -42,7 +42,14 @@ def scaled(frames_THWC: np.ndarray, size: int) -> np.ndarray:
 
 
 def rescale_vectors(frames_THWC: np.ndarray, view: str, crop: Crop, size: int) -> np.ndarray:
-    """The stored vectors of a crop that was scaled to ``size`` px: they stretch as the picture does."""
+    """Stretch a crop's stored flow vectors by the same factors as its picture.
+
+    Args:
+        frames_THWC: the ``uint8`` crop, already resized.
+        view: name of the view.
+        crop: the rectangle before resizing.
+        size: the side after resizing, px.
+    """
     factors = np.array([size / crop.width, size / crop.height], np.float32)
     zero = VIEWS[view].zero
     values = (frames_THWC.astype(np.float32) - zero) * factors + zero
@@ -50,7 +57,7 @@ def rescale_vectors(frames_THWC: np.ndarray, view: str, crop: Crop, size: int) -
 
 
 def best_crop(frames_THWC: np.ndarray, view: str, crops: list[Crop]) -> Crop:
-    """The crop with the most content per pixel (the first among equals): for views that are mostly empty.
+    """Return the crop with the most content per pixel (the first among equals), for mostly empty views.
 
     Content is |flow| or intensity, averaged over the clip.
     """
@@ -85,8 +92,8 @@ class ClipDataset(Dataset[Clips]):
         shards: the shards by view; each must hold all of ``video_ids``.
         video_ids: the videos.
         clip: frames and crop sizes.
-        augmentation: how crops are drawn; None takes the middle of the video, in time and in space, or where
-            it has several clips the middles of as many parts.
+        augmentation: how crops are drawn; None takes the middle of the video, in time and in space.
+            Several clips of a video are then spaced evenly in time.
         seed: seed of sampling.
         cache_bytes: memory for decoded frames, see :class:`FrameCache`.
         per_video: clips of a video and epoch.
@@ -114,7 +121,8 @@ class ClipDataset(Dataset[Clips]):
         self.augmentation = augmentation
         self.seed = seed
         self.per_video = per_video
-        self.shards, self.observed = shards, observed
+        self.shards = shards
+        self.observed = observed
         self._reader = ClipReader(shards, clip, cache_bytes)
         for video_id in self.video_ids:
             lengths = {view: self._reader.frames_of(view, video_id) for view in self.shards}
@@ -125,18 +133,19 @@ class ClipDataset(Dataset[Clips]):
                 )
 
     def __len__(self) -> int:
-        """Videos."""
+        """Return the number of videos, not of clips."""
         return len(self.video_ids)
 
     def __getitem__(self, key: Key) -> Clips:
         epoch, number = key
-        video, part = divmod(number, self.per_video)
-        video_id = self.video_ids[video]
+        video_number, part = divmod(number, self.per_video)
+        video_id = self.video_ids[video_number]
         times_F = self._times(video_id) if self.observed else np.zeros(0)
         length = len(times_F) or self._reader.frames_of(next(iter(self.shards)), video_id)
-        drawn = self.augmentation is not None
-        generator = np.random.default_rng([self.seed, epoch, number]) if drawn else None
-        indices = clip_frames(length, self.clip, generator, (2 * part + 1, 2 * self.per_video))
+        is_random = self.augmentation is not None
+        generator = np.random.default_rng([self.seed, epoch, number]) if is_random else None
+        middle_of_part = (2 * part + 1, 2 * self.per_video)
+        indices = clip_frames(length, self.clip, generator, middle_of_part)
         views = self._pictures(video_id, indices, generator) if self.shards else {}
         for source in self.observed:
             middles_N = times_F[indices[self.clip.frames_per_block // 2 :: self.clip.frames_per_block]]
@@ -145,11 +154,11 @@ class ClipDataset(Dataset[Clips]):
         return Clips(video_id, views)
 
     def present(self, video_ids: Sequence[str]) -> dict[str, list[bool]]:
-        """Which of some videos have each observed view."""
+        """Return, for each view of tracks or sensors, which of these videos have it."""
         return {view: [*map(source.has, video_ids)] for source in self.observed for view in source.views}
 
     def _times(self, video_id: str) -> np.ndarray:
-        """Of its stored frames or, without any, of its time steps; s."""
+        """Return the times in seconds of a video's stored frames or, without shards, of its time steps."""
         if self.shards:
             return next(iter(self.shards.values())).times(video_id)[:-1]
         _, start, end = range_of(video_id)
@@ -158,10 +167,11 @@ class ClipDataset(Dataset[Clips]):
     def _pictures(
         self, video_id: str, indices: np.ndarray, generator: np.random.Generator | None
     ) -> dict[str, Tensor]:
-        drawn = generator is not None
+        """Read and crop these frames in every view of the shards, ``uint8`` (T, C, crop, crop)."""
+        is_random = generator is not None
         shared = generator.random(4) if generator is not None else np.zeros(4)
         views = {}
-        for view, (frames_FHWC, rows) in self._reader.read(video_id, indices, slack=drawn).items():
+        for view, (frames_FHWC, rows) in self._reader.read(video_id, indices, slack=is_random).items():
             size = crop_size(self.clip, view)
             crop = self._crop(frames_FHWC, rows, view, generator, shared)
             part_THWC = scaled(crop.of(frames_FHWC)[rows], size)
@@ -179,14 +189,18 @@ class ClipDataset(Dataset[Clips]):
         generator: np.random.Generator | None,
         shared: np.ndarray,
     ) -> Crop:
-        """One crop of a view for all frames of the clip; ``shared`` are random numbers of all views."""
+        """Choose one crop of a view for all frames of the clip.
+
+        A random crop follows from four numbers in [0, 1): vertical and horizontal position, area and
+        aspect. ``shared`` has the four that all views use with ``shared_crop``.
+        """
         height, width = frames_FHWC.shape[1:3]
         size = crop_size(self.clip, view)
         if generator is None or self.augmentation is None:
             return centre_crop(height, width, size)
         settings = self.augmentation
 
-        def drawn(numbers: np.ndarray) -> Crop:
+        def crop_from(numbers: np.ndarray) -> Crop:
             if view not in settings.resized_crop:
                 return crop_at(height, width, size, numbers[:2])
             area = np.interp(numbers[2], (0, 1), settings.crop_area)
@@ -194,9 +208,9 @@ class ClipDataset(Dataset[Clips]):
             return resized_crop_at(height, width, numbers[:2], float(area), float(aspect))
 
         if settings.shared_crop:
-            return drawn(shared)
+            return crop_from(shared)
         candidates = settings.crop_candidates if VIEWS[view].sparse else 1
-        crops = [drawn(numbers) for numbers in generator.random((candidates, 4))]
+        crops = [crop_from(numbers) for numbers in generator.random((candidates, 4))]
         return best_crop(frames_FHWC[rows], view, crops) if candidates > 1 else crops[0]
 
 
@@ -209,7 +223,7 @@ def read_windows(
     corners: bool = False,
     part: slice = slice(None),
 ) -> np.ndarray:
-    """The evaluation windows of a video: of each its box, or the crop in the middle.
+    """Return the evaluation windows of a video, each cut to its box or to the centre crop.
 
     Args:
         shards: the frames.
@@ -223,13 +237,11 @@ def read_windows(
         ``uint8`` (W, T, C, crop, crop), W half-overlapping windows (see :func:`eval_windows`); with
         ``corners`` (5 W, ...), first all windows of the middle.
     """
-    reader, windows = (
-        ClipReader({view: shards}, clip),
-        eval_windows(shards.videos[video_id].frames, clip)[part],
-    )
+    reader = ClipReader({view: shards}, clip)
+    windows = eval_windows(shards.videos[video_id].frames, clip)[part]
     if clip.framing == "centre":  # windows overlap: their frames are decoded once
         frames_FHWC, rows = reader.read(video_id, np.concatenate(windows), corners)[view]
-        sources = [(frames_FHWC, of_window) for of_window in np.split(rows, len(windows))]
+        sources = [(frames_FHWC, window_rows) for window_rows in np.split(rows, len(windows))]
     else:
         sources = [reader.read(video_id, window, corners)[view] for window in windows]
     height, width = sources[0][0].shape[1:3]

@@ -29,18 +29,24 @@ from cocon.text import messages
 log = logging.getLogger(__name__)
 _SHARED_MEMORY = Path("/dev/shm")
 _PREFETCHED = 2  # batches per worker
-#: of a process, by default: as many load more clips than an H100 trains on
+#: Default limit on the workers of a process; this many load clips faster than an H100 trains on them.
 MOST_WORKERS = 16
-_TOO_SMALL = re.compile(r"shared memory|Bus error|No space left|</torch_\w+>")
-_DEAD = re.compile(r"DataLoader worker \(pid\(?s?\)? [\d, ]+\)(.*)")
+_OUT_OF_SHARED_MEMORY = re.compile(r"shared memory|Bus error|No space left|</torch_\w+>")
+_DEAD_WORKER = re.compile(r"DataLoader worker \(pid\(?s?\)? [\d, ]+\)(.*)")
 
 ItemT = TypeVar("ItemT")
 
 
 def steps_per_epoch(videos: int, batch_size: int, *, accumulate: int = 1, size: int = 1) -> int:
-    """Steps of the optimiser in an epoch of ``size`` processes.
+    """Return the number of optimiser steps in an epoch.
 
     Only full batches count; the last step takes what is left of ``accumulate`` batches.
+
+    Args:
+        videos: number of training videos.
+        batch_size: clips per process.
+        accumulate: batches per step.
+        size: number of processes.
 
     Raises:
         DatasetError: when there are too few videos for one batch.
@@ -90,44 +96,53 @@ class EpochBatches(Sampler[list[Key]]):
     runs: RecordingRuns | None = None
 
     def __post_init__(self) -> None:
-        self.epoch = self.first = 0
+        self.epoch = 0
+        self.first = 0
         self.steps = steps_per_epoch(self.videos, self.batch_size, size=self.size)
 
     def __len__(self) -> int:
         return self.steps - self.first
 
     def __iter__(self) -> Iterator[list[Key]]:
-        pass_, part = divmod(self.epoch, self.per_video)
-        generator = np.random.default_rng([self.seed, pass_])
+        pass_number, part = divmod(self.epoch, self.per_video)
+        generator = np.random.default_rng([self.seed, pass_number])
         order_V = generator.permutation(self.videos)
         if self.runs:
             order_V = self.runs.arrange(order_V, generator)
-        share = self.batch_size // self.per_video
+        videos_per_batch = self.batch_size // self.per_video
         for step in range(part * self.steps + self.first, (part + 1) * self.steps):
-            begin = (step * self.size + self.rank) * share
-            yield _keys(self.epoch, order_V[begin : begin + share].tolist(), self.per_video)
+            begin = (step * self.size + self.rank) * videos_per_batch
+            yield _keys(self.epoch, order_V[begin : begin + videos_per_batch].tolist(), self.per_video)
 
 
 def _keys(epoch: int, numbers: Iterable[int], per_video: int) -> list[Key]:
-    """The clips of videos, those of one video one after another."""
+    """Return the keys of these videos' clips, with the clips of each video next to each other."""
     return [(epoch, number * per_video + part) for number in numbers for part in range(per_video)]
 
 
 def fixed_batches(
     videos: int, batch_size: int, *, rank: int = 0, size: int = 1, per_video: int = 1
 ) -> list[list[Key]]:
-    """Batches for validation: always the same, in the given order.
+    """Return this process's validation batches, which are always the same and keep the videos' order.
 
     A last, smaller batch is left out (the loss depends on the number of candidates), unless it is the only
     one: then every process takes an equal share of it. When there are fewer videos than processes, every
     process takes all of them, and each has to compute the loss separately.
+
+    Args:
+        videos: number of videos.
+        batch_size: clips per process.
+        rank: number of this process.
+        size: number of processes.
+        per_video: clips of each video.
     """
     if videos < size:
-        rank, size = 0, 1
-    share = min(batch_size // per_video, videos // size)
-    count = videos // (share * size)
-    starts = [(step * size + rank) * share for step in range(count)]
-    return [_keys(0, range(begin, begin + share), per_video) for begin in starts]
+        rank = 0
+        size = 1
+    videos_per_batch = min(batch_size // per_video, videos // size)
+    count = videos // (videos_per_batch * size)
+    starts = [(step * size + rank) * videos_per_batch for step in range(count)]
+    return [_keys(0, range(begin, begin + videos_per_batch), per_video) for begin in starts]
 
 
 class WorkerError(CoConError):
@@ -155,10 +170,10 @@ class Loader(Generic[ItemT]):
         once: bool = False,
     ) -> None:
         collate = default_convert if batches is None else default_collate
-        chosen: dict[str, Any] = {"batch_size": None} if batches is None else {"batch_sampler": batches}
+        batching: dict[str, Any] = {"batch_size": None} if batches is None else {"batch_sampler": batches}
         self._loader: DataLoader[Any] = DataLoader(
-            _Careful(dataset),
-            **chosen,
+            _ErrorsAsItems(dataset),
+            **batching,
             collate_fn=functools.partial(_collated, collate),
             num_workers=workers,
             persistent_workers=workers > 0 and batches is not None and not once,
@@ -167,11 +182,11 @@ class Loader(Generic[ItemT]):
             # Workers end when their parent dies. With forkserver, the default of Python 3.14, that parent
             # would be the server, which outlives a killed training.
             multiprocessing_context="fork" if workers and sys.platform == "linux" else None,
-            worker_init_fn=functools.partial(_begin, messages.level()),
+            worker_init_fn=functools.partial(_init_worker, messages.level()),
         )
 
     def __iter__(self) -> Iterator[ItemT]:
-        """The batches or items.
+        """Yield the batches or items.
 
         Raises:
             WorkerError: a worker ran out of shared memory or died.
@@ -192,13 +207,14 @@ def workers_watched() -> Iterator[None]:
     except RuntimeError as error:
         # the cause of "exited unexpectedly" has the signal, if PyTorch records it
         text = "\n".join(str(part) for part in (error.__cause__, error) if part is not None)
-        dead = _DEAD.search(text)
-        if _TOO_SMALL.search(text):
+        dead = _DEAD_WORKER.search(text)
+        if _OUT_OF_SHARED_MEMORY.search(text):
             raise _shared_memory_error("there is too little shared memory for the workers") from error
         if dead is None:
             raise
+        what_happened = dead[1].split(". ")[0].rstrip(". ")
         raise WorkerError(
-            f"a process that loads data{dead[1].split('. ')[0].rstrip('. ')}",
+            f"a process that loads data{what_happened}",
             "the kernel may have killed it for lack of memory: reduce workers or cache_megabytes",
         ) from error
 
@@ -206,48 +222,51 @@ def workers_watched() -> Iterator[None]:
 def number_of_workers(
     wanted: Workers, device: torch.device, item_bytes: int, *, at_most: bool = False
 ) -> int:
-    """Processes that load data for a process that computes on a device.
+    """Return how many worker processes should load data for a process that computes on a device.
 
     ``auto`` means as many as the process has threads on a GPU, but for the one that launches kernels, at most
     :data:`MOST_WORKERS`, and no more than shared memory suffices for; none on a CPU, whose threads compute.
 
     Args:
-        wanted: from the settings.
+        wanted: the configured number, or ``auto``.
         device: where the process computes.
         item_bytes: size of what a worker loads at a time.
-        at_most: fewer than are wanted will do as well.
+        at_most: whether fewer workers than wanted are acceptable.
 
     Raises:
-        WorkerError: what as many workers as are wanted load in advance does not fit into the free space of
-            /dev/shm, and fewer will not do.
+        WorkerError: the batches that the wanted workers prefetch do not fit into the free space of
+            /dev/shm, and fewer workers are not acceptable.
     """
     automatic = min(torch.get_num_threads() - 1, MOST_WORKERS) if device.type == "cuda" else 0
     workers = automatic if wanted == "auto" else wanted
     if not workers or not _SHARED_MEMORY.is_dir():
         return workers
-    each = item_bytes * _PREFETCHED * int(os.environ.get("LOCAL_WORLD_SIZE", "1"))
+    bytes_per_worker = item_bytes * _PREFETCHED * int(os.environ.get("LOCAL_WORLD_SIZE", "1"))
     status = os.statvfs(_SHARED_MEMORY)
     free = status.f_bavail * status.f_frsize
-    if workers * each <= free:
+    if workers * bytes_per_worker <= free:
         return workers
     message = (
-        f"{workers} workers load up to {workers * each / 2**20:.0f} MiB in advance, "
+        f"{workers} workers load up to {workers * bytes_per_worker / 2**20:.0f} MiB in advance, "
         f"and {_SHARED_MEMORY} has {free / 2**20:.0f} MiB free"
     )
     if wanted != "auto" and not at_most:
         raise _shared_memory_error(message)
-    fitting = int(free // each)
+    fitting = int(free // bytes_per_worker)
     log.warning("%s; %d are used. A container can have more (docker run --shm-size=8g)", message, fitting)
     return fitting
 
 
 def clip_bytes(clip: Clip, views: Iterable[str]) -> int:
-    """Bytes of a clip or window of these views, as it is loaded."""
-    of_measures = 2 * clip.blocks * TCN_STEPS
-    return sum(
-        view.channels * (of_measures if view.is_observed else clip.frames * crop_size(clip, view.name) ** 2)
-        for view in map(view_named, views)
-    )
+    """Return the bytes of a loaded clip or window of these views."""
+    total = 0
+    for view in map(view_named, views):
+        if view.is_observed:
+            bytes_per_channel = 2 * clip.blocks * TCN_STEPS  # float16
+        else:
+            bytes_per_channel = clip.frames * crop_size(clip, view.name) ** 2
+        total += view.channels * bytes_per_channel
+    return total
 
 
 def _shared_memory_error(message: str) -> WorkerError:
@@ -256,13 +275,13 @@ def _shared_memory_error(message: str) -> WorkerError:
     )
 
 
-def _begin(level: int, number: int) -> None:
+def _init_worker(level: int, number: int) -> None:
     """Set the message level of a worker to its parent's; it may be a new interpreter."""
     messages.set_up(level)
     log.debug("worker %d is process %d", number, os.getpid())
 
 
-class _Careful(Dataset[Any]):
+class _ErrorsAsItems(Dataset[Any]):
     """A data set that returns its errors; PyTorch would turn their messages into tracebacks."""
 
     def __init__(self, dataset: Dataset[Any]) -> None:
@@ -293,6 +312,7 @@ def _collated(collate: Callable[[Any], Any], items: Any) -> Any:
 
 
 def _share(value: Any) -> None:
+    """Move all tensors of a nested batch into shared memory."""
     if isinstance(value, Tensor) and not value.is_shared():
         value.share_memory_()
     elif isinstance(value, dict | list | tuple):
