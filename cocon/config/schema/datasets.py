@@ -12,10 +12,12 @@ from cocon.errors import ConfigError
 from cocon.registry.published_models import PINNED
 from cocon.registry.views import REGISTRY
 
-#: of the demo; people with smaller numbers are trained on or tested on
+#: The number of the demo's first validation person. Training and test persons have lower numbers.
 FIRST_VALIDATION_SUBJECT = 501
-#: values of pretrain_split that are no split: see _Dataset.pretrained_on
-EACH, COMMON, ALL = "each", "common", "all"
+#: Values of pretrain_split that are not splits: see _Dataset.pretrained_on.
+EACH = "each"
+COMMON = "common"
+ALL = "all"
 #: The names of motifs have two digits, so that they sort by their number.
 MOST_MOTIFS = 99
 ONLY_FOR_RECORDINGS = "tracks and sensors are for recordings with a table of events, and not for clips"
@@ -31,7 +33,7 @@ def _folds(value: Any) -> Any:
     return value
 
 
-#: of a cross-validation
+#: The folds of a cross-validation.
 Folds = Annotated[int | Literal["leave_one_group_out"], BeforeValidator(_folds)]
 
 
@@ -98,7 +100,7 @@ class _Dataset(Section):
 
     @property
     def idle(self) -> dict[str, str]:
-        """What is decided by the data set that the encoders come from."""
+        """The keys without effect because another data set provides the encoders."""
         return {"pretrain_split": f"pretrain_on is {self.pretrain_on}"} if self.pretrain_on else {}
 
     @property
@@ -107,7 +109,7 @@ class _Dataset(Section):
         return self.splits[0] if self.splits else "1"
 
     def pretrained_on(self, split: str) -> str:
-        """What the encoders that a split evaluates are pretrained on: a split, ``common`` or ``all``."""
+        """Return what the encoders for a split are pretrained on: a split, ``common`` or ``all``."""
         return split if self.pretrain_split == EACH else self.pretrain_split
 
 
@@ -147,9 +149,9 @@ class DemoDataset(_Dataset):
         return self
 
     def rendered_as(self) -> dict[str, Any]:
-        """The keys that determine the videos and their content."""
-        own = set(DemoDataset.model_fields) - set(_Dataset.model_fields)
-        return self.model_dump(include=own - {"kind", "compare_backends"})
+        """Return the settings that determine the rendered videos."""
+        demo_keys = set(DemoDataset.model_fields) - set(_Dataset.model_fields)
+        return self.model_dump(include=demo_keys - {"kind", "compare_backends"})
 
 
 class _PublicDataset(_Dataset):
@@ -231,7 +233,7 @@ class Columns(Section):
 
     @property
     def names(self) -> dict[str, str]:
-        """The names that are given, each with its key."""
+        """The column names that the user has given, each mapped to its key, such as "video"."""
         single = {
             getattr(self, key): key
             for key in ("video", "start", "end", "duration", "observer")
@@ -240,7 +242,7 @@ class Columns(Section):
         return single | dict.fromkeys(self.label, "label")
 
     def changed_by(self, changes: Mapping[str, Any] | None) -> Self:
-        """With other values for some keys; raises ConfigError if one is wrong."""
+        """Return a copy with some keys changed. Raise ConfigError if a value is invalid."""
         try:
             return self.model_validate(self.model_dump(exclude_defaults=True) | dict(changes or {}))
         except ValidationError as error:
@@ -249,7 +251,7 @@ class Columns(Section):
 
 
 def check_name_of_view(name: str) -> str:
-    """The name that a user gives to tracks or a sensor; raises ValueError if it cannot be one."""
+    """Return a user's name for tracks or a sensor. Raise ValueError if it is invalid or reserved."""
     if not re.fullmatch(r"[A-Za-z][A-Za-z0-9_]{0,39}", name):
         raise ValueError(f"'{name}' cannot name a view: begin with a letter, and use letters, digits and '_'")
     if name.lower() in (*REGISTRY, *PINNED, "video"):
@@ -363,25 +365,25 @@ class FolderDataset(_Dataset):
 
     @model_validator(mode="after")
     def _observed_views_fit(self) -> Self:
-        own = [view for view in self.observed.values() if view.files is None]
+        in_own_folder = [view for view in self.observed.values() if view.files is None]
         if self.observed and not self.untrimmed:
             raise ValueError(ONLY_FOR_RECORDINGS)
         if self.observed and (self.shards_of or self.pretrain_on):
             raise ValueError("a data set with observed views has its own shards and encoders")
-        if len(own) > 1 or any(view.training_only for view in own):
+        if len(in_own_folder) > 1 or any(view.training_only for view in in_own_folder):
             raise ValueError("only one observed view, and no training view, may lack its `files`")
-        if own and self.published_models:
+        if in_own_folder and self.published_models:
             raise ValueError("pretrained models need videos, and this data set has only tracks or sensors")
         return self
 
     @property
     def in_place_of_videos(self) -> str:
-        """The observed view whose files are the recordings; empty: these are videos."""
+        """The name of the observed view whose files are the recordings, or "" if videos are."""
         return next((name for name, view in self.observed.items() if view.files is None), "")
 
     @property
     def idle(self) -> dict[str, str]:
-        """Also the keys of recordings in a data set of clips, and the other way round."""
+        """The keys without effect, including those for recordings in a data set of clips, and vice versa."""
         keys = ("from_picture",) if self.untrimmed else ("unmarked", "motifs", "max_hours")
         return super().idle | dict.fromkeys(keys, f"untrimmed is {str(self.untrimmed).lower()}")
 

@@ -80,22 +80,24 @@ class Loss(Section):
 
 
 # A training gets the keys that its terms list, and no others.
-_of_terms = set().union(*(term.may_read(name) for name, term in TERMS.items()))
-if _apart := sorted(_of_terms ^ Loss.model_fields.keys()):
+_term_keys = set().union(*(term.may_read(name) for name, term in TERMS.items()))
+if _mismatched_keys := sorted(_term_keys ^ Loss.model_fields.keys()):
     raise TypeError(
         "keys of Loss (cocon/config/schema/pretraining.py) and of TERMS (cocon/registry/pretrainings.py) "
-        f"differ: {', '.join(_apart)}; a term lists what it depends on under weight, reads or kinds"
+        f"differ: {', '.join(_mismatched_keys)}; a term lists what it depends on under weight, reads or kinds"
     )
 
 
-def _flip(view: View) -> Any:
-    """The key for the flips of a view."""
+def _flip_field(view: View) -> Any:
+    """Return the type and field of the key ``<view>_flip``."""
     text = f"probability of a horizontal flip of {view.name}{view.flip_note}"
     return (Fraction, Field(view.flip, description=text))
 
 
-#: one key for each view
-_Flips = create_model("_Flips", __base__=Section, **{f"{name}_flip": _flip(VIEWS[name]) for name in VIEWS})
+#: One key for each view.
+_Flips = create_model(
+    "_Flips", __base__=Section, **{f"{name}_flip": _flip_field(VIEWS[name]) for name in VIEWS}
+)
 
 
 class Augmentation(_Flips):
@@ -147,12 +149,12 @@ class Augmentation(_Flips):
     @property
     def idle(self) -> dict[str, str]:
         """The keys of crops that are not made."""
-        found: dict[str, str] = {}
+        reasons: dict[str, str] = {}
         if not self.resized_crop:
-            found |= dict.fromkeys(("crop_area", "crop_aspect"), "resized_crop is empty")
+            reasons |= dict.fromkeys(("crop_area", "crop_aspect"), "resized_crop is empty")
         if self.shared_crop:
-            found["crop_candidates"] = "shared_crop is true"
-        return found
+            reasons["crop_candidates"] = "shared_crop is true"
+        return reasons
 
     @model_validator(mode="after")
     def _ranges_ascend(self) -> Self:
@@ -290,25 +292,25 @@ class Pretraining(Probing, Training):
     @property
     def idle(self) -> dict[str, str]:
         """The keys of other optimisers and schedules, and of other ways to choose the epoch."""
-        found = {}
+        reasons = {}
         if self.optimiser != "muon":
-            found["decoupled_weight_decay"] = f"optimiser is {self.optimiser}"
+            reasons["decoupled_weight_decay"] = f"optimiser is {self.optimiser}"
         reason = f"schedule is {self.schedule}"
         if self.schedule != "step":
-            found["milestones"] = reason
+            reasons["milestones"] = reason
         if self.schedule == "plateau" and not self.validation_fraction:
             reason = "validation_fraction is 0"
-            found["schedule"] = f"{reason}, so the learning rate stays the same"
+            reasons["schedule"] = f"{reason}, so the learning rate stays the same"
         if self.schedule != "plateau" or not self.validation_fraction:
-            found |= dict.fromkeys(("plateau_factor", "plateau_patience"), reason)
+            reasons |= dict.fromkeys(("plateau_factor", "plateau_patience"), reason)
             if self.schedule != "cosine":
-                found["minimum_learning_rate"] = reason
+                reasons["minimum_learning_rate"] = reason
         if self.result != "best":
-            found["best_by"] = f"result is {self.result}"
+            reasons["best_by"] = f"result is {self.result}"
         if not self.reads_labels:
             reason = f"result is {self.result}" if self.result != "best" else f"best_by is {self.best_by}"
-            found |= dict.fromkeys(("best_every", "best_videos"), reason)
-        return found
+            reasons |= dict.fromkeys(("best_every", "best_videos"), reason)
+        return reasons
 
     def without_default_global_batch(self) -> Self:
         """Return a copy in which a stage has a ``global_batch_size`` only if the user has set it."""
@@ -320,17 +322,23 @@ class Pretraining(Probing, Training):
         return self.model_copy(update=stages)
 
     def scales_all_crops_of(self, view: str) -> bool:
-        """Whether pretraining scales every crop of a view, so that a crop may be larger than the frames."""
+        """Return whether pretraining scales every crop of a view, so that it may exceed the frames."""
         scales = view in self.augmentation.resized_crop
         return scales and not self.validation_fraction and not self.reads_labels
 
     @property
     def reads_labels(self) -> bool:
-        """Whether labels of training videos choose the epoch that the encoders are of."""
+        """Whether the labels of training videos decide which epoch's encoders are kept."""
         return self.result == "best" and self.best_by == "probe"
 
     def whole_epochs(self, stage: str, preset: str, steps: int) -> int:
-        """Epochs of a stage, when each has so many steps; what has no stage 1 gets those of both."""
+        """Return the number of epochs of a stage.
+
+        Args:
+            stage: "stage1" or "stage2".
+            preset: the pretraining. One that skips stage 1 gets the epochs of both stages.
+            steps: the optimiser's steps per epoch.
+        """
         chosen = [self.stage1 if stage == STAGE1 else self.stage2]
         if stage != STAGE1 and preset in WITHOUT_STAGE1:
             chosen.append(self.stage1)
@@ -342,7 +350,7 @@ class Pretraining(Probing, Training):
         return (self.stage1.steps is None) != (self.stage2.steps is None)
 
     @model_validator(mode="after")
-    def _best_of_what(self) -> Self:
+    def _check_best_by(self) -> Self:
         if self.result == "best" and self.best_by == "validation_loss" and self.validation_fraction == 0:
             raise ValueError(
                 "result 'best' needs a validation loss: validation_fraction must not be 0, or set best_by: "
