@@ -17,6 +17,7 @@ dependencies:
   - pip
   - pydantic >=2.8
   - pygments >=2.17
+  - python-dateutil >=2.8.2
   - pyyaml >=6
   - safetensors >=0.4
   - scikit-learn >=1.5

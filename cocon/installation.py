@@ -16,6 +16,7 @@ _EXTRAS = {
         "ai_edge_litert",
         "av",
         "cv2",
+        "dateutil",
         "h5py",
         "lz4",
         "numba",

@@ -167,7 +167,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # plainly begin late or stop early [auto, background or unknown]
     unmarked: auto
     # keypoint tracks or sensors of untrimmed recordings, as --view sets them: {gyro: {files: gyro, rate: 50,
-    # training_only: false}} [for any name: files, rate, training_only]
+    # training_only: false}} [for any name: files, rate, training_only, read_as]
     observed: {}
     # number of recurring behaviours that are found while the table has no event; null: none [integer 2 to 99 or null]
     motifs: null

@@ -24,6 +24,7 @@ from tests.test_documented_commands import wrong_with
 SHOWN_BY = {
     "cocon/": "run",
     "cocon/annotations/": "run predict embed",
+    "cocon/annotations/rates.py": "run predict",
     "cocon/cli.py": "predict",
     "cocon/datasets/own/ranges.py": "run predict",  # embed reads no tracks, so it never advises --rate
     "cocon/datasets/public/": "data",

@@ -29,6 +29,7 @@ HEAVY = sorted(package for package, extra in EXTRA_OF.items() if extra)
 DISTRIBUTIONS = {
     "ai_edge_litert": "ai-edge-litert",
     "cv2": "opencv-contrib-python-headless",
+    "dateutil": "python-dateutil",
     "libarchive": "libarchive-c",
     "markupsafe": "jinja2",
     "mlflow": "mlflow-skinny",

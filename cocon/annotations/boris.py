@@ -15,6 +15,7 @@ from pathlib import Path
 from cocon.annotations.annotation import Annotation, Context, Export
 from cocon.annotations.columns import named
 from cocon.annotations.observers import observer_column
+from cocon.annotations.rates import RATE_HINT, check_rate
 from cocon.annotations.video_names import VideoNames
 from cocon.config.schema import Columns
 from cocon.errors import DatasetError
@@ -183,6 +184,11 @@ def _files(
         )
     stated = first.get("mediadurations", "").split("|")[0].rstrip("; ").split(";")
     total = first.get("totallength", "") if not players and "observationid" in first else ""
+    wrong_rate = ""
+    if len(videos) == 1:
+        frame_rate = re.split("[;|]", first.get("fps") or first.get("fpsframes", ""))[0]
+        length = stated[0] or first.get("totallength", "")
+        wrong_rate = check_rate(export, names.folder / videos[0], frame_rate, length)
     if len(videos) == 1 and total in _NO_FILE:
         return videos, [0.0]
     if players and len(stated) == len(videos):
@@ -190,6 +196,8 @@ def _files(
     else:
         lengths = [_length(names.folder / video, observation.where) for video in videos]
     if total not in _NO_FILE and _seconds(total, observation.where) > sum(lengths) + _SLACK * len(videos):
+        if wrong_rate:
+            raise DatasetError(wrong_rate, RATE_HINT)
         raise DatasetError(
             f"{observation.where}: the observation lasts {total} s, but {' and '.join(videos)} only "
             f"{sum(lengths):.1f} s; a media file without events may come before",

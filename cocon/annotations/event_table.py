@@ -11,8 +11,10 @@ from operator import attrgetter
 from cocon.annotations.annotation import NONE, Annotation, Context, Export, NoAnnotationsError, as_meant
 from cocon.annotations.columns import Row, known_names, named, to_type
 from cocon.annotations.event_columns import Layout, layout_of
+from cocon.annotations.rates import check_rate
 from cocon.annotations.runs import Change, Steps, are_frames, frame_times_of, regular_step
 from cocon.annotations.time_columns import FRAMES, in_seconds, is_time, times_of_frames, value_of
+from cocon.annotations.wall_clock import convert_clock_times
 from cocon.errors import DatasetError
 from cocon.text.tables import Sheet, Table
 
@@ -26,6 +28,7 @@ _SWITCH = re.compile(r"(state )?(stop|end|off|offset)", re.IGNORECASE)
 _NOTHING = ("", "-", "none", "background")
 #: s by which two observers differ on one moment
 _REACTION = 0.25
+_RATE_COLUMNS = ("fps", "frame rate", "video fps")
 
 
 def read_event_table(sheet: Sheet, context: Context) -> Export | None:
@@ -41,7 +44,10 @@ def read_event_table(sheet: Sheet, context: Context) -> Export | None:
     layout, recordings = _by_recording(sheet, table, *found, context)
     export = Export(TABLE, sheet.place, layout.ours, notes=[*layout.described(table), *table.notes])
     export.named |= named(table.columns, context.columns.names).keys()
+    convert_clock_times(recordings, layout.times, context, export)
     for recording, rows in recordings.items():
+        for column in named(table.columns, _RATE_COLUMNS).values() if rows else ():
+            check_rate(export, context.names.folder / recording, rows[0][1][column])
         events = []
         for observer, own in _by_observer(rows, layout).items():
             runs = _frames(recording, own, layout, context, export)

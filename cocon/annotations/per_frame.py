@@ -8,6 +8,7 @@ from itertools import dropwhile, pairwise, zip_longest
 
 from cocon.annotations.annotation import Context, Export, NoAnnotationsError
 from cocon.annotations.columns import REMARKS, named, to_type
+from cocon.annotations.rates import check_rate
 from cocon.annotations.runs import SLACK, Steps, frame_times_of, regular_step
 from cocon.annotations.time_columns import FRAMES, SECONDS_OF, UNITS, clock_unit, has_pair, is_time, unit_of
 from cocon.config.schema import Columns
@@ -147,6 +148,9 @@ def read_per_frame(sheet: Sheet, header: int, context: Context) -> Export:
         steps = Steps.of_frames(positions, times, video, f"{sheet.place}, line {counted[-1][0]}")
     else:
         steps = Steps.of_seconds(positions, times)
+        if len(positions) > 1 and abs(len(positions) - (len(times) - 1)) <= SLACK:  # a row for each sample
+            frame_rate = (len(positions) - 1) / (positions[-1] - positions[0])
+            check_rate(export, context.names.folder / video, f"{frame_rate:.3f}", f"{positions[-1]:.3f}")
     is_said = context.columns.unit in UNITS or (counter is not None and not _is_index(titles[counter]))
     if steps.is_short and not is_said:
         _check_rows_are_frames(sheet.place, columns[0], len(positions), times)

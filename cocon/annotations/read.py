@@ -22,12 +22,14 @@ from cocon.annotations.label_studio import CONFIGURATION, read_label_studio
 from cocon.annotations.layout import LaidOut, move_to_recordings
 from cocon.annotations.observers import SecondOpinion, observer_in, take_second_opinions
 from cocon.annotations.opinions import drop_predictions, joined
+from cocon.annotations.sample_labels import read_sample_labels
 from cocon.annotations.subtitles import read_subtitles
 from cocon.annotations.tiers import Tiers, label_tiers
 from cocon.annotations.video_names import VideoNames
 from cocon.annotations.written import is_unchanged
 from cocon.config.schema import Columns
 from cocon.errors import DatasetError
+from cocon.signals.recordings import signal_at
 from cocon.text.tables import Sheet, open_sheets
 from cocon.text.terminal import printable
 from cocon.text.words import counted, listed
@@ -190,7 +192,8 @@ def annotation_files(source: Path) -> list[Path]:
         found += [
             Path(folder, name)
             for name in files
-            if name.lower().endswith(_SUFFIXES) and not name.startswith((".", "~$"))  # Excel has it open
+            if (name.lower().endswith(_SUFFIXES) or signal_at(Path(folder, name)))
+            and not name.startswith((".", "~$"))  # Excel has it open
         ]
     return sorted(path for path in found if path.is_file())
 
@@ -208,7 +211,9 @@ def _read(path: Path, context: Context, found: _Found) -> None:
     suffix = path.suffix.lower()
     with _refusals_kept(found):
         foreign.check_file(path)
-        if suffix == ".eaf":
+        if recording := signal_at(path):
+            add(read_sample_labels(recording, context), str(path))
+        elif suffix == ".eaf":
             add(read_elan(path, context), str(path))
         elif suffix in (".vtt", ".srt"):
             add(read_subtitles(path, context), str(path))

@@ -12,7 +12,7 @@ from pathlib import Path
 from cocon.errors import DatasetError
 from cocon.files.videos import videos_below
 from cocon.signals.matching import recording_name
-from cocon.signals.recordings import signals_below
+from cocon.signals.recordings import signal_at, signals_below
 from cocon.text.tables import Sheet
 from cocon.text.words import from_latin_1
 from cocon.video import Footage
@@ -103,7 +103,9 @@ class VideoNames:
             below = os.path.relpath(self.folder / form, self.folder)
             files = Footage.of(self.folder / below).files
             if below.split("/")[0] not in (".", "..") and all(map(os.path.lexists, files)):
-                return below
+                # A tracker's csv file stands for the newer h5 file that is read in its place.
+                corrected = Path(below).with_suffix(".h5")
+                return str(corrected) if signal_at(self.folder / corrected) else below
         return None
 
     def _by_name(self, name: str, where: str) -> str | None:

@@ -263,6 +263,9 @@ def add_views(parser: argparse.ArgumentParser, *, training: bool = False) -> Non
         add("--training-view", metavar="NAME=FOLDER", help=about)
     about = "rows per second of files without times; default: "
     add("--rate", metavar="[NAME=]HZ", help=about + ("the video's frames" if training else "as in training"))
+    about = "overrules what a column of these files is taken for: ignore, channel, keypoint, individual, "
+    about += "sensor, frame, or times in h, min, s, ms, us or ns; may be repeated"
+    add("--read-as", metavar="COLUMN=ROLE", help=about)
 
 
 def views_of(args: argparse.Namespace) -> GivenViews:
@@ -289,4 +292,8 @@ def views_of(args: argparse.Namespace) -> GivenViews:
             raise ConfigError(
                 f"--rate {given} is not understood", "write a number, as 29.97 or gyro=50"
             ) from None
-    return GivenViews(folders("view"), folders("training-view"), rates)
+    roles = {}
+    for given in getattr(args, "read_as", None) or ():
+        column, _, role = given.rpartition("=")
+        roles[column] = role
+    return GivenViews(folders("view"), folders("training-view"), rates, roles)

@@ -173,7 +173,9 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
         raise ConfigError("--fast chooses among the classifiers of a model", "leave out --fast or --labels")
     if args.labels:
         warn_if_given(
-            args, "--batch-size --view --rate", "it does not apply to the pretrained model of --labels"
+            args,
+            "--batch-size --view --rate --read-as",
+            "it does not apply to the pretrained model of --labels",
         )
     elif model:
         videos = with_signals(videos, model, views_of(args), args.table)
@@ -246,7 +248,7 @@ def _from_kept_scores(args: argparse.Namespace) -> Iterator[Results]:
         )
     warn_if_given(
         args,
-        "--fast --batch-size --device --threads --interpreter --column --view --rate",
+        "--fast --batch-size --device --threads --interpreter --column --view --rate --read-as",
         "the scores are read from a file",
     )
     results = Results.load(args.videos[0])
@@ -296,7 +298,9 @@ def _from_shards(args: argparse.Namespace) -> None:
         )
     unread = "--threshold --min-duration --summary --fast --evaluate --table --column --interpreter"
     warn_if_given(
-        args, f"{unread} --unmarked --bin-duration --view --rate", "it is no option of --classifiers"
+        args,
+        f"{unread} --unmarked --bin-duration --view --rate --read-as",
+        "it is no option of --classifiers",
     )
     from cocon.annotations.written import replacing
     from cocon.commands.ensemble import parse_inputs

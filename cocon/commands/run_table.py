@@ -1,8 +1,8 @@
 """What ``cocon run`` says about the table of a folder, and checks of it, before anything is planned."""
 
+import logging
 import math
 import shlex
-import statistics
 import textwrap
 from collections.abc import Sequence
 from pathlib import Path
@@ -18,17 +18,19 @@ from cocon.datasets.own.unlabelled import takes_any_table, uses_unlabelled
 from cocon.datasets.own.unobeyed import refuse_unobeyed
 from cocon.datasets.own.untrimmed.events import NONE, Event, read_events
 from cocon.datasets.own.untrimmed.listing import Untrimmed
+from cocon.datasets.own.untrimmed.observed_review import describe_view, doubts_about_view
 from cocon.datasets.own.untrimmed.recording import length
 from cocon.datasets.preview import preview
 from cocon.datasets.registry import Listing
 from cocon.errors import DatasetError
 from cocon.machine.host import available_cores
 from cocon.registry.protocols import STEP
-from cocon.shards.ranges import chunk_of
 from cocon.text.terminal import aligned, duration, printable, say
 from cocon.text.words import counted
 from cocon.workflow.motifs import motifs_to_find
 from cocon.workflow.time_step import finer_step_keys, frame_of, needed_step
+
+log = logging.getLogger(__name__)
 
 
 def review_table(config: Config, name: str, section: FolderDataset, listing: Listing) -> None:
@@ -63,7 +65,10 @@ def review_table(config: Config, name: str, section: FolderDataset, listing: Lis
                 say(_agreement(section, listing.untrimmed))
             say(_time_step(config, name, section, listing.untrimmed))
         for view in section.observed:
-            say(_observed(view, listing.untrimmed))
+            for description in describe_view(view, section, listing.untrimmed):
+                say(printable(description))
+            for doubt in doubts_about_view(view, section, listing.untrimmed):
+                log.warning("%s", printable(doubt))
         if not (results / "shards").exists() and config.views_of(name):
             say(_forecast(config, name, *listing.untrimmed.seconds))
     elif line := unlisted(section, videos):
@@ -102,20 +107,6 @@ def _agreement(section: FolderDataset, listed: Untrimmed) -> str:
 
     agreement = agreement_of(section, frame_of(listed))
     return format_agreement(agreement) if agreement else "The observers have watched no time in common"
-
-
-def _observed(view: str, listed: Untrimmed) -> str:
-    """What the files of a tracker or a sensor hold, and how many recordings lack one."""
-    files, layout = listed.observed[view]
-    what = counted(
-        len(layout.columns), "channel" if layout.dimensions == 1 else f"{layout.dimensions}D point"
-    )
-    whose = f" of {len(layout.individuals)} individuals" * (len(layout.individuals) > 1)
-    rate = statistics.median(file.usual_rate for file in files.values())
-    line = f"View {view}: {what}{whose} at {rate:.4g} Hz, in {counted(len(files), 'file')}"
-    if lacking := sorted({chunk_of(chunk.id)[0] for chunk in listed.chunks} - files.keys()):
-        line += f"; there is none for {counted(len(lacking), 'recording')} ({named(lacking)})"
-    return printable(line)
 
 
 def _time_step(config: Config, name: str, section: FolderDataset, listed: Untrimmed) -> str:

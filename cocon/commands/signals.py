@@ -43,7 +43,7 @@ def run(args: argparse.Namespace) -> None:
         sample[recording] = observed.read(recording)
         if sum(signal.values_NPD.size for signal in sample.values()) > _SAMPLE:
             break
-    measures = Measures.fit(list(sample.values()), args.time_step)
+    measures = Measures.fit(list(sample.values()), args.time_step, observed.options)
     paths = {recording: file.path for recording, file in observed.files.items()}
     write_signals(
         args.output, args.view, measures, paths, lambda name: sample.get(name) or observed.read(name)

@@ -1,13 +1,14 @@
-"""Validates the options ``--view``, ``--training-view`` and ``--rate``, and their Python equivalents."""
+"""Validates ``--view``, ``--training-view``, ``--rate`` and ``--read-as``, and their Python equivalents."""
 
 import os
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Self
+from typing import Any, Self, cast, get_args
 
 from cocon.config.schema.datasets import ObservedView, check_name_of_view
 from cocon.errors import ConfigError
+from cocon.signals.options import ColumnRole
 
 Folders = Mapping[str, str | os.PathLike[str]]
 Rates = float | Mapping[str, float]
@@ -23,13 +24,16 @@ def _absolute(folders: Folders | None) -> dict[str, Path]:
 class GivenViews:
     """The folders of tracks and sensors and their rates (Hz), by the name of their view.
 
+    ``roles`` has what ``--read-as`` says about their columns, by the name of the column.
+
     Raises:
-        ConfigError: a name, a folder or a rate cannot be used.
+        ConfigError: a name, a folder, a rate or a role cannot be used.
     """
 
     views: Mapping[str, Path] = field(default_factory=dict)
     training_views: Mapping[str, Path] = field(default_factory=dict)
     rates: Mapping[str, float] = field(default_factory=dict)
+    roles: Mapping[str, str] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         if both := self.views.keys() & self.training_views.keys():
@@ -44,9 +48,16 @@ class GivenViews:
         for rate in self.rates.values():
             if not 0 < rate <= 1e6:
                 raise ConfigError(f"a rate of {rate:g} is not possible", "give the rows per second")
+        known_roles = (*get_args(ColumnRole), "auto")
+        for column, role in self.roles.items():
+            if not column or role not in known_roles:
+                raise ConfigError(
+                    f"--read-as {column}={role} is not understood",
+                    f"write COLUMN=ROLE; the roles are {', '.join(known_roles)}",
+                )
 
     def __bool__(self) -> bool:
-        return bool(self.views or self.training_views or self.rates)
+        return bool(self.views or self.training_views or self.rates or self.roles)
 
     @classmethod
     def of(cls, views: Folders | None, rate: Rates | None, training_views: Folders | None = None) -> Self:
@@ -70,13 +81,20 @@ class GivenViews:
         """Return the rate of a view in Hz, or ``otherwise`` if none was given."""
         return self.rates.get(name, self.rates.get(ANY_VIEW, otherwise))
 
+    def roles_on_top_of(self, earlier: Mapping[str, ColumnRole]) -> dict[str, ColumnRole]:
+        """Merge the given roles of columns into earlier ones. The role ``auto`` removes an earlier one."""
+        roles = {**earlier, **self.roles}
+        return {column: cast(ColumnRole, role) for column, role in sorted(roles.items()) if role != "auto"}
+
     def check_rates(self, names: Collection[str]) -> None:
-        """Raise ConfigError if a rate was given for a view that is not among ``names``."""
+        """Raise ConfigError if a rate or a role was given that applies to none of the named views."""
         if self.rates and not names:
             raise ConfigError(
                 "a rate is given, but only videos and no tracks or sensors",
                 "name their folder as well: --view tracks=FOLDER",
             )
+        if self.roles and not names:
+            raise ConfigError("--read-as is for tracks and sensors", "for a table of events, use --column")
         if unknown := self.rates.keys() - {ANY_VIEW, *names}:
             raise ConfigError(f"a rate is given for '{min(unknown)}', but the views are: {', '.join(names)}")
 
@@ -102,6 +120,7 @@ class GivenViews:
             is_named = not section["files"] or name in {*self.views, *self.training_views, *self.rates}
             if is_named or not (self.views or self.training_views):
                 section["rate"] = self.rate_of(name, section.get("rate"))
+            section["read_as"] = self.roles_on_top_of(section.get("read_as") or {}) or None
         return {
             name: ObservedView(**section).model_dump(mode="json", exclude_none=True)
             for name, section in sections.items()

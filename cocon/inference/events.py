@@ -154,7 +154,10 @@ class EventSegmenter:
                 error.message.replace(f"{video.path} ", "it ", 1).removeprefix(str(video.path)).lstrip(":, ")
             )
             return None, "; ".join(filter(None, [fault, error.hint]))
-        return scores, "" if scores else "all its values are missing"
+        return (
+            scores,
+            "" if scores else "all its values are missing, or far less sure than those of the training",
+        )
 
     def _of_recording(
         self, video: Video, chunks: Sequence[Video], encoded: Iterable[EncodedChunk]

@@ -2,19 +2,23 @@
 
 import logging
 import os
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
 
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.untrimmed.observed import files_beside
+from cocon.datasets.own.untrimmed.observed import FilesByView, align_views, files_beside
+from cocon.datasets.own.untrimmed.offsets import Offsets, offset_in
 from cocon.errors import ConfigError, DatasetError
 from cocon.inference.saved_model.load import Model
 from cocon.shards.ranges import range_of
 from cocon.signals.clock import SignalFile
 from cocon.signals.matching import is_overlay
+from cocon.signals.measures import Measures
+from cocon.signals.options import ReadOptions
 from cocon.signals.recordings import as_recordings
 
 log = logging.getLogger(__name__)
@@ -23,62 +27,126 @@ log = logging.getLogger(__name__)
 def with_signals(
     videos: Sequence[Video], model: Model, given: GivenViews, table: Path | None = None
 ) -> list[Video]:
-    """The recordings with their files. A view's folder may hold those of other recordings as well.
+    """Return the recordings with their files. A view's folder may hold those of other recordings as well.
 
     Args:
-        videos: to predict; for a model without videos, files of its tracker or sensor.
-        model: that reads them.
-        given: the folders of its other views, and rates in the place of the training's.
-        table: of events, which may lie among the files.
+        videos: the recordings to predict; for a model without videos, files of its tracker or sensor.
+        model: the model that reads them.
+        given: the folders of its other views, and rates and roles that replace those of the training.
+        table: a table of events, which may lie among the files.
 
     Raises:
         CoConError: the model has no such view, or a file fits neither it nor its recording.
     """
     observed = model.config.observed
     beside = [name for name, view in observed.items() if view.role == "view"]
-    for name in sorted(given.views.keys() - {*beside}):
+    _check_given(given, model, beside)
+    if not model.config.needed:
+        return list(videos)
+    if beside:
+        videos = [video for video in videos if not is_overlay(video.path)] or videos
+    recordings = {_recording_name(video): video for video in videos}
+    paths = {name: video.path for name, video in recordings.items()}
+    read_offsets = cache(Offsets)
+
+    def files_of(view: str) -> dict[str, SignalFile]:
+        measures = model.observed[view].measures
+        rate = given.rate_of(view, observed[view].rate)
+        if rate and not given.rate_of(view):
+            clock = "times" if model.config.reads_signals else "times or a row per frame"
+            log.info("%s: files without %s are taken to have %g Hz, as in training", view, clock, rate)
+        options = _options(measures, given)
+        if view in beside:
+            files = files_beside(paths, given.views[view], rate, table, strict=False, options=options)
+        else:
+            files = {name: SignalFile(path, rate, options=options) for name, path in paths.items()}
+        return {
+            name: replace(file, offset=_offset(view, recordings[name], read_offsets))
+            for name, file in _as_in_training(files, measures).items()
+        }
+
+    by_view: FilesByView = {view: files_of(view) for view in model.config.needed if view not in beside}
+    with as_recordings(file for files in by_view.values() for file in files.values()):
+        for view in sorted(given.views.keys() & set(beside)):
+            by_view[view] = files_of(view)
+            if not by_view[view]:
+                raise DatasetError(
+                    f"no file of {given.views[view]} belongs to a recording such as {videos[0].id}",
+                    "give each file the name of its recording",
+                )
+            for file in by_view[view].values():
+                model.observed[view].measures.layout.places_of(file.outline.layout, file.path, "the model")
+        by_view = align_views(by_view, paths)
+    completed = []
+    for video in videos:
+        name = _recording_name(video)
+        signals = {view: files[name] for view, files in by_view.items() if name in files}
+        completed.append(replace(video, signals=signals))
+    return completed
+
+
+def own_files(videos: Sequence[Video]) -> AbstractContextManager[None]:
+    """Return a context in which those videos that are files of tracks or channels count as recordings."""
+    return as_recordings(
+        file for video in videos for file in video.signals.values() if file.path == video.path
+    )
+
+
+def _check_given(given: GivenViews, model: Model, beside: list[str]) -> None:
+    observed = model.config.observed
+    for name in sorted(given.views.keys() - set(beside)):
         if name not in observed or name in model.config.needed:
             raise ConfigError(f"the model takes no view '{name}'", f"it takes: {', '.join(beside) or 'none'}")
         log.warning("the view %s is ignored: the model needed it only in training", name)
     if given.rates and not observed:
         raise ConfigError("a rate is for tracks and sensors, and the model reads only videos")
     given.check_rates(observed)
-    if beside:
-        videos = [video for video in videos if not is_overlay(video.path)] or videos
-    rates = {name: given.rate_of(name, view.rate) for name, view in observed.items()}
-    for name in model.config.needed:
-        if rates[name] and not given.rate_of(name):
-            clock = "times or a row per frame" if len(beside) == len(model.config.needed) else "times"
-            log.info("%s: files without %s are taken to have %g Hz, as in training", name, clock, rates[name])
-        if name not in beside:
-            videos = [replace(video, signals={name: SignalFile(video.path, rates[name])}) for video in videos]
-    with own_files(videos):
-        for name in sorted(given.views.keys() & {*beside}):
-            names = {video.path: _name_of(video) for video in videos}
-            paths = {own: path for path, own in names.items()}
-            if not (files := files_beside(paths, given.views[name], rates[name], table, strict=False)):
-                raise DatasetError(
-                    f"no file of {given.views[name]} belongs to a recording such as {videos[0].id}",
-                    "give each file the name of its recording",
-                )
-            for file in files.values():
-                model.observed[name].measures.layout.places_of(file.outline.layout, file.path, "the model")
-            videos = [
-                replace(video, signals={**video.signals, name: files[own]})
-                if (own := names[video.path]) in files
-                else video
-                for video in videos
-            ]
-    return list(videos)
 
 
-def own_files(videos: Sequence[Video]) -> AbstractContextManager[None]:
-    """A block in which those that are tracks or channels count as recordings."""
-    return as_recordings(
-        file for video in videos for file in video.signals.values() if file.path == video.path
-    )
+def _options(measures: Measures, given: GivenViews) -> ReadOptions:
+    """Return how new files are read: with the roles of the training, unless the user gives others."""
+    options = ReadOptions(tuple(given.roles_on_top_of(dict(measures.options.roles)).items()))
+    if measures.layout.dimensions > 1:
+        return options
+    # A channel of the model stays one, even if it looks like a counter in a new file.
+    return options.with_defaults(dict.fromkeys(measures.layout.names, "channel"))
 
 
-def _name_of(video: Video) -> str:
-    """By which its files find it: its path, or the id of an arena or of a divided recording."""
+def _as_in_training(files: dict[str, SignalFile], measures: Measures) -> dict[str, SignalFile]:
+    """Read the files as release 0.9.0 did, if only that gives the points which its model has learned."""
+    if not files or not measures.options.legacy:
+        return files
+    legacy = {name: replace(file, options=file.options._replace(legacy=True)) for name, file in files.items()}
+    for name, file in files.items():
+        if _fits(file, measures):
+            break
+        if _fits(legacy[name], measures):
+            log.warning(
+                "the model was trained by a release that misread the animals or columns of files such as %s, "
+                "so they are read in that way; `cocon run --new-defaults` trains it again",
+                file.path,
+            )
+            return legacy
+    return files
+
+
+def _fits(file: SignalFile, measures: Measures) -> bool:
+    try:
+        measures.layout.places_of(file.outline.layout, file.path, "the model")
+    except DatasetError:
+        return False
+    return True
+
+
+def _offset(view: str, video: Video, read_offsets: Callable[[Path], Offsets]) -> float | None:
+    """Return the offset of a view from the video's row, or else from a layout in a folder above the video."""
+    offset = offset_in(video.cells, view, video.origin)
+    for folder in video.path.parents:
+        if offset is None:
+            offset = read_offsets(folder).get(view, video.path)
+    return offset
+
+
+def _recording_name(video: Video) -> str:
+    """Return the name by which files find a recording: its path, or the id of an arena or of joined files."""
     return str(video.path) if os.path.exists(video.path) else range_of(video.id)[0]

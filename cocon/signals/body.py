@@ -12,6 +12,8 @@ from cocon.signals.signal import Signal
 #: A point is unsure below this share of the upper quartile of its file's confidences: trackers scale them
 #: differently. For a well-trained DeepLabCut that is a likelihood of 0.5.
 _SURE = 0.5
+#: A training file whose confidences are mostly below this share of the best ones hardly shows the animal.
+_HIDDEN = 0.5
 #: a point is fixed if it moves by less than this share of what the liveliest one does
 _FIXED = 0.08
 #: points of a body to which distances are measured, at most: their number grows only linearly with the points
@@ -32,6 +34,7 @@ class Body(BaseModel, frozen=True):
         axis: the two body parts whose distance is the longest steady one.
         upright: the coordinates along which a body keeps its direction, as the height in 3D or from the side.
         size: that distance, in the units of the files; of a single point, a tenth of its range.
+        least_confidence: a point below it is unsure, even in a file whose other points are no surer.
     """
 
     animals: tuple[tuple[int, ...], ...]
@@ -40,11 +43,15 @@ class Body(BaseModel, frozen=True):
     axis: tuple[int, int]
     upright: tuple[int, ...]
     size: float
+    least_confidence: float = 0.0
 
     @classmethod
-    def fit(cls, signals: Sequence[Signal]) -> Self:
+    def fit(cls, signals: Sequence[Signal], least_confidence: float = 0.0) -> Self:
         """From recordings of one layout."""
-        samples = [sure_points(signal)[:: 1 + len(signal.values_NPD) // _FRAMES] for signal in signals]
+        samples = [
+            sure_points(signal, least_confidence)[:: 1 + len(signal.values_NPD) // _FRAMES]
+            for signal in signals
+        ]
         with warnings.catch_warnings(action="ignore", category=RuntimeWarning):  # of points never seen
             ranges_RP = [
                 length(np.ptp(np.nanquantile(p_NPD, [0.05, 0.95], axis=0), axis=0)) for p_NPD in samples
@@ -67,6 +74,7 @@ class Body(BaseModel, frozen=True):
             axis=(front, back),
             upright=tuple(np.flatnonzero(upright_D).tolist()),
             size=float(usual_KK[front, back] or ranges_P.max() / 10 or 1),
+            least_confidence=least_confidence,
         )
 
     def size_in(self, p_NPD: np.ndarray, seconds: float) -> float:
@@ -89,12 +97,34 @@ def dot(x: np.ndarray, y: np.ndarray) -> np.ndarray:
     return np.asarray(sum(x[..., axis] * y[..., axis] for axis in range(x.shape[-1])))
 
 
-def sure_points(signal: Signal) -> np.ndarray:
-    """The points, (N, P, D); NaN where the tracker is unsure."""
-    if signal.confidence_NP is None or not signal.confidence_NP.any():
+def sure_points(signal: Signal, least_confidence: float = 0.0) -> np.ndarray:
+    """Return the points, (N, P, D), with NaN where they are below the :func:`confidence_threshold`."""
+    if signal.confidence_NP is None:
         return signal.values_NPD
-    least = _SURE * np.quantile(signal.confidence_NP[signal.confidence_NP != 0], 0.75)
-    return np.where(signal.confidence_NP[..., None] >= least, signal.values_NPD, np.nan)
+    is_sure_NP = signal.confidence_NP >= confidence_threshold(signal, least_confidence)
+    return np.where(is_sure_NP[..., None], signal.values_NPD, np.nan)
+
+
+def confidence_threshold(signal: Signal, least_confidence: float = 0.0) -> float:
+    """Return the confidence below which a point of a file is unsure; it is at least ``least_confidence``."""
+    if signal.confidence_NP is None or not signal.confidence_NP.any():
+        return least_confidence
+    upper_quartile = np.quantile(signal.confidence_NP[signal.confidence_NP != 0], 0.75, overwrite_input=True)
+    return max(least_confidence, float(_SURE * upper_quartile))
+
+
+def training_threshold(signals: Sequence[Signal]) -> float:
+    """Return the lowest confidence threshold among the training files that mostly show their animal.
+
+    If the animal hides in all of them, the threshold follows from their most confident points.
+    """
+    confidences = [signal.confidence_NP for signal in signals if signal.confidence_NP is not None]
+    if not confidences:
+        return 0.0
+    best = np.median([np.quantile(confidence_NP, 0.98) for confidence_NP in confidences])
+    lowest = float(_HIDDEN * _SURE * best)
+    thresholds = [threshold for threshold in map(confidence_threshold, signals) if threshold >= lowest]
+    return 0.9 * min(thresholds, default=lowest)  # The margin leaves ordinary new files their own threshold.
 
 
 def _animals(signal: Signal, moves_P: np.ndarray) -> tuple[tuple[int, ...], ...]:

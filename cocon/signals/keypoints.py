@@ -24,20 +24,23 @@ class Keypoints(Body, frozen=True):
     """Measures the bodies. Of several animals, the least and the largest value count, whoever has them."""
 
     def normalised(self, signal: Signal) -> tuple[np.ndarray, np.ndarray]:
-        """The samples as columns, and which of them show an animal, (N,).
+        """Return the samples as columns, (N, C), and which of them show an animal, (N,).
 
         Each point has its coordinates in body sizes and its confidence. The last column is that size, as a
         multiple of the training's.
         """
-        p_NPD = sure_points(signal)
-        seen_NP, size = (
-            np.isfinite(p_NPD).all(2),
-            self.size_in(p_NPD, float(np.ptp(np.asarray(signal.times_N)))),
-        )
-        x_NPE = np.dstack([p_NPD / size, seen_NP * np.asarray(signal.confidence_NP)])
-        return columns([x_NPE, np.full(len(x_NPE), size / self.size)]), seen_NP[
-            :, np.ravel(self.animals)
-        ].any(1)
+        p_NPD = sure_points(signal, self.least_confidence)
+        N, P, D = p_NPD.shape
+        seen_NP = np.asarray(np.isfinite(p_NPD).all(2))
+        size = self.size_in(p_NPD, float(np.ptp(np.asarray(signal.times_N))))
+        del p_NPD  # A day of tracks has hundreds of megabytes.
+        x_NC = np.empty((N, P * (D + 1) + 1), np.float32, order="F")
+        for point, seen_N in enumerate(seen_NP.T):
+            first = point * (D + 1)
+            x_NC[:, first : first + D] = np.where(seen_N[:, None], signal.values_NPD[:, point] / size, np.nan)
+            x_NC[:, first + D] = seen_N * np.asarray(signal.confidence_NP)[:, point]
+        x_NC[:, -1] = size / self.size
+        return x_NC, np.asarray(seen_NP[:, np.ravel(self.animals)].any(1))
 
     def measures(self, x_GC: np.ndarray, rate: float) -> Parts:
         """Of :meth:`normalised` points without gaps, at ``rate`` Hz; NaN for a point that is never seen."""

@@ -49,7 +49,7 @@ class Layout(NamedTuple):
         Raises:
             DatasetError: it has other body parts or channels, or more animals.
         """
-        hint = "export all files of a view with the same names"
+        hint = "export all files of a view with the same names, or say what a column is with --read-as"
         if other.dimensions != self.dimensions:
             kinds = _KINDS[other.dimensions], _KINDS[self.dimensions]
             raise DatasetError(f"{path} has {kinds[0]}, unlike {whose} with {kinds[1]}", hint)
@@ -76,11 +76,12 @@ class Layout(NamedTuple):
         places = self.places_of(Layout.of(signal), path, whose)
         values_NPD = np.full((len(signal.values_NPD), len(self.columns), self.dimensions), np.nan, np.float32)
         values_NPD[:, places] = signal.values_NPD
-        confidence_NP = np.asarray(np.isfinite(values_NPD).all(2), np.float32)
+        confidence_NP = np.ones(values_NPD.shape[:2], np.float32)
         if signal.confidence_NP is not None:
-            confidence_NP[:, places] *= signal.confidence_NP
+            confidence_NP[:, places] = signal.confidence_NP
+        confidence_NP *= np.isfinite(values_NPD).all(2)
         individuals, names = zip(*self.columns, strict=True)
-        return Signal(values_NPD, names, individuals, signal.times_N, confidence_NP)
+        return Signal(values_NPD, names, individuals, signal.times_N, confidence_NP, signal.details)
 
 
 def usual_layout(layouts: Sequence[Layout]) -> Layout:

@@ -27,7 +27,7 @@ _SENSOR = re.compile(r"^{0}[_ -](?=.)|(?<=.)[_ -]{0}$".format("(acc|accel|accele
 _BY_PRODUCT = re.compile(
     r"(DLC|DeepCut|superanimal)_.*(\.pickle|\.json|_skeleton\.\w+)$|^(CollectedData_|machinelabels|~\$)"
     r"|_(temporal_norm|pixel_error|pca_\w+_error|bbox)\.csv$"  # Lightning Pose
-    r"|^(?i:readme|licen[cs]e|notes|log|metadata)\.\w+$"
+    r"|^(?i:readme|licen[cs]e|notes|log|metadata)\.\w+$|^layout\.(csv|xlsx)$"
 )
 #: words that say what a file holds, not of which recording
 _CONTENT = (
@@ -36,6 +36,8 @@ _CONTENT = (
 )
 #: beside the numbers of :func:`_spellings`: a name without the word that all recordings have
 _BESIDE_VIEW = -1
+#: A form of a file that is newer by more than so many seconds was not written together with the other.
+_LATER_SECONDS = 60
 
 
 def recording_name(path: PurePath) -> str:
@@ -55,43 +57,74 @@ def is_overlay(video: PurePath) -> bool:
     return bool(re.search(r"(DLC|DeepCut|superanimal)_.*_(labeled|full)(_\w+_adapt)?$", video.stem))
 
 
-def signal_files(folder: Path) -> list[Path]:
-    """The files of trackers and sensors in a folder and below it, in order; of a file, itself.
+def signal_files(folder: Path, *, legacy: bool = False) -> list[Path]:
+    """Return the files of trackers and sensors in a folder and below it, sorted. A file gives itself.
 
-    Hidden files and the trackers' by-products are left out. Of several forms of one file, the filtered one is
-    taken before the raw one, and then csv before h5. A format that is not read is listed where it seems to be
-    all that a recording has, so that reading it says what to export.
+    Hidden files and the trackers' by-products are left out, and so are all forms of one file but the
+    preferred one. A format that is not read is listed where it seems to be all that a recording has, so that
+    reading it says what to export. With ``legacy``, the times of the files are not looked at.
 
     Raises:
         DatasetError: there is no such folder.
     """
     if folder.is_file():
         return [folder]
+    files = [path for path in files_but_videos(folder) if not _BY_PRODUCT.search(path.name)]
+    forms = defaultdict(list)
+    for path in files:
+        if path.suffix.lower() in SUFFIXES:
+            forms[unfiltered_stem(path)].append(path)
+    readable = [_preferred_form(paths, legacy) for paths in forms.values()]
+    recordings = set(map(recording_name, readable))
+
+    def needs_export(path: Path) -> bool:
+        suffix = path.suffix.lower()
+        if suffix not in EXPORTS or recording_name(path) in recordings:
+            return False
+        if readable and (suffix in (".json", ".zip") or path.name.startswith("labels.")):
+            return False  # settings, a copy, or SLEAP's project
+        return not any(other.name.startswith(f"{path.stem}.") for other in readable)
+
+    return sorted([*readable, *filter(needs_export, files)])
+
+
+def files_but_videos(folder: Path) -> list[Path]:
+    """Return the visible files below a folder that are no videos. Raises DatasetError if it is unreadable."""
     files: list[Path] = []
     try:
         list(videos_below(folder, all_formats=False, left_out=files))
     except OSError as error:
         raise DatasetError(f"{error.filename} cannot be read: {error.strerror}") from None
-    files = [path for path in files if not _BY_PRODUCT.search(path.name)]
-    forms = defaultdict(list)
-    for path in files:
-        if path.suffix.lower() in SUFFIXES:
-            forms[path.parent, re.sub(r"[._]?filtered$", "", path.stem)].append(path)
-    read = [
-        min(same, key=lambda p: (-len(p.stem), SUFFIXES.index(p.suffix.lower()))) for same in forms.values()
-    ]
-    names = set(map(recording_name, read))
+    return files
 
-    def is_needed(path: Path) -> bool:
-        if read and (path.suffix.lower() in (".json", ".zip") or path.name.startswith("labels.")):
-            return False  # settings, a copy, SLEAP's project
-        return recording_name(path) not in names and not any(p.name.startswith(f"{path.stem}.") for p in read)
 
-    return sorted(read + [path for path in files if path.suffix.lower() in EXPORTS and is_needed(path)])
+def unfiltered_stem(path: Path) -> Path:
+    """Return what all forms of one file have in common: ``a`` for ``a.csv`` and ``a_filtered.h5``."""
+    return path.parent / re.sub(r"[._]?filtered$", "", path.stem)
+
+
+def is_newer(path: Path, other: Path) -> bool:
+    """Return whether a file was saved clearly later than another one."""
+    return path.exists() and other.exists() and path.stat().st_mtime > other.stat().st_mtime + _LATER_SECONDS
+
+
+def _preferred_form(paths: list[Path], legacy: bool) -> Path:
+    """Prefer a filtered file to a raw one, and then csv to h5, unless a tracker has saved the h5 later."""
+    preferred = min(paths, key=lambda path: (-len(path.stem), SUFFIXES.index(path.suffix.lower())))
+    corrected = preferred.with_suffix(".h5")  # DeepLabCut saves corrected tracks only in this form.
+    is_from_tracker = any(added.search(preferred.stem) for added in _ADDED)
+    if is_from_tracker and not legacy and is_newer(corrected, preferred):
+        return corrected
+    return preferred
 
 
 def match_files(
-    recordings: Sequence[str], folder: Path, *, ignore: Collection[Path] = (), strict: bool = True
+    recordings: Sequence[str],
+    folder: Path,
+    *,
+    ignore: Collection[Path] = (),
+    strict: bool = True,
+    legacy: bool = False,
 ) -> dict[str, Path]:
     """The file of each recording that has one, by their names; folders decide between equal names.
 
@@ -100,6 +133,7 @@ def match_files(
         folder: of the files. A single file belongs to a single recording whatever its name.
         ignore: files that are something else, such as the table of events.
         strict: every file has to belong to a recording.
+        legacy: see :func:`signal_files`.
 
     Raises:
         DatasetError: a file belongs to no recording or to several, or two belong to one.
@@ -115,7 +149,7 @@ def match_files(
     for recording, name in _without_common_word(recordings).items():
         known[_BESIDE_VIEW, look_alike(name)].append(recording)
     found: dict[str, Path] = {}
-    for path in signal_files(folder):
+    for path in signal_files(folder, legacy=legacy):
         if os.path.realpath(path) in ignored:
             continue
         keys = list(enumerate(_spellings(path.relative_to(root), view)))

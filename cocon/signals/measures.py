@@ -11,30 +11,39 @@ from typing import Self
 import numpy as np
 from pydantic import BaseModel
 
+from cocon.signals.body import confidence_threshold, training_threshold
 from cocon.signals.channels import Channels
 from cocon.signals.keypoints import Keypoints
 from cocon.signals.layout import Layout
+from cocon.signals.missing import missing_shares, usual_shares
+from cocon.signals.options import DEFAULT_OPTIONS, ReadOptions
 from cocon.signals.sampling import Parts, on_grid, rate_of
 from cocon.signals.signal import Signal
 
-#: s; a longer time without any sample is not bridged: the view is absent there
+#: A gap of more seconds without any sample is not interpolated: the view is absent there.
 _BRIDGED = 6.0
-#: values that are measured at once; and s to either side that a measure depends on, at most
-_SECTION, _REACH = 1 << 17, 2.0
-#: standard deviations; a measure beyond them is a fault of the tracker or the sensor
+#: The number of values that are measured at once.
+_SECTION = 1 << 17
+#: A measure depends on at most so many seconds to either side.
+_REACH = 2.0
+#: A measure beyond so many standard deviations is a fault of the tracker or the sensor, and is clipped.
 _LARGEST = 5.0
 
 
 class Measures(BaseModel, frozen=True):
-    """How an observed view is measured; shards and models store it. No label has a part in it.
+    """How an observed view is measured. Shards and models store it, and it depends on no label.
 
     Attributes:
-        layout: of the samples.
-        rate: at which the measures are taken, Hz: that of the training's files.
-        step: s between the time steps.
+        layout: the points or channels of the samples.
+        rate: the rate in Hz at which the measures are taken: that of the files, but at least one per step.
+        step: the seconds between two time steps.
         subject: what is known of the points or channels.
-        means: of each part's measures in the training.
+        means: the mean of each measure in the training, for each of the three :class:`Parts`.
         deviations: their standard deviations.
+        options: how the training's files were read. What release 0.9.0 has stored lacks this and the rest.
+        usually_missing: for each point or channel, the share of the time that a training file may lack it.
+        in_pixels: whether the points may be drawn on a video.
+        file_rate: the rate of the training's files, in Hz.
     """
 
     layout: Layout
@@ -43,60 +52,104 @@ class Measures(BaseModel, frozen=True):
     subject: Keypoints | Channels
     means: tuple[tuple[float, ...], ...] = ()
     deviations: tuple[tuple[float, ...], ...] = ()
+    options: ReadOptions = ReadOptions(legacy=True)
+    usually_missing: tuple[float, ...] = ()
+    in_pixels: bool = True
+    file_rate: float | None = None
 
     @classmethod
-    def fit(cls, signals: Sequence[Signal], step: float) -> Self:
-        """From recordings with times, which are arranged in one layout."""
+    def fit(cls, signals: Sequence[Signal], step: float, options: ReadOptions = DEFAULT_OPTIONS) -> Self:
+        """Learn the measures from training recordings.
+
+        Args:
+            signals: the recordings, with times and arranged in one layout.
+            step: the seconds between two time steps.
+            options: how their files were read.
+        """
         rate = statistics.median_high(rate_of(np.asarray(signal.times_N)) for signal in signals)
-        subject = Keypoints.fit(signals) if signals[0].is_keypoints else Channels.fit(signals)
-        plain = cls(
-            layout=Layout.of(signals[0]), rate=max(round(rate, 6), 1 / step), step=step, subject=subject
+        subject: Keypoints | Channels
+        if signals[0].is_keypoints:
+            subject = Keypoints.fit(signals, 0.0 if options.legacy else training_threshold(signals))
+        else:
+            subject = Channels.fit(signals)
+        unscaled = cls(
+            layout=Layout.of(signals[0]),
+            rate=max(round(rate, 6), 1 / step),
+            step=step,
+            subject=subject,
+            options=options,
+            file_rate=rate,
+            in_pixels=signals[0].details.in_pixels,
         )
-        sections = [section for signal in signals for section in plain._sections(signal)]
-        parts = [np.ma.masked_invalid(np.concatenate(own)) for own in zip(*sections, strict=True)]
-        means = tuple(tuple(x_TC.mean(0, float).filled(0).round(5).tolist()) for x_TC in parts)
-        deviations = tuple(tuple(x_TC.std(0, float).filled(1).round(5).tolist()) for x_TC in parts)
-        return plain.model_copy(update={"means": means, "deviations": deviations})
+        sections = [section for signal in signals for section in unscaled._sections(signal)]
+        parts = [np.ma.masked_invalid(np.concatenate(pieces)) for pieces in zip(*sections, strict=True)]
+        learned = {
+            "means": tuple(tuple(x_TC.mean(0, float).filled(0).round(5).tolist()) for x_TC in parts),
+            "deviations": tuple(tuple(x_TC.std(0, float).filled(1).round(5).tolist()) for x_TC in parts),
+            "usually_missing": usual_shares(list(map(unscaled.missing_shares, signals)), unscaled.layout),
+        }
+        return unscaled.model_copy(update=learned)
+
+    @property
+    def least_confidence(self) -> float:
+        """The confidence below which a point is unsure in any file."""
+        return self.subject.least_confidence if isinstance(self.subject, Keypoints) else 0.0
+
+    def missing_shares(self, signal: Signal) -> np.ndarray:
+        """Return the share of the time in which each point or channel of a recording is missing, (P,)."""
+        return missing_shares(signal, confidence_threshold(signal, self.least_confidence))
 
     def __call__(self, signal: Signal) -> Parts:
-        """The standardised measures, float16, of the steps from time 0 on; NaN where the view is absent.
+        """Return the standardised measures of the time steps from second 0 on, as float16.
 
-        A single measure that cannot be taken, as of a point that is never seen, has its usual value, 0.
+        They are NaN where the view is absent. A single measure that cannot be taken, as of a point that is
+        never seen, has its usual value, 0.
         """
-        sections = []
+        steps = len(self._step_times(signal))
+        parts = Parts(*(np.empty((steps, len(means)), np.float16) for means in self.means))
+        first = 0
         for section in self._sections(signal):
-            absent_T1 = np.isnan(section.dynamic).all(1, keepdims=True)
-            standardised = (
-                (x_TC - np.array(means, np.float32)) / (np.array(deviations, np.float32) + 0.01)
-                for x_TC, means, deviations in zip(section, self.means, self.deviations, strict=True)
-            )
-            bounded = (np.nan_to_num(z_TC).clip(-_LARGEST, _LARGEST) for z_TC in standardised)
-            sections.append([np.where(absent_T1, np.nan, z_TC).astype(np.float16) for z_TC in bounded])
-        return Parts(*map(np.concatenate, zip(*sections, strict=True)))
+            absent_S1 = np.isnan(section.dynamic).all(1, keepdims=True)
+            for z_TC, x_SC, means, deviations in zip(
+                parts, section, self.means, self.deviations, strict=True
+            ):
+                z_SC = (x_SC - np.array(means, np.float32)) / (np.array(deviations, np.float32) + 0.01)
+                z_SC = np.nan_to_num(z_SC).clip(-_LARGEST, _LARGEST)
+                z_TC[first : first + len(z_SC)] = np.where(absent_S1, np.nan, z_SC)
+            first += len(section.dynamic)
+        return parts
+
+    def _step_times(self, signal: Signal) -> np.ndarray:
+        last_time = np.asarray(signal.times_N)[-1]
+        return self.step * np.arange(max(1, math.ceil(last_time / self.step) + 1))
 
     def _sections(self, signal: Signal) -> Iterator[Parts]:
-        """The measures in their own units, of some consecutive time steps each."""
+        """Yield the measures in their own units, for some consecutive time steps at a time."""
         times_N = np.asarray(signal.times_N)
         x_NC, shown_N = self.subject.normalised(signal)
-        x_NC = on_grid(times_N, x_NC, times_N)
-        steps_T = self.step * np.arange(max(1, math.ceil(times_N[-1] / self.step) + 1))
-        at_once = math.ceil(max(8 * _REACH, _SECTION / x_NC.shape[1] / self.rate) / self.step)
+        for x_N in x_NC.T:
+            x_N[:] = on_grid(times_N, x_N[:, None], times_N)[:, 0]  # interpolates the missing values
+        steps_T = self._step_times(signal)
         absent_T = _absent(times_N[shown_N], steps_T, max(_BRIDGED, 3 / rate_of(times_N)))
-        for first in range(0, len(steps_T), at_once):
-            own_S = steps_T[first : first + at_once]
-            edges_E = np.append(own_S, own_S[-1] + self.step) - self.step / 2
-            edges_E, margin = np.ceil(edges_E * self.rate - 1e-3).astype(int), math.ceil(_REACH * self.rate)
+        section_seconds = max(8 * _REACH, _SECTION / x_NC.shape[1] / self.rate)
+        section_steps = math.ceil(section_seconds / self.step)
+        margin = math.ceil(_REACH * self.rate)
+        for first in range(0, len(steps_T), section_steps):
+            section = slice(first, first + section_steps)
+            # Each step averages the samples of a regular grid between two edges, and is centred on its time.
+            edge_times_E = np.append(steps_T[section], steps_T[section][-1] + self.step) - self.step / 2
+            edges_E = np.ceil(edge_times_E * self.rate - 1e-3).astype(int)
             grid_G = np.arange(edges_E[0] - margin, edges_E[-1] + margin) / self.rate
             begin, end = np.searchsorted(times_N, grid_G[[0, -1]])
             near = slice(max(0, begin - 1), end + 1)
             parts = self.subject.measures(on_grid(times_N[near], x_NC[near], grid_G), self.rate)
-            counts_S1 = np.where(absent_T[first : first + at_once], np.nan, np.diff(edges_E).clip(1))[:, None]
+            counts_S = np.where(absent_T[section], np.nan, np.diff(edges_E).clip(1)).astype(np.float32)
             sums = (np.add.reduceat(x_GC, edges_E - edges_E[0] + margin)[:-1] for x_GC in parts)
-            yield Parts(*(x_SC / counts_S1.astype(np.float32) for x_SC in sums))
+            yield Parts(*(x_SC / counts_S[:, None] for x_SC in sums))
 
 
 def _absent(shown_N: np.ndarray, steps_T: np.ndarray, bridged: float) -> np.ndarray:
-    """Which steps lie in a gap of more than ``bridged`` s between the times that show something."""
+    """Return which steps lie in a gap of more than ``bridged`` s between the times that show something."""
     if not len(shown_N):
         return np.ones(len(steps_T), bool)
     borders_M = np.r_[min(0, shown_N[0]), shown_N, max(steps_T[-1], shown_N[-1])]

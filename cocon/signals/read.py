@@ -1,8 +1,10 @@
 """Reads the file of a tracker or a sensor, whatever its format."""
 
+from dataclasses import replace
 from pathlib import Path
 
 import h5py
+import numpy as np
 
 from cocon.errors import DatasetError
 from cocon.signals.formats.fragments import joined_tracks
@@ -10,13 +12,16 @@ from cocon.signals.formats.hdf5 import read_hdf5
 from cocon.signals.formats.limits import check_bytes
 from cocon.signals.formats.table import table_signal
 from cocon.signals.formats.text import read_columns
+from cocon.signals.formats.workbook import read_workbook
+from cocon.signals.options import DEFAULT_OPTIONS, ReadOptions
 from cocon.signals.signal import Signal
+from cocon.video import Region
 
-#: of the files that are read; of two forms of one file, the earlier is taken, since it is what people edit
+#: The suffixes that are read. Of two forms of one file the earlier is preferred, since people edit it.
 SUFFIXES = (".csv", ".tsv", ".xlsx", ".h5", ".hdf5", ".txt", ".dat")
 
 _AS_TABLE = "export it as CSV, with a row per sample and columns such as time,nose_x,nose_y or time,acc_x"
-#: what to do with the formats that are not read
+#: The advice for each format that is not read.
 EXPORTS = {
     ".slp": "export it in SLEAP with File > Export Analysis HDF5, or with: sleap-convert --format analysis",
     ".nwb": f"give the tracker's own csv or h5 file, or {_AS_TABLE}",
@@ -29,18 +34,53 @@ EXPORTS = {
 }
 
 
-def read_signal(path: Path) -> Signal:
-    """The keypoints or channels in a file of DeepLabCut, Lightning Pose or SLEAP, or in a plain table.
+def read_signal(path: Path, options: ReadOptions = DEFAULT_OPTIONS) -> Signal:
+    """Return the keypoints or channels in a file of DeepLabCut, Lightning Pose or SLEAP, or in a plain table.
 
     Raises:
         DatasetError: the file is of another format, too large, damaged or empty, or its times jump back.
     """
-    suffix = path.suffix.lower()
     try:
         check_bytes(path)
-        if suffix in EXPORTS:
-            raise DatasetError(f"{path}: CoCon does not read {suffix} files", EXPORTS[suffix])
-        is_hdf5 = suffix in (".h5", ".hdf5") or h5py.is_hdf5(path)
-        return joined_tracks(read_hdf5(path) if is_hdf5 else table_signal(read_columns(path)))
+        signal = _read_any_format(path, options)
     except OSError as error:
         raise DatasetError(f"{path} cannot be read: {error.strerror or error}") from None
+    if options.region and signal.is_keypoints:
+        signal = _animals_in(Region(*options.region), signal, path)
+    return joined_tracks(signal, with_untracked=not options.legacy)
+
+
+def _read_any_format(path: Path, options: ReadOptions) -> Signal:
+    suffix = path.suffix.lower()
+    if suffix in EXPORTS:
+        raise DatasetError(f"{path}: CoCon does not read {suffix} files", EXPORTS[suffix])
+    if suffix in (".h5", ".hdf5") or h5py.is_hdf5(path):
+        return read_hdf5(path, options)
+    with path.open("rb") as file:
+        is_workbook = file.read(4) == b"PK\3\4"  # the signature of a zip archive
+    return read_workbook(path, options) if is_workbook else table_signal(read_columns(path, options))
+
+
+def _animals_in(region: Region, signal: Signal, path: Path) -> Signal:
+    """Return the tracks of the animals that stay in one arena of the picture."""
+    hint = "give each arena a file of its own, named after its id in the layout"
+    kept: list[int] = []
+    for individual, points in signal.points_by_individual().items():
+        positions_M2 = signal.values_NPD[:, list(points.values()), :2].reshape(-1, 2)
+        offsets_M2 = positions_M2[np.isfinite(positions_M2[:, 0])] - [region.x, region.y]
+        inside_M = ((offsets_M2 >= 0) & (offsets_M2 <= [region.width, region.height])).all(1)
+        share_inside = inside_M.sum() / max(1, len(offsets_M2))
+        if share_inside > 0.8:
+            kept += points.values()
+        elif share_inside > 0.2:
+            whose = f"the points of '{individual}'" if individual else "its points"
+            raise DatasetError(f"{path}: {whose} lie only partly in the arena of {region}", hint)
+    if not kept or not signal.details.in_pixels:
+        raise DatasetError(f"{path} has no animal whose pixels lie in the arena of {region}", hint)
+    return replace(
+        signal,
+        values_NPD=signal.values_NPD[:, kept],
+        names=tuple(signal.names[point] for point in kept),
+        individuals=tuple(signal.individuals[point] for point in kept),
+        confidence_NP=None if signal.confidence_NP is None else signal.confidence_NP[:, kept],
+    )

@@ -16,27 +16,38 @@ from cocon import video
 from cocon.errors import DatasetError
 from cocon.files.videos import video_id
 from cocon.signals.clock import SignalFile
-from cocon.signals.matching import recording_name, signal_files
+from cocon.signals.matching import files_but_videos, recording_name, signal_files
+from cocon.signals.options import DEFAULT_OPTIONS, ReadOptions
 
 _files: ContextVar[Mapping[str, SignalFile] | None] = ContextVar("files", default=None)
 
 
-def files_in(folder: Path, rate: float | None, table: Path | None = None) -> list[SignalFile]:
-    """The files of a folder that are recordings; its ``table`` of events, a file or a folder, is none.
+def files_in(
+    folder: Path, rate: float | None, table: Path | None = None, options: ReadOptions = DEFAULT_OPTIONS
+) -> list[SignalFile]:
+    """Return the files of a folder that are recordings.
+
+    Args:
+        folder: holds the files of one tracker or sensor.
+        rate: the samples per second of files without times.
+        table: a file or a folder of events. It is left out, unless the recordings are their own table.
+        options: how the files are read.
 
     Raises:
-        DatasetError: two are of one recording.
+        DatasetError: two files belong to one recording.
     """
-    found: dict[Path, Path] = {}
-    for path in signal_files(folder):
-        if table and path.resolve().is_relative_to(table.resolve()):
-            continue
-        if (other := found.setdefault(path.parent / recording_name(path), path)) != path:
+    paths = signal_files(folder, legacy=options.legacy)
+    if table and table.resolve() != folder.resolve():
+        paths = [path for path in paths if not path.resolve().is_relative_to(table.resolve())]
+    by_recording: dict[Path, Path] = {}
+    for path in paths:
+        other = by_recording.setdefault(path.parent / recording_name(path), path)
+        if other != path:
             raise DatasetError(
                 f"{other} and {path} both belong to the recording '{recording_name(path)}'",
                 "move one of them out of the folder",
             )
-    return [SignalFile(path, rate) for path in found.values()]
+    return [SignalFile(path, rate, options=options) for path in paths]
 
 
 @contextlib.contextmanager
@@ -56,7 +67,7 @@ def signal_at(path: Path) -> SignalFile | None:
 
 def signals_below(folder: Path) -> list[Path]:
     """The recordings of a folder that are no videos."""
-    return [path for path in signal_files(folder) if signal_at(path)] if _files.get() else []
+    return sorted(filter(signal_at, files_but_videos(folder))) if _files.get() else []
 
 
 def recording_id(name: PurePath, path: Path) -> str:

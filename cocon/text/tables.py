@@ -74,29 +74,18 @@ def read_text(path: Path, error: type[CoConError] = DatasetError) -> str:
         raise error(f"{path}, line {line}: a character is not in UTF-8", "save it as UTF-8") from None
 
 
-def read_lines(path: Path) -> list[str]:
-    """Return the lines of a text file, which may also be in Latin-1.
-
-    For a workbook, return the rows of its longest sheet, with tabs between the cells.
+def read_lines(path: Path) -> Iterator[str]:
+    """Yield the lines of a text file, which may also be in Latin-1, without their line breaks.
 
     Raises:
-        DatasetError: the file is neither text nor a workbook, or openpyxl is missing.
+        DatasetError: the file is no text.
     """
     with path.open("rb") as raw:
-        start = raw.read(_SNIFFED_BYTES)
-    if start.startswith(_ZIP):
-        longest = max(_sheets(path).values(), key=len)
-        rows = dict(longest)
-        width = max(map(len, rows.values()), default=0)
-        lines = []
-        for line in range(1, max(rows, default=0) + 1):
-            cells = [" ".join(cell.split()) for cell in rows.get(line, [])]
-            cells += [""] * (width - len(cells))
-            lines.append("\t".join(cells))
-        return lines
-    encoding = _detect_encoding(path, start, DatasetError)
+        encoding = _detect_encoding(path, raw.read(_SNIFFED_BYTES), DatasetError)
     errors = "surrogateescape" if encoding == "utf-8-sig" else "replace"
-    return from_latin_1(path.read_text(encoding, errors)).split("\n")
+    with path.open(encoding=encoding, errors=errors) as file:
+        for line in file:
+            yield from_latin_1(line.removesuffix("\n"))
 
 
 def read_list(path: Path) -> Iterator[tuple[int, str, str]]:

@@ -27,6 +27,7 @@ from cocon.wiring.reruns import Reruns
 from cocon.wiring.settings import read_settings
 from cocon.workflow import extraction
 from cocon.workflow.backend_choice import choose_backends
+from cocon.workflow.compat.signals import warn_of_misreading
 from cocon.workflow.locks import RunLocks
 from cocon.workflow.plain_errors import PlainErrors
 from cocon.workflow.project import Project
@@ -119,6 +120,8 @@ class Session:
     def _after_planning(self) -> None:
         self.downloads.after_planning()
         self.reruns.after_planning()
+        for dataset in sorted(self.reruns.datasets):
+            warn_of_misreading(self.project, dataset)
         self.machine.prepare_conda()
         if not self._is_real_run:
             return

@@ -13,6 +13,7 @@ from cocon.errors import DatasetError
 from cocon.files import fingerprint
 from cocon.files.videos import videos_below
 from cocon.shards.signals import SHARD
+from cocon.signals.clock import SignalFile
 from cocon.signals.matching import is_overlay
 from cocon.signals.recordings import files_in
 from cocon.versions import STAGES
@@ -64,8 +65,14 @@ def identity(project: Project, dataset: str, view: str, split: str = "") -> str:
     listed = _listed(project, dataset)
     files, layout = listed.observed[view]
     names = files.keys() & listed.pretrained_on(split) if split else files
-    own = {name: [files[name].outline.checksum, *files[name].extent] for name in names}
-    return fingerprint([own, layout, project.config.recipe_of(dataset).evaluation.time_step])
+    contents = {name: _file_identity(files[name]) for name in names}
+    return fingerprint([contents, layout, project.config.recipe_of(dataset).evaluation.time_step])
+
+
+def _file_identity(file: SignalFile) -> list[object]:
+    content: list[object] = [file.outline.checksum, *file.extent]
+    # The records of release 0.9.0 have no more than this. The difference lets --new-defaults measure anew.
+    return content if file.options.legacy else [*content, file.until]
 
 
 def seen_training_views(project: Project, dataset: str) -> list[str]:

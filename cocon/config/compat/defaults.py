@@ -45,6 +45,7 @@ FORMER_LISTING: dict[str, Values] = {
     "0.5.0": {"from_picture": True},
     "0.6.0": {"budget_by_rows": True},
     "0.7.0": {"any_case": False},
+    "0.9.0": {"legacy_signals": True},
 }
 _UNSET = object()
 

@@ -11,6 +11,7 @@ from cocon.config.schema.base import Name, Place, PositiveFloat, PositiveInt, Se
 from cocon.errors import ConfigError
 from cocon.registry.published_models import PINNED
 from cocon.registry.views import REGISTRY
+from cocon.signals.options import ColumnRole
 
 #: The number of the demo's first validation person. Training and test persons have lower numbers.
 FIRST_VALIDATION_SUBJECT = 501
@@ -272,13 +273,16 @@ class ObservedView(Section):
         None, le=1e6, description="rows per second of files without times; null: a row per frame of the video"
     )
     training_only: bool = Field(False, description="it takes part in pretraining, and no prediction needs it")
+    read_as: dict[str, ColumnRole] | None = Field(
+        None, description="the role of each column that is guessed wrongly; `--read-as` sets it"
+    )
 
 
 class FolderDataset(_Dataset):
     """Your own videos: a folder and a CSV table with the columns video, label, split (or split_1, ...)."""
 
     deprecated: ClassVar[frozenset[str]] = frozenset(
-        {"budget_by_rows", "from_picture", "ranges", "all_formats", "literal_labels"}
+        {"budget_by_rows", "from_picture", "ranges", "all_formats", "literal_labels", "legacy_signals"}
     )
 
     kind: Literal["folder"] = Field(description="your own videos and their table")
@@ -358,6 +362,7 @@ class FolderDataset(_Dataset):
         description="without a table: all that can be decoded is a video, also a folder of numbered "
         "pictures; false: only .mp4, .avi and other usual suffixes",
     )
+    legacy_signals: bool = Field(False, description="tracks and sensors are read as in release 0.9.0")
     literal_labels: bool = Field(
         False,
         description="every text in the column label is a class, also 'talk;walk' and 'nan'",

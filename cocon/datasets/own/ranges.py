@@ -112,11 +112,20 @@ def check_ends(videos: Iterable[Video]) -> None:
 
 
 def _hint_on_rate(path: Path) -> str:
-    """Return a hint to check ``--rate`` if the file's length depends on it, and otherwise ""."""
+    """Return a hint to check the rate or the guessed unit on which a file's length depends, or ""."""
+    from cocon.signals.options import read_as_option
     from cocon.signals.recordings import signal_at
 
     file = signal_at(path)
-    return f"check --rate {file.rate:g}, or " if file and not file.outline.clock else ""
+    if not file:
+        return ""
+    column = file.outline.details.time_column
+    if not column:
+        return f"check --rate {file.rate:g}, or "
+    if not column.alternative:
+        return ""
+    option = read_as_option(column.name, column.alternative)
+    return f"its column '{column.name}' is read as {column.unit}, which {option} changes; or "
 
 
 def _duration(path: Path) -> float:

@@ -31,6 +31,8 @@ def annotations_of(settings: FolderDataset) -> Reading | None:
         return None
     cache = _caches[-1] if _caches else {}
     key = repr((settings.table.absolute(), settings.videos, settings.columns, settings.literal_labels))
+    if view := settings.in_place_of_videos:  # Events are placed by the clocks of these files.
+        key += repr((settings.observed[view], settings.legacy_signals))
     reading = cache.get((key, settings.untrimmed)) or read_annotations(
         settings.table,
         settings.videos,

@@ -66,7 +66,7 @@ def resumed(
 def _key(video: Video, job: Any) -> str:
     """Return a fingerprint of everything that a video's result depends on."""
     signals = (
-        [name, file.path.absolute(), file.rate, FileState.of(file.path)]
+        [name, file.path.absolute(), file.rate, file.options, file.offset, FileState.of(file.path)]
         for name, file in video.signals.items()
     )
     return fingerprint([job, video.id, video.path.absolute(), video.span, FileState.of(video.path), *signals])

@@ -52,6 +52,7 @@ def _drawing(signal: Signal, region: Region | None, begin: float, end: float) ->
         "background": BACKGROUND,
         "bones": sketch.bones,
         "dimensions": signal.values_NPD.shape[2],
+        "inPixels": signal.details.in_pixels,
         "box": [*corner.tolist(), *size.tolist()],
         "milliseconds": _packed((sketch.times_N[kept] - begin) * 1000, "<u4"),
         "values": _packed(np.nan_to_num(scaled_NPD * (_MISSING - 1), nan=_MISSING), "<u2"),

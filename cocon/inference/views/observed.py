@@ -10,13 +10,16 @@ from cocon.features.steps.observed import Layers, observed_features
 from cocon.registry.views import shards_of
 from cocon.signals.clock import SignalFile
 from cocon.signals.measures import Measures
+from cocon.signals.missing import describe_missing
 from cocon.signals.sampling import Parts
 
-#: a file with less than this share of the training's rate lacks its quickest movements
+#: A file with less than this share of the training's rate lacks its quickest movements.
 _SLOWER = 0.55
-#: share of the time that a view may lack unsaid
+#: With this many times the training's rate, the unit of a file's times is probably misread.
+_FASTER = 30
+#: A view may be absent for this share of the time without a warning.
 _SELDOM = 0.02
-#: standard deviations of the training by which a recording's usual posture or level is another one
+#: A recording is unlike the training if its posture or level is off by so many standard deviations.
 _UNLIKE = 2.5
 
 
@@ -52,12 +55,16 @@ class MeasuredRecording:
     """
 
     def __init__(self, models: Mapping[str, ObservedModel], files: Mapping[str, SignalFile]) -> None:
-        self._models, self._files = models, files
-        self._parts: dict[str, Parts] = {
-            name: measures(measures.layout.arranged(files[name].read(), files[name].path, "the model"))
-            for name, (measures, _) in models.items()
-            if name in files
-        }
+        self._models = models
+        self._files = files
+        self._parts: dict[str, Parts] = {}
+        self._missing: dict[str, str] = {}
+        for name, (measures, _) in models.items():
+            if name in files:
+                signal = measures.layout.arranged(files[name].read(), files[name].path, "the model")
+                shares_P = measures.missing_shares(signal)
+                self._missing[name] = describe_missing(measures.layout, shares_P, measures.usually_missing)
+                self._parts[name] = measures(signal)
 
     def components(self, projections: Mapping[str, Projection], times_T: np.ndarray) -> dict[str, np.ndarray]:
         """Of the observed ones among some views at these times (s), float16 (T, K); NaN where absent."""
@@ -74,17 +81,27 @@ class MeasuredRecording:
         return found
 
     def warnings(self, losses: Mapping[str, str]) -> Iterator[str]:
-        """What speaks against its timeline; ``losses`` say by name what the lack of a view costs."""
+        """Yield reasons to doubt the timeline. ``losses`` says, by view, what the lack of that view costs."""
         for name, (measures, _) in self._models.items():
             cost = f": {losses[name]}" if name in losses else ""
             if name not in self._parts:
                 yield f"it has no view {name}{cost}"
                 continue
+            file = self._files[name]
             static_TC = self._parts[name].static
             absent_T = np.isnan(static_TC[:, 0])
             if absent_T.mean() > _SELDOM:
                 yield f"its view {name} shows nothing for {absent_T.sum() * measures.step:.0f} s{cost}"
-            if (rate := self._files[name].usual_rate) < _SLOWER * measures.rate:
-                yield f"its view {name} has only {rate:.3g} Hz, where the training had {measures.rate:.3g}"
+            if self._missing[name] and not absent_T.all():
+                yield f"in its view {name}, {self._missing[name]}: events may be missed"
+            yield from (f"in its view {name}, {doubt}" for doubt in file.doubts())
+            rates = (
+                f"{file.usual_rate:.4g} Hz, where the training had {measures.file_rate or measures.rate:.4g}"
+            )
+            ratio = file.usual_rate / (measures.file_rate or measures.rate)
+            if ratio < _SLOWER:
+                yield f"its view {name} has only {rates}"
+            elif ratio > _FASTER:
+                yield f"its view {name} has {rates}: check the unit of its times"
             if not absent_T.all() and np.abs(static_TC[~absent_T][::5]).mean(dtype=float) > _UNLIKE:
                 yield f"it is unlike the training recordings (in {name}): check the units of its file"

@@ -27,12 +27,12 @@ def section(inputs: Inputs, missing: Missing) -> Values:
 def _view(inputs: Inputs, name: str, missing: Missing) -> Values:
     shard, drawn = inputs.signals[name], []
     layout, paths = shard.measures.layout, {range_of(v.id)[0]: v.location for v in inputs.videos.values()}
-    frames = inputs.shards.get(PHOTOGRAPH) if layout.dimensions == 2 else None
+    frames = inputs.shards.get(PHOTOGRAPH) if layout.dimensions == 2 and shard.measures.in_pixels else None
     lost_RP = []
     for recording in pictures.spaced(list(shard.videos), _ON_VIDEOS if frames else _ALONE):
         with missing.on_failure(f"The view {name} of {recording} cannot be shown"):
             sketch = Sketch(signal := shard.signal(recording))
-            lost_RP.append(np.isnan(sure_points(signal)[..., 0]).mean(0))
+            lost_RP.append(np.isnan(sure_points(signal, shard.measures.least_confidence)[..., 0]).mean(0))
             if frames:
                 picture, when = _on_video(sketch, frames, recording, Footage.of(paths[recording]))
             elif sketch.is_keypoints:

@@ -1,150 +1,223 @@
-"""Finds when each row of a table was recorded: its time, or its frame."""
+"""Finds the column of times in a table, and converts it to seconds."""
 
 import contextlib
-import math
 import re
-from datetime import UTC, datetime
+from dataclasses import replace
 
 import numpy as np
 from numpy.typing import NDArray
 
 from cocon.errors import DatasetError
+from cocon.signals.dates import DAY, FIRST_UNIX_TIME, HOUR, LAST_UNIX_TIME, UNIX_UNITS, Moment, with_colons
 from cocon.signals.formats.columns import Columns, split_unit, words
-from cocon.text.times import parse_time
+from cocon.signals.formats.legacy_times import legacy_seconds
+from cocon.signals.formats.written_times import read_written_times
+from cocon.signals.signal import TimeColumn
 
-_HOUR, _DAY = 3600, 86_400
+#: By the length of a unit in seconds: its name, and its spellings in a header.
 _UNITS = {
-    "ms|msecs?|millis|milli ?sec(ond)?s?": 1e-3,
-    "[uµμ]s(ec)?|micros|micro ?sec(ond)?s?": 1e-6,
-    "ns(ec)?|nanos|nano ?sec(ond)?s?": 1e-9,
-    "s|sec(ond)?s?": 1.0,
-    "min(ute)?s?": 60.0,
-    "h|hours?": 3600.0,
+    1e-3: ("milliseconds", "ms|msecs?|millis|milli ?sec(ond)?s?"),
+    1e-6: ("microseconds", "[uµμ]s(ec)?|micros|micro ?sec(ond)?s?"),
+    1e-9: ("nanoseconds", "ns(ec)?|nanos|nano ?sec(ond)?s?"),
+    1.0: ("seconds", "s|sec(ond)?s?"),
+    60.0: ("minutes", "min(ute)?s?"),
+    3600.0: ("hours", "h|hours?"),
 }
-#: Unix times of the years 2000 to 2100
-_UNIX = (9.4e8, 4.1e9)
-#: GENEActiv writes a colon before the milliseconds
-_TIME_OF_DAY = re.compile(r"(\d+:\d\d(?::\d\d)?)(?:[.,](\d+)|:(\d{3}))?(?![\d:])( ?[ap]m)?", re.I)
+#: The numbers that Excel and MATLAB give to 1 January 1970.
+_EXCEL_EPOCH = 25_569
+_MATLAB_EPOCH = 719_529
+_WRITTEN_TIME = re.compile(r"\d:\d\d(:\d\d(:\d{3})?)?(?![\d:])")
 
 
 def counts_rows(numbers_N: NDArray[np.float64]) -> bool:
-    """Whether a column numbers the rows, perhaps with gaps."""
+    """Return whether a column numbers the rows, perhaps with gaps."""
     numbers_N = numbers_N[np.isfinite(numbers_N)]
-    steps = np.diff(numbers_N)
-    return (
-        len(steps) > 0 and np.mean(steps == 1) > 0.7 and not (numbers_N % 1).any() and numbers_N[0] < _UNIX[0]
-    )
+    if len(numbers_N) < 2 or numbers_N[0] >= FIRST_UNIX_TIME:
+        return False
+    return bool(np.mean(np.diff(numbers_N) == 1) > 0.7) and not (numbers_N % 1).any()
 
 
 def time_column(columns: Columns) -> int | None:
-    """The column of times: by its name, or the first one if it has no name and runs like a clock."""
-    clocks = [c for c, cells in columns.texts.items() if _TIME_OF_DAY.search(next(filter(None, cells), ""))]
-    clocks += [
-        c
-        for c in columns.of_role("time")
-        if c in columns.texts and re.fullmatch(r"[\d.]+ ?m?s", columns.texts[c][0])
-    ]
-    named = [c for c in columns.of_role("time") if c in clocks or _changes(columns.numbers_NC[:, c])]
+    """Return the index of the column of times, or None if the table has none.
+
+    It is found by its name or by cells such as ``10:00:00``. A first column without a name is one if it runs
+    like a clock.
+    """
+    written = _written_columns(columns)
+    named = [c for c in columns.of_role("time") if c in written or _varies(columns.numbers(c))]
+    for column in named:
+        if columns.declared(column):
+            return column
+    if any(map(columns.declared, columns.of_role("frame"))):
+        return None
+    if not columns.options.legacy and len({*named, *written}) > 1:
+        dates = [column for column in {*named, *written} if _has_only_dates(columns, column)]
+        named = [column for column in named if column not in dates]
+        written = [column for column in written if column not in dates]
     if named:
-        rising = [c for c in named if not (np.diff(columns.numbers_NC[:, c]) < 0).any()]
+        rising = [column for column in named if not (np.diff(columns.numbers(column)) < 0).any()]
         return min(rising or named, key=lambda column: _stated_unit(columns.names[column]) is None)
-    if clocks:
-        return min(clocks)
+    if written:
+        return min(written)
+    for column in () if columns.options.legacy else columns.of_role("time"):
+        if _numbers_as_dates(columns, column):  # With a row per minute, the column of seconds is constant.
+            return column
     for column, name in enumerate(columns.names[:-1]):
-        if column not in columns.texts and not counts_rows(numbers_N := columns.numbers_NC[:, column]):
-            return column if not name and _runs_like_a_clock(numbers_N) else None
+        if column in columns.texts or counts_rows(columns.numbers(column)):
+            continue
+        is_unnamed = not name and not columns.declared(column)
+        return column if is_unnamed and _runs_like_a_clock(columns.numbers(column)) else None
     return None
 
 
 def seconds(columns: Columns, column: int) -> NDArray[np.float64]:
-    """The seconds since the start of each row; NaN where it has no time.
+    """Return the seconds since the start of each row, NaN where it has no time.
+
+    How the column was read is noted in ``columns.details``.
 
     Raises:
         DatasetError: a cell is no time.
     """
-    if column in columns.texts:
-        times_N, unit = _written_times(columns, column), 1.0
-    else:
-        times_N = columns.numbers_NC[:, column]
-        unit = _stated_unit(columns.names[column]) or _likely_unit(times_N[np.isfinite(times_N)])
-    first = times_N[np.isfinite(times_N)].min()
-    # No recording waits an hour for its first sample: this is the date. Microseconds count a device's uptime.
-    is_clock = first * unit >= (_HOUR if unit >= 1e-3 else 10)
-    return np.asarray((times_N - first if is_clock else times_N) * unit)
-
-
-def spread(times_N: NDArray[np.float64]) -> NDArray[np.float64]:
-    """Times of their own for the samples of a clock that ticks more slowly than they come."""
-    ticks, rows, counts = np.unique(times_N, return_index=True, return_counts=True)
-    if len(ticks) < 2 or np.median(counts) < 2:
-        return times_N
-    usual = np.median(np.diff(ticks))
-    lengths = np.minimum(np.diff(ticks, append=np.inf), usual)
-    steps = lengths / np.maximum(counts, np.median(counts))
-    return np.asarray(times_N + (np.arange(len(times_N)) - rows.repeat(counts)) * steps.repeat(counts))
-
-
-def _changes(numbers_N: NDArray[np.float64]) -> bool:
-    """The day of the recording has a name like a time, too."""
-    known = numbers_N[np.isfinite(numbers_N)]
-    return len(known) == 1 or bool(np.diff(known).any())
-
-
-def _runs_like_a_clock(numbers_N: NDArray[np.float64]) -> bool:
-    steps = np.diff(known := numbers_N[np.isfinite(numbers_N)])
-    if len(steps) < 2 or not steps.any() or np.mean(steps < 0) > 0.02:
-        return False
-    if known[0] > _UNIX[0] or (len(steps) > 100 and np.mean(steps > 0) > 0.8):
-        return True
-    usual = np.median(steps)
-    return bool(np.mean(abs(steps - usual) < 0.4 * usual) > 0.9)
-
-
-def _stated_unit(name: str) -> float | None:
-    text = f"{words(name)} {split_unit(name)[1].lower()}"
-    return next((unit for pattern, unit in _UNITS.items() if re.search(rf"\b({pattern})\b", text)), None)
-
-
-def _likely_unit(times_N: NDArray[np.float64]) -> float:
-    """That in which the times are dates; otherwise the largest that gives a sample a second or more."""
-    steps = np.diff(np.unique(times_N))
-    step = np.median(steps) if len(steps) else 0.0
-    if 36_000 < times_N[0] < 800_000 and step * _DAY < 1.5:  # Excel and MATLAB count days
-        return _DAY
-    units = (1.0, 1e-3, 1e-6, 1e-9)
-    dates = [unit for unit in units if _UNIX[0] < times_N[0] * unit < _UNIX[1] and step * unit <= 600]
-    return [*dates, *(unit for unit in units if step * unit < 1.5), units[-1]][0]
-
-
-def _written_times(columns: Columns, column: int) -> NDArray[np.float64]:
-    times_N = np.full(len(columns.numbers_NC), np.nan)
-    for row, cell in enumerate(columns.texts[column]):
-        try:
-            times_N[row] = _written_time(cell) if cell else math.nan
-        except ValueError:
-            raise DatasetError(
-                f"{columns.place(row)}: '{cell[:40]}' is no time", "write seconds, or 2024-05-31 14:03:20.25"
-            ) from None
-    known = np.flatnonzero(np.isfinite(times_N))
-    first = columns.texts[column][known[0]]
-    has_date = re.search(r"\d[-/.]\w+[-/.]\d", first)
-    # A time of day begins anew at midnight; Excel saves only its minutes and seconds.
-    period = _DAY if has_date or first.count(":") > 1 else _HOUR
-    turns = np.cumsum((np.diff(times_N[known]) < -0.95 * period) & (times_N[known[:-1]] < period))
-    times_N[known[1:]] += period * turns
-    if has_date or turns.any():
-        times_N -= times_N[known[0]]
+    times_N, description = _read_times(columns, column)
+    if not description.origin and not columns.options.legacy:
+        description = replace(description, origin=_origin_from_other_column(columns, column, times_N))
+    columns.details.time_column = description
     return times_N
 
 
-def _written_time(cell: str) -> float:
-    with contextlib.suppress(ValueError):
-        moment = datetime.fromisoformat(cell)
-        return moment.replace(tzinfo=moment.tzinfo or UTC).timestamp()
-    with contextlib.suppress(ValueError):
-        return parse_time(cell)
-    # Whether 01/02 is in January does not matter to the time of day.
-    if not (found := _TIME_OF_DAY.search(cell)):
-        raise ValueError(cell)
-    clock = found[1] if found[1].count(":") == 2 else f"{found[1]}:00"
-    return parse_time(f"{clock}.{(found[2] or found[3] or '0')}{found[4] or ''}")
+def spread(times_N: NDArray[np.float64]) -> NDArray[np.float64]:
+    """Give each sample a time of its own, where the clock ticks more slowly than the samples come."""
+    if np.diff(times_N).all():
+        return times_N
+    ticks, first_rows, counts = np.unique(times_N, return_index=True, return_counts=True)
+    if len(ticks) < 2 or np.median(counts) < 2:
+        return times_N
+    tick_lengths = np.minimum(np.diff(ticks, append=np.inf), np.median(np.diff(ticks)))
+    steps = tick_lengths / np.maximum(counts, np.median(counts))
+    rank_in_tick_N = np.arange(len(times_N)) - first_rows.repeat(counts)
+    return np.asarray(times_N + rank_in_tick_N * steps.repeat(counts))
+
+
+def _written_columns(columns: Columns) -> list[int]:
+    """Return the columns whose first cell is a time as text."""
+    written = []
+    for column, cells in columns.texts.items():
+        if columns.declared(column) == "ignore":
+            continue
+        first = next(filter(None, cells), "")
+        is_named = columns.role(column) == "time"
+        if is_named and not columns.options.legacy:
+            first = " ".join(map(with_colons, [first, *cells[1:2]]))  # Midnight may be only a date.
+        if _WRITTEN_TIME.search(first) or (is_named and re.fullmatch(r"[\d.]+ ?m?s", cells[0])):
+            written.append(column)
+    return written
+
+
+def _has_only_dates(columns: Columns, column: int) -> bool:
+    """Return whether a column changes at most once a day, as 20240516 or ``2024-05-16 00:00:00`` do."""
+    if column in columns.texts:
+        return all(cell.endswith("00:00:00") for cell in columns.texts[column])
+    return words(columns.names[column]) == "date" and 2e7 < columns.numbers(column)[0] < 2.1e7
+
+
+def _read_times(columns: Columns, column: int) -> tuple[NDArray[np.float64], TimeColumn]:
+    if column in columns.texts:
+        if columns.options.legacy:
+            with contextlib.suppress(ValueError):
+                return legacy_seconds(columns.texts[column]), TimeColumn(columns.title(column), "times")
+        return read_written_times(columns, column, columns.texts[column])
+    if not columns.options.legacy and (cells := _numbers_as_dates(columns, column)):
+        return read_written_times(columns, column, cells)
+    return _read_numeric_times(columns, column)
+
+
+def _numbers_as_dates(columns: Columns, column: int) -> list[str]:
+    """Return dates that are numbers as text: 20240516100000, or a column for each of hour, minute, second."""
+    numbers_N = columns.numbers(column)
+    if 2e13 < numbers_N[0] < 2.1e13 and not columns.declared(column):
+        cells = [f"{number:.2f}" for number in numbers_N]
+        return cells if all(":" in with_colons(cell) for cell in cells) else []
+    parts = {words(columns.names[index]): cells for index, cells in columns.texts.items()}
+    if not {"hour", "minute"} <= parts.keys() or not words(columns.names[column]).startswith("sec"):
+        return []
+    if np.nanmax(numbers_N) > 60:
+        return []
+    cells = list(map("{}:{:0>2}:{:09.6f}".format, parts["hour"], parts["minute"], numbers_N))
+    if {"year", "month", "day"} <= parts.keys():
+        cells = list(map("{}-{}-{} {}".format, parts["year"], parts["month"], parts["day"], cells))
+    return cells
+
+
+def _read_numeric_times(columns: Columns, column: int) -> tuple[NDArray[np.float64], TimeColumn]:
+    name = columns.title(column)
+    numbers_N = columns.numbers(column)
+    known_K = numbers_N[np.isfinite(numbers_N)]
+    stated_unit = _stated_unit(columns.declared(column) or columns.names[column])
+    unit = stated_unit or _likely_unit(known_K)
+    first = float(known_K.min())
+    since_first_N = (numbers_N - first) * unit
+    if unit == DAY:
+        epoch = _MATLAB_EPOCH if first > _MATLAB_EPOCH else _EXCEL_EPOCH
+        origin = Moment((int(first) - epoch,), first % 1 * DAY)
+        return since_first_N, TimeColumn(name, "dates in days", origin)
+    unit_name, _ = _UNITS[unit]
+    if FIRST_UNIX_TIME < first * unit < LAST_UNIX_TIME:
+        return since_first_N, TimeColumn(name, f"Unix times in {unit_name}", Moment.from_unix(first * unit))
+
+    alternative = "" if stated_unit else {1e-3: "s", 1e-6: "ms"}.get(unit, "")
+    # No recording waits an hour for its first sample, and microseconds count a device's uptime.
+    if first * unit >= (HOUR if unit >= 1e-3 else 10):
+        unit_name += " from the first row"
+        return since_first_N, TimeColumn(name, unit_name, None, (first * unit, unit), alternative)
+    return numbers_N * unit, TimeColumn(name, unit_name, alternative=alternative)
+
+
+def _origin_from_other_column(columns: Columns, column: int, times_N: NDArray[np.float64]) -> Moment | None:
+    """Return the moment of second 0, if the table has dates beside its column of elapsed times."""
+    numeric = [other for other in columns.of_role("time") if _varies(columns.numbers(other))]
+    for other in sorted({*_written_columns(columns), *numeric} - {column}):
+        with contextlib.suppress(DatasetError):
+            other_times_N, description = _read_times(columns, other)
+            ahead_N = other_times_N - times_N
+            if description.origin and np.isfinite(ahead_N).any() and _varies(other_times_N):
+                # A coarse clock is right at the moment when it ticks, and behind until it ticks again.
+                return description.origin.plus(float(ahead_N[np.isfinite(ahead_N)][:1000].max()))
+    return None
+
+
+def _varies(numbers_N: NDArray[np.float64]) -> bool:
+    """Return whether the column varies; a constant date is not a clock."""
+    known_K = numbers_N[np.isfinite(numbers_N)]
+    return len(known_K) == 1 or bool(np.diff(known_K).any())
+
+
+def _runs_like_a_clock(numbers_N: NDArray[np.float64]) -> bool:
+    known_K = numbers_N[np.isfinite(numbers_N)]
+    steps = np.diff(known_K)
+    if len(steps) < 2 or not steps.any() or np.mean(steps < 0) > 0.02:
+        return False
+    if known_K[0] > FIRST_UNIX_TIME or (len(steps) > 100 and np.mean(steps > 0) > 0.8):
+        return True
+    usual_step = np.median(steps)
+    return bool(np.mean(abs(steps - usual_step) < 0.4 * usual_step) > 0.9)
+
+
+def _stated_unit(name: str) -> float | None:
+    """Return the seconds of the unit that a name such as ``time_ms`` states, if it states one."""
+    text = f"{words(name)} {split_unit(name)[1].lower()}"
+    for unit, (_, spellings) in _UNITS.items():
+        if re.search(rf"\b({spellings})\b", text):
+            return unit
+    return None
+
+
+def _likely_unit(times_N: NDArray[np.float64]) -> float:
+    """Return the unit that makes the times dates, or else the largest that gives at least 1 Hz."""
+    steps = np.diff(np.unique(times_N))
+    step = np.median(steps) if len(steps) else 0.0
+    if 36_000 < times_N[0] < 800_000 and step * DAY < 1.5:  # Excel and MATLAB count days.
+        return DAY
+    for unit in UNIX_UNITS:
+        if FIRST_UNIX_TIME < times_N[0] * unit < LAST_UNIX_TIME and step * unit <= 600:
+            return unit
+    return next((unit for unit in UNIX_UNITS if step * unit < 1.5), UNIX_UNITS[-1])

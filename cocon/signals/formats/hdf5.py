@@ -4,6 +4,7 @@ import io
 import json
 import pickle
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -16,6 +17,7 @@ from cocon.signals.formats.columns import Columns
 from cocon.signals.formats.limits import check_shape
 from cocon.signals.formats.points import keypoints
 from cocon.signals.formats.table import table_signal
+from cocon.signals.options import DEFAULT_OPTIONS, ReadOptions
 from cocon.signals.signal import Signal
 
 _HINT = "export it as CSV: save_as_csv=True in DeepLabCut, File > Export Analysis CSV in SLEAP"
@@ -23,7 +25,7 @@ _Blocks = Iterator[tuple[list[tuple[str, ...]], NDArray[Any]]]
 """pandas stores the columns of each type together: the levels of their names, and their values."""
 
 
-def read_hdf5(path: Path) -> Signal:
+def read_hdf5(path: Path, options: ReadOptions = DEFAULT_OPTIONS) -> Signal:
     """The signal in an HDF5 file.
 
     Raises:
@@ -53,7 +55,7 @@ def read_hdf5(path: Path) -> Signal:
         pickle.PickleError,
     ) as error:
         raise DatasetError(f"{path} cannot be read as tracks in HDF5: {error}", _HINT) from None
-    return table_signal(columns)
+    return table_signal(replace(columns, options=options))
 
 
 def _array(group: h5py.Group, name: str) -> NDArray[Any]:
@@ -90,9 +92,10 @@ def _sleap(file: h5py.File) -> Signal:
     if not len(tracks) == len(set(tracks)) == T:
         tracks = [f"track_{track}" for track in range(T)] if T > 1 else [""]
     keys = [(track, node) for track in tracks for node in nodes]
-    return keypoints(
-        values_NTPD.reshape(N, -1, D), keys, None if scores_NTP is None else scores_NTP.reshape(N, len(keys))
-    )
+    confidence_NP = None if scores_NTP is None else scores_NTP.reshape(N, len(keys))
+    signal = keypoints(values_NTPD.reshape(N, -1, D), keys, confidence_NP)
+    signal.details.omits_empty_frames = True  # It ends with the last frame that has an instance.
+    return signal
 
 
 def _pandas(path: Path, group: h5py.Group) -> Columns:

@@ -1,186 +1,196 @@
 """Makes a signal of a table that has a row per sample, or per sample and animal."""
 
 from collections import Counter
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from cocon.errors import DatasetError
 from cocon.signals.formats import clock
-from cocon.signals.formats.columns import Columns, role, words
+from cocon.signals.formats.columns import Columns, words
 from cocon.signals.formats.limits import check_shape
-from cocon.signals.formats.points import CENTRE, Points, find_points, keypoints
+from cocon.signals.formats.measurements import label_changes, measured_columns
+from cocon.signals.formats.points import CENTRE, Points, are_pixels, find_points, keypoints
+from cocon.signals.formats.rows import Tracks, group_rows, in_order, sensor_column
+from cocon.signals.formats.written_times import date_column
+from cocon.signals.options import read_as_option
 from cocon.signals.signal import Signal
 
-_Tracks = dict[tuple[str, str], NDArray[np.intp]]
-"""The rows of each individual and body part; either is "" unless a column names it."""
+
+class _Samples(NamedTuple):
+    """Where the N rows of a table go among the S samples of its signal.
+
+    Attributes:
+        tracks: the rows of each animal or sensor.
+        sample_N: the sample of each row.
+        length: the number S.
+        times_S: the seconds of each sample, or None if the samples are frames.
+    """
+
+    tracks: Tracks
+    sample_N: NDArray[np.intp]
+    length: int
+    times_S: NDArray[np.float64] | None
+
+    def gather(self, columns: Columns, chosen: Sequence[int | None]) -> NDArray[np.float32]:
+        """Return C columns for each of the T tracks, (S, T, C). None stands for an empty column."""
+        values_STC = np.full((self.length, len(self.tracks), len(chosen)), np.nan, np.float32)
+        for track, rows in enumerate(self.tracks.values()):
+            samples = self.sample_N[rows]
+            for position, column in enumerate(chosen):
+                if column is not None:
+                    values_STC[samples, track, position] = columns.numbers_NC[rows, column]
+        return values_STC
 
 
+@np.errstate(over="ignore", invalid="ignore")  # Some programs write the largest number for a missing one.
 def table_signal(columns: Columns) -> Signal:
-    """The keypoints of a table or, if it has none, its channels.
+    """Return the keypoints of a table or, if it has none, its channels.
 
     Raises:
         DatasetError: nothing is measured, or times or frames jump back.
     """
-    time = None if columns.individuals else clock.time_column(columns)
-    when_N = _frames(columns) if time is None else clock.seconds(columns, time)
-    rows = np.flatnonzero(np.isfinite(when_N))
-    measured = _measured(columns, time)
-    tracks = _tracks(columns, rows, when_N)
-    points = find_points(columns, measured, tracked=len(tracks) > 1 and not _sensors(columns))
-    if not points and (len(tracks) == 1 or not _sensors(columns)):
-        tracks = {("", ""): rows}
-    for own in tracks.values():
-        _check_order(columns, own, when_N, are_frames=time is None)
-
-    if time is None:
-        times_N, length = None, int(when_N[rows].max()) + 1
+    time_column = None if columns.individuals else clock.time_column(columns)
+    are_frames = time_column is None
+    if time_column is None:
+        when_N, used = _frames(columns)
     else:
-        times_N = np.unique(when_N[rows]) if len(tracks) > 1 else clock.spread(when_N[rows])
-        length = len(times_N)
-        when_N[rows] = np.searchsorted(times_N, when_N[rows]) if len(tracks) > 1 else np.arange(length)
-    check_shape(columns.path, length, len(tracks), len(columns.names))
-    values_NTC = np.full((length, len(tracks), len(columns.names)), np.nan, np.float32)
-    with np.errstate(over="ignore"):  # the largest number stands for a missing one
-        numbers_NC = columns.numbers_NC.astype(np.float32)
-    for track, own in enumerate(tracks.values()):
-        values_NTC[when_N[own].astype(np.intp), track] = numbers_NC[own]
-    if points:
-        return _keypoints(values_NTC, tracks, points, times_N)
-    values_NPD = values_NTC.take(measured, axis=2).reshape(length, -1, 1)
-    values_NPD[np.isinf(values_NPD)] = np.nan
-    names = tuple(
-        " ".join([*key, name]).strip() for key in tracks for name in _channel_names(columns, measured)
-    )
-    return Signal(values_NPD, names, ("",) * len(names), times_N)
+        when_N = clock.seconds(columns, time_column)
+        used = [time_column]
+        if time_column in columns.texts and (dates := date_column(columns, time_column)) is not None:
+            used.append(dates)
+    rows = np.flatnonzero(np.isfinite(when_N))
+    measured = measured_columns(columns, used)
+    tracks, grouping = group_rows(columns, _without_empty_frames(columns, rows, measured), when_N)
+    measured = [column for column in measured if column not in grouping]
+
+    has_sensors = sensor_column(columns) is not None
+    points = find_points(columns, measured, tracked=len(tracks) > 1 and not has_sensors)
+    if not points and (len(tracks) == 1 or not has_sensors):
+        _check_one_device(columns, tracks, grouping, when_N)
+        tracks = {("", ""): rows}
+        grouping = []
+    tracks = {key: in_order(columns, track, when_N, are_frames=are_frames) for key, track in tracks.items()}
+    samples = _place_rows(tracks, when_N, are_frames=are_frames)
+    check_shape(columns.path, samples.length, len(tracks), len(columns.names))
+
+    details = columns.details
+    used += grouping + [column for axes in points.values() for column in axes.values()]
+    others = [column for column in range(len(columns.names)) if column not in used]
+    unread = others if points else [column for column in others if column not in measured]
+    details.columns = [columns.title(column) for column in range(len(columns.names))]
+    details.left_out = [columns.title(column) for column in unread if not columns.is_blank(column)]
+    details.omits_empty_frames = are_frames and bool(points and grouping)
+    details.in_pixels = are_pixels(columns, points)
+    if len(tracks) == 1:
+        details.labels = label_changes(columns, others, next(iter(tracks.values())), samples.sample_N)
+    signal = _keypoints(columns, samples, points) if points else _channels(columns, samples, measured)
+    return replace(signal, details=details)
 
 
-def _frames(columns: Columns) -> NDArray[np.float64]:
-    """The frame of each row, from 0; NaN where it has none."""
-    first_N = columns.numbers_NC[:, 0]
-    is_index = words(columns.names[0]) in ("", "index") and clock.counts_rows(first_N)
+def _frames(columns: Columns) -> tuple[NDArray[np.float64], list[int]]:
+    """Return the frame of each row, from 0 and NaN where it has none, and the column that gives it."""
     if columns.individuals and 0 in columns.texts:
         raise DatasetError(
             f"{columns.path} has the points of single pictures, not of a video's frames",
             "give the file that the tracker writes when it analyses a video",
         )
-    for column in columns.of_role("frame"):
-        frames_N = columns.numbers_NC[:, column]
-        if not len(known := np.flatnonzero(np.isfinite(frames_N))):
+    for column in sorted(columns.of_role("frame"), key=lambda column: not columns.declared(column)):
+        frames_N = columns.numbers(column)
+        known = np.flatnonzero(np.isfinite(frames_N))
+        if not len(known):
             continue
-        if len(wrong := known[(frames_N[known] < 0) | (frames_N[known] % 1 != 0)]):
+        wrong = known[(frames_N[known] < 0) | (frames_N[known] % 1 != 0)]
+        if len(wrong):
             raise DatasetError(
                 f"{columns.place(wrong[0])}: {frames_N[wrong[0]]:g} is no number of a frame",
                 "call the column 'time' if it has seconds",
             )
-        from_zero = columns.individuals or columns.names[column] == "frame_idx"  # DeepLabCut, SLEAP
-        return frames_N - 1 if frames_N[known].min() == 1 and not from_zero else frames_N
-    if is_index and not (np.diff(first_N) <= 0).any():
-        return np.asarray(first_N - np.nanmin(first_N))
-    return np.arange(len(first_N), dtype=np.float64)
+        counts_from_zero = columns.individuals or columns.names[column] == "frame_idx"  # DeepLabCut, SLEAP
+        if frames_N[known].min() == 1 and not counts_from_zero:
+            return frames_N - 1, [column]
+        return frames_N, [column]
+    first_N = columns.numbers(0)
+    is_index = words(columns.names[0]) in ("", "index") and not columns.declared(0)
+    if is_index and clock.counts_rows(first_N) and not (np.diff(first_N) <= 0).any():
+        return first_N - np.nanmin(first_N), [0]
+    return np.arange(len(first_N), dtype=np.float64), []
 
 
-def _measured(columns: Columns, time: int | None) -> list[int]:
-    """The columns that are no times, indices or labels."""
-    names, numbers_NC = columns.names, columns.numbers_NC
-    if columns.individuals:
-        return list(range(len(names)))
-    if {"start", "end"} <= set(map(words, names)):
-        raise DatasetError(
-            f"{columns.path} is a table of events, not of samples", "move it out of this folder"
-        )
-    measured = [c for c, name in enumerate(names) if c != time and c not in columns.texts and not role(name)]
-    # 'index' may be a finger.
-    indices = [c for c in measured if words(names[c]) in ("", "index", "i", "n")]
-    measured = [c for c in measured if c not in indices or not clock.counts_rows(numbers_NC[:, c])]
-    if any(names):
-        measured = [column for column in measured if names[column]]
-    else:
-        while measured and np.isnan(numbers_NC[:, measured[-1]]).all():  # a separator ends each line
-            measured.pop()
-        measured = _without_labels(numbers_NC, measured)
-    if not measured or not len(numbers_NC):
-        raise DatasetError(
-            f"{columns.path} has no column of measurements", "it needs columns such as nose_x,nose_y or acc_x"
-        )
-    return measured
+def _without_empty_frames(columns: Columns, rows: NDArray[np.intp], measured: list[int]) -> NDArray[np.intp]:
+    """Leave out the rows without a track and without values, which SLEAP writes for an empty frame."""
+    names = [columns.texts[column] for column in columns.of_role("individual") if column in columns.texts]
+    if not names or columns.options.legacy:
+        return rows
+    is_filled_N = np.array([name.lower() not in ("", "nan", "none", "na") for name in names[0]])
+    for column in measured:
+        is_filled_N |= np.isfinite(columns.numbers_NC[:, column])
+    return rows[is_filled_N[rows]] if is_filled_N[rows].any() else rows
 
 
-def _without_labels(numbers_NC: NDArray[np.float64], measured: list[int]) -> list[int]:
-    """Without names, labels are whole numbers that rarely change, at either end of channels that do."""
-    if len(numbers_NC) < 50 or len(measured) < 2:
-        return measured
-    changes_C = (abs(np.diff(numbers_NC, axis=0)) > 0).mean(axis=0)
-    if changes_C[measured].max() < 0.8:
-        return measured
-    channels = [c for c in measured if changes_C[c] > 0.1 or (numbers_NC[:, c] % 1 != 0).any()]
-    return [column for column in measured if channels[0] <= column <= channels[-1]]
-
-
-def _sensors(columns: Columns) -> list[str] | None:
-    """Of each row, where a logger writes several sensors in turn."""
-    return next(
-        (cells for c, cells in columns.texts.items() if words(columns.names[c]).startswith("sensor")), None
-    )
-
-
-def _tracks(columns: Columns, rows: NDArray[np.intp], when_N: NDArray[np.float64]) -> _Tracks:
-    whose, parts = (
-        next((columns.texts[c] for c in columns.of_role(each) if c in columns.texts), None)
-        for each in ("individual", "part")
-    )
-    parts = parts or _sensors(columns)
-    if not (whose or parts):
-        return {("", ""): rows}
-    tracks: dict[tuple[str, str], list[int]] = {}
-    for row in rows.tolist():
-        tracks.setdefault((whose[row] if whose else "", parts[row] if parts else ""), []).append(row)
-    # Never two at a time: the tracker has lost its one animal and named it anew, or 'id' numbers the rows.
-    if len(tracks) > 1 and not parts and len(np.unique(when_N[rows])) == len(rows):
-        return {("", ""): rows}
-    return {key: np.array(own) for key, own in tracks.items()}
-
-
-def _check_order(
-    columns: Columns, rows: NDArray[np.intp], when_N: NDArray[np.float64], *, are_frames: bool
+def _check_one_device(
+    columns: Columns, tracks: Tracks, grouping: list[int], when_N: NDArray[np.float64]
 ) -> None:
-    steps = np.diff(when_N[rows])
-    if len(back := np.flatnonzero(steps < 0)):
-        what, unit = ("frames", "") if are_frames else ("times", " s")
+    """Raise DatasetError if the rows of several devices or animals would be mixed into one channel."""
+    if len(tracks) == 1 or columns.options.legacy:
+        return
+    covered = sum(np.ptp(when_N[rows]) for rows in tracks.values())
+    if covered > 1.5 * (np.nanmax(when_N) - np.nanmin(when_N)):
+        name = columns.title(grouping[0])
         raise DatasetError(
-            f"{columns.place(rows[back[0] + 1])}: the {what} jump back by {-steps[back[0]]:.6g}{unit}",
-            "sort or correct the rows; each recording needs a file of its own",
-        )
-    if are_frames and len(again := np.flatnonzero(steps == 0)):
-        raise DatasetError(
-            f"{columns.place(rows[again[0] + 1])}: a second row of the same frame",
-            "several animals need their names in a column 'track'; in SLEAP, run the tracking first",
+            f"{columns.path} has rows of the same time for {len(tracks)} values of '{name}'",
+            f"give each animal its own file; for sensors on one body, add {read_as_option(name, 'sensor')}",
         )
 
 
-def _keypoints(
-    values_NTC: NDArray[np.float32], tracks: _Tracks, points: Points, times_N: NDArray[np.float64] | None
-) -> Signal:
-    def gather(axis: str) -> NDArray[np.float32]:
-        values_NTP = values_NTC[..., [axes.get(axis, 0) for axes in points.values()]]
-        values_NTP[..., [axis not in axes for axes in points.values()]] = np.nan
-        return values_NTP.reshape(len(values_NTC), -1)
+def _place_rows(tracks: Tracks, when_N: NDArray[np.float64], *, are_frames: bool) -> _Samples:
+    known_K = when_N[np.isfinite(when_N)]
+    if are_frames:
+        return _Samples(tracks, when_N.astype(np.intp), int(known_K.max()) + 1, None)
+    if len(tracks) > 1:
+        times_S = np.unique(known_K)
+        return _Samples(tracks, np.searchsorted(times_S, when_N), len(times_S), times_S)
+    (rows,) = tracks.values()
+    sample_N = np.zeros(len(when_N), np.intp)
+    sample_N[rows] = np.arange(len(rows))
+    return _Samples(tracks, sample_N, len(rows), clock.spread(when_N[rows]))
 
-    coordinates = [gather("x"), gather("y")]
-    if all("z" in axes for axes in points.values()) and not np.isnan(z_NP := gather("z")).all():
-        coordinates.append(z_NP)
+
+def _keypoints(columns: Columns, samples: _Samples, points: Points) -> Signal:
     keys = [
         (f"{track} {individual}".strip(), f"{node} {part}".strip() or CENTRE)
-        for track, node in tracks
+        for track, node in samples.tracks
         for individual, part in points
     ]
-    confidence_NP = gather("confidence") if any("confidence" in axes for axes in points.values()) else None
-    return keypoints(np.stack(coordinates, axis=2), keys, confidence_NP, times_N)
+    heights = [axes["z"] for axes in points.values() if "z" in axes]
+    is_3d = len(heights) == len(points) and not all(np.isnan(columns.numbers_NC[:, z]).all() for z in heights)
+    coordinates = [axes[axis] for axes in points.values() for axis in ("xyz" if is_3d else "xy")]
+    values_SPD = samples.gather(columns, coordinates).reshape(samples.length, len(keys), -1)
+    confidence_SP = None
+    if any("confidence" in axes for axes in points.values()):
+        confidences = [axes.get("confidence") for axes in points.values()]
+        confidence_SP = samples.gather(columns, confidences).reshape(samples.length, -1)
+    return keypoints(values_SPD, keys, confidence_SP, samples.times_S)
 
 
-def _channel_names(columns: Columns, measured: list[int]) -> tuple[str, ...]:
+def _channels(columns: Columns, samples: _Samples, measured: list[int]) -> Signal:
+    values_SP1 = samples.gather(columns, measured).reshape(samples.length, -1, 1)
+    values_SP1[np.isinf(values_SP1)] = np.nan
+    channels = _channel_names(columns, measured)
+    names = tuple(" ".join([*key, channel]).strip() for key in samples.tracks for channel in channels)
+    return Signal(values_SP1, names, ("",) * len(names), samples.times_S)
+
+
+def _channel_names(columns: Columns, measured: list[int]) -> list[str]:
+    """Return a name for each channel. Unnamed channels are numbered, and so are those that share a name."""
     names = [columns.names[column] or str(number) for number, column in enumerate(measured, start=1)]
-    counts = Counter(names)
-    return tuple(
-        f"{name} #{names[: n + 1].count(name)}" if counts[name] > 1 else name for n, name in enumerate(names)
-    )
+    totals = Counter(names)
+    seen: Counter[str] = Counter()
+    unique = []
+    for name in names:
+        seen[name] += 1
+        unique.append(f"{name} #{seen[name]}" if totals[name] > 1 else name)
+    return unique

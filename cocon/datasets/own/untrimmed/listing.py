@@ -89,9 +89,8 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
         recordings = recordings_of(settings, table.rows)
         if not recordings:
             raise DatasetError(f"{settings.videos} has no videos", "put the recordings there")
-        observed = observed_files(
-            settings, {name: recording.video.path for name, recording in recordings.items()}
-        )
+        paths = {name: recording.video.path for name, recording in recordings.items()}
+        observed = observed_files(settings, paths, classes={row.label for row in table.rows})
     chunks = {name: chunks_of(recording.video, recording.extent) for name, recording in recordings.items()}
     pretrained, stored = within_budget(recordings, chunks, 3600 * settings.max_hours, settings.budget_by_rows)
     missing = {

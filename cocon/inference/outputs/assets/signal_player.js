@@ -47,7 +47,7 @@ function playSignal(signal, video, seconds) {
   const share = (index) => values[index] === MISSING ? NaN : values[index] / (MISSING - 1);
   const canvas = document.createElement("canvas"), pen = canvas.getContext("2d");
   Object.assign(canvas, {role: "img", ariaLabel: signal.view, title: signal.view});
-  const onVideo = signal.dimensions === 2 && !(video instanceof Clock);
+  const onVideo = signal.dimensions === 2 && signal.inPixels && !(video instanceof Clock);
   document.querySelector(onVideo ? "#screen" : "#stage").append(canvas);
   if (!onVideo) canvas.style.background = signal.background;
 
