@@ -1,4 +1,4 @@
-"""Annotations of recordings as BORIS, ELAN, Label Studio and other tools export them, read and written.
+"""Reads and writes annotations of recordings, as BORIS, ELAN, Label Studio and other tools export them.
 
 ``docs/annotations.md`` says what is read of each format.
 """
@@ -32,7 +32,7 @@ _MODULES = {
 
 
 def __getattr__(name: str) -> Any:
-    """Readers and writers are imported when they are used: most predictions need none."""
+    """Import a reader or a writer when it is first used, since most predictions need none."""
     if name in _MODULES:
         return getattr(importlib.import_module(f"{__name__}.{_MODULES[name]}"), name)
     raise AttributeError(f"module '{__name__}' has no attribute '{name}'")

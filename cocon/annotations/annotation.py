@@ -1,4 +1,4 @@
-"""What the readers of all formats take and give, and what the writers take."""
+"""The types that the readers and the writers of all annotation formats share."""
 
 import math
 import re
@@ -14,11 +14,11 @@ from cocon.errors import DatasetError
 from cocon.text.tables import cell_text, check_text
 from cocon.text.terminal import printable
 
-#: the label of time that was watched, and in which nothing happens
+#: The label of time that was watched, and in which nothing happens.
 NONE = "none of the classes"
-#: what stands for the empty label in the tools, which need a name for it
+#: Time that nobody watched has an empty label. Annotation tools need a name for it, and get this one.
 UNWATCHED = "not annotated"
-#: by which our own files are known
+#: The author that we write into files, and by which we recognise them.
 AUTHOR = "CoCon"
 
 Segment = tuple[float, float, str | None, float]
@@ -26,7 +26,7 @@ Segment = tuple[float, float, str | None, float]
 
 
 class NoAnnotationsError(DatasetError):
-    """A file is something else, or of a format that is not read. Beside annotations it is only named."""
+    """A file holds no annotations that can be read. Beside other annotations it is only a warning."""
 
 
 class Annotation(NamedTuple):
@@ -34,9 +34,9 @@ class Annotation(NamedTuple):
 
     Attributes:
         video: the path of the recording below the folder of videos, with ``/``.
-        start: s, as a player shows them.
-        end: the same; ``start`` for a point event, ``math.inf`` for the end of the recording.
-        label: the behaviour; :data:`NONE`: there is none; empty: this time was not watched.
+        start: in seconds, as a player shows them.
+        end: in seconds; ``start`` for a point event, ``math.inf`` for the end of the recording.
+        label: the behaviour, :data:`NONE` if there is none, or "" if this time was not watched.
         origin: the file and the place in it, for messages.
         observer: who has marked it, if the file says so.
         subject: who shows the behaviour, if the file says so.
@@ -76,7 +76,7 @@ class Context:
     maybe_clips: bool
 
     def video_of(self, path: Path) -> str:
-        """The video that a table is named after; raises NoAnnotationsError if there is none."""
+        """Return the video that a table is named after, or raise NoAnnotationsError."""
         if video := self.names.named_like(path, alone=self.alone):
             return video
         error = self.names.none_like(path)
@@ -129,27 +129,42 @@ class Export:
                 f"{where}: the event ends {-end:g} s before {video} begins", "correct it, or the time offset"
             )
         check_text(label, "label", where)
-        label = as_meant(cell_text(label) if self.ours else " ".join(cell_text(label).split()))
+        label = cell_text(label)
+        if not self.ours:
+            label = " ".join(label.split())
+        label = as_meant(label)
         if self.ours or not (typed and re.search("[;|]", label)):
             self.classes.add(label)
-        start, end = (round(round(time, 6), 3) for time in (max(start, 0.0), end))
+        # The first rounding removes the noise of arithmetic, which would decide half milliseconds.
+        start = round(round(max(start, 0.0), 6), 3)
+        end = round(round(end, 6), 3)
         self.annotations.append(event._replace(start=start, end=end, label=label))
 
 
+def without_events(watched: Mapping[str, str], annotations: Iterable[Annotation]) -> list[Annotation]:
+    """Return a :data:`NONE` annotation for each watched recording about which the others say nothing."""
+    covered = {
+        event.video for event in annotations if event.label or (event.start, event.end) == (0, math.inf)
+    }
+    return [
+        Annotation(video, 0.0, math.inf, NONE, watched[video]) for video in watched if video not in covered
+    ]
+
+
 def as_meant(label: str) -> str:
-    """The label, or what stands for the two that have a meaning of their own."""
+    """Return a label as it is, except that :data:`UNWATCHED` and :data:`NONE` get their internal form."""
     return {UNWATCHED: "", NONE: NONE}.get(label.lower(), label)
 
 
 def lanes(segments: Iterable[Segment], classes: Sequence[str]) -> dict[str, list[tuple[float, float, float]]]:
-    """Start, end and score of the events, in order, by the name that a tool shows; ``classes`` come first."""
-    found: dict[str, list[tuple[float, float, float]]] = {shown(name): [] for name in classes}
+    """Group segments by their displayed label into sorted (start, end, score); ``classes`` come first."""
+    by_label: dict[str, list[tuple[float, float, float]]] = {shown(name): [] for name in classes}
     for start, end, label, score in sorted(segments, key=lambda segment: segment[:2]):
         if label is not None:
-            found.setdefault(shown(label), []).append((start, end, score))
-    return found
+            by_label.setdefault(shown(label), []).append((start, end, score))
+    return by_label
 
 
 def shown(label: str) -> str:
-    """The name of a label in a tool; XML cannot hold control characters."""
+    """Return the name that a tool displays for a label. XML cannot hold control characters."""
     return printable(label, keep="\t") or UNWATCHED

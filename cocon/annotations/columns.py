@@ -1,4 +1,4 @@
-"""Which columns hold video and label: those that the user names, else those with a usual name."""
+"""Finds the columns of videos and labels: those that the user names, or else those with a usual name."""
 
 import re
 import shlex
@@ -11,7 +11,7 @@ from cocon.files import from_spreadsheet_cell
 from cocon.text.tables import Names, Table, cell_text
 from cocon.text.words import look_alike
 
-#: with what else people call them; a column that a table may lack has no other name
+#: The known columns, each with the other names that people give it.
 COLUMNS = {
     "video": (
         *("videos", "video file", "video name", "video path", "path", "clip", "clip name", "clip path"),
@@ -24,46 +24,58 @@ COLUMNS = {
 BEHAVIOUR = tuple(
     f"{word}{more}" for word in ("behavior", "behaviour") for more in ("", "s", " name", " code", " label")
 )
-#: names that count only if there is none of :data:`COLUMNS`, and the first of them
+#: If a table has none of the names in :data:`COLUMNS`, the first of these counts.
 _RARER = {
     "video": ("video file name", "video id", "recording", "recording name", "movie", "media file", "media"),
     "label": (*BEHAVIOUR, "event", "event name", "annotation", "gesture", "state", "code", "event type"),
 }
-#: what pandas and NumPy write for an empty cell
+#: What pandas and NumPy write for an empty cell.
 EMPTY = frozenset({"nan", "NaN", "<NA>"})
-#: columns and tiers that hold no behaviours
+#: Matches the columns and tiers that hold no behaviours.
 REMARKS = re.compile(r"(note|comment|remark)s?", re.IGNORECASE)
-#: what spreadsheets call a last row of sums
+#: What spreadsheets call a last row of sums.
 _TOTALS = ("total", "totals", "grand total", "sum")
 _NUMBERED = re.compile(r"split (\d+)")
 
 Row = tuple[str, dict[str, str]]
-"""Where it stands, and its cells by column."""
+"""The file and line of a row, and its cells by column."""
 
 
 def known_names(columns: Columns, *, events: bool = False) -> Names:
-    """By which the row with the names of the columns is found."""
+    """Return the names by which a table's header is found; with ``events``, also those of times."""
     names = dict.fromkeys(columns.names, ()) | COLUMNS | {"behaviour": BEHAVIOUR}
     times = {"start": ("start time", "begin", "onset", "time", "frame"), "end": ("end time", "stop")}
     return times | {"recording": _RARER["video"]} | names if events else names
 
 
 def named(available: Iterable[str], names: Iterable[str]) -> dict[str, str]:
-    """The columns or tiers that the user means, by the names that were typed; those that exist."""
-    there = list(available)
-    alike = {look_alike(each): each for each in reversed(there)}
-    return {n: n if n in there else alike[look_alike(n)] for n in names if n and look_alike(n) in alike}
+    """Map each of the ``names`` to the available column or tier that it means, if there is one.
+
+    An exact match wins over the first one that differs only in capitals, blanks or punctuation.
+    """
+    columns = list(available)
+    by_spelling = {look_alike(column): column for column in reversed(columns)}
+    meant = {}
+    for name in filter(None, names):
+        if name in columns:
+            meant[name] = name
+        elif look_alike(name) in by_spelling:
+            meant[name] = by_spelling[look_alike(name)]
+    return meant
 
 
 def to_type(key: str, *names: str) -> str:
-    """The options that name these columns or tiers."""
+    """Return the ``--column`` options that name these columns or tiers, for use in hints."""
     return " ".join(f"--column {key}={shlex.quote(name)}" for name in names)
 
 
 def usual_column(table: Table, key: str, *, events: bool = False) -> str:
-    """The column ``video`` or ``label``, or the one with a usual name for it; empty if there is none.
+    """Return the column that is called ``key`` or has a usual name for it, or "" if there is none.
 
-    Of events, ``behaviour`` is as usual as any name, and a ``category`` beside it is only its kind.
+    Args:
+        table: the table to look in.
+        key: "video" or "label".
+        events: whether it lists events. Then ``behaviour`` is a usual name, and wins over ``category``.
 
     Raises:
         DatasetError: several may be meant.
@@ -76,28 +88,28 @@ def usual_column(table: Table, key: str, *, events: bool = False) -> str:
     elif events and key == "label" and named(table.columns, ["category"]):
         usual |= {"event", "event name", "gesture"}
     meant = set(map(look_alike, usual))
-    found = [column for column in table.columns if look_alike(column) in meant]
-    if len(found) > 1:
+    candidates = [column for column in table.columns if look_alike(column) in meant]
+    if len(candidates) > 1:
         raise DatasetError(
-            f"{table.place} has no column '{key}'; {' or '.join(map(repr, found))} may be meant",
-            f"rename one of them to '{key}', or add {' or '.join(to_type(key, each) for each in found)}",
+            f"{table.place} has no column '{key}'; {' or '.join(map(repr, candidates))} may be meant",
+            f"rename one of them to '{key}', or add {' or '.join(to_type(key, name) for name in candidates)}",
         )
-    return next(iter(found or named(table.columns, _RARER[key]).values()), "")
+    return next(iter(candidates or named(table.columns, _RARER[key]).values()), "")
 
 
 def split_number(column: str) -> str:
-    """The number of a column such as ``split_2``; empty for others."""
+    """Return the number in a column's name such as ``split_2``, or "" for other columns."""
     match = _NUMBERED.fullmatch(look_alike(column))
     return match[1] if match else ""
 
 
 def is_total(cell: str) -> bool:
-    """Whether a cell begins a row of sums."""
+    """Return whether a cell begins a row of sums."""
     return cell.lower().rstrip(": ") in _TOTALS
 
 
 def read_rows(table: Table, *, literal: bool = False) -> list[Row]:
-    """Where each row stands, and its cells by column; pandas' ``nan`` is an empty cell, unless ``literal``.
+    """Return the place and the cells of each row. Unless ``literal``, pandas' ``nan`` is an empty cell.
 
     Raises:
         DatasetError: there is no row.
@@ -108,22 +120,34 @@ def read_rows(table: Table, *, literal: bool = False) -> list[Row]:
 
 
 def rows_of(table: Table, *, literal: bool) -> list[Row]:
-    """As :func:`read_rows`; there may be none."""
+    """Return the rows as :func:`read_rows` does, but accept a table without any."""
     rows = []
     for line, cells in table.rows():
         texts = [from_spreadsheet_cell(cell_text(cell)) for cell in cells]
         row = dict(zip(table.columns, texts, strict=True))
-        for column in () if literal or EMPTY.isdisjoint(texts) else row.keys() - table.unread:
-            if row[column] in EMPTY:
-                if (note := f"'{row[column]}' is read as an empty cell") not in table.notes:
-                    table.notes.append(note)
-                row[column] = ""
+        if not literal and not EMPTY.isdisjoint(texts):
+            _clear_placeholders(row, table)
         rows.append((f"{table.place}, line {line}", row))
     return rows
 
 
+def _clear_placeholders(row: dict[str, str], table: Table) -> None:
+    for column in row.keys() - table.unread:
+        if row[column] in EMPTY:
+            note = f"'{row[column]}' is read as an empty cell"
+            if note not in table.notes:
+                table.notes.append(note)
+            row[column] = ""
+
+
 def check_found(source: Path, columns: Columns, found: Collection[str]) -> None:
-    """Raise DatasetError if a name of the user's is not among those that were found."""
+    """Raise DatasetError if the user has named a column or tier that does not exist.
+
+    Args:
+        source: the file or folder of annotations, for the message.
+        columns: the names that the user has given.
+        found: those of them that were found.
+    """
     for name, key in columns.names.items():
         if name not in found:
             raise DatasetError(

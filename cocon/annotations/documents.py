@@ -17,7 +17,7 @@ from cocon.text.tables import read_text
 MAX_BYTES = 100_000_000
 MAX_NESTING = 64
 _ALL_BUT_BRACKETS = re.compile(r'"(?:[^"\\]++|\\.)*+"?|[^"\[\]{}]++', re.DOTALL)
-_AGAIN = "export it again"
+_EXPORT_HINT = "export it again"
 
 
 @dataclass(slots=True)
@@ -31,7 +31,7 @@ class Element:
     children: list["Element"] = field(default_factory=list)
 
     def below(self, *tags: str) -> Iterator["Element"]:
-        """The elements with one of these tags at any depth, in the order of the file."""
+        """Yield the elements with one of these tags at any depth, in the order of the file."""
         for child in self.children:
             if child.tag in tags:
                 yield child
@@ -39,7 +39,7 @@ class Element:
                 yield from child.below(*tags)
 
     def get(self, name: str) -> str:
-        """An attribute; empty if there is none."""
+        """Return an attribute, or "" if the element lacks it."""
         return self.attributes.get(name, "")
 
 
@@ -53,13 +53,14 @@ def check_size(path: Path) -> None:
 
 
 def read_xml(path: Path) -> Element:
-    """The root of an XML file.
+    """Return the root element of an XML file.
 
     Raises:
         DatasetError: it is malformed, beyond the limits, or has a document type, where entities are declared.
     """
     check_size(path)
-    parser, opened = expat.ParserCreate(), [Element("", {}, 0)]
+    opened = [Element("", {}, 0)]  # the stack of open elements, above a placeholder for the document
+    parser = expat.ParserCreate()
     parser.buffer_text = True
 
     def start(tag: str, attributes: dict[str, str]) -> None:
@@ -79,40 +80,52 @@ def read_xml(path: Path) -> Element:
             "delete it; annotation tools write none",
         )
 
-    parser.StartElementHandler, parser.EndElementHandler = start, lambda _: opened.pop()
-    parser.CharacterDataHandler, parser.StartDoctypeDeclHandler = text, doctype
+    parser.StartElementHandler = start
+    parser.EndElementHandler = lambda _: opened.pop()
+    parser.CharacterDataHandler = text
+    parser.StartDoctypeDeclHandler = doctype
     try:
         # An editor that saves in another encoding leaves the declaration as it is: text overrides it.
         parser.Parse(read_text(path).lstrip(), True)
     except expat.ExpatError as error:
         fault = expat.ErrorString(error.code)
-        raise DatasetError(f"{path}, line {error.lineno}: not well-formed XML ({fault})", _AGAIN) from None
+        raise DatasetError(
+            f"{path}, line {error.lineno}: not well-formed XML ({fault})", _EXPORT_HINT
+        ) from None
     return opened[0].children[0]
 
 
 def read_json(path: Path) -> Any:
-    """The value of a JSON file.
+    """Return the content of a JSON file, with all numbers as floats.
 
     Raises:
         DatasetError: it is malformed or beyond the limits.
     """
     check_size(path)
     text = read_text(path)
-    steps = (1 if bracket in "[{" else -1 for bracket in _ALL_BUT_BRACKETS.sub("", text))
-    if max(accumulate(steps), default=0) > MAX_NESTING:
+    depth_changes = (1 if bracket in "[{" else -1 for bracket in _ALL_BUT_BRACKETS.sub("", text))
+    if max(accumulate(depth_changes), default=0) > MAX_NESTING:
         raise _too_deep(str(path))
     try:
         return json.loads(text, parse_int=float)
     except json.JSONDecodeError as error:
-        raise DatasetError(f"{path}, line {error.lineno}: not valid JSON ({error.msg})", _AGAIN) from None
+        raise DatasetError(
+            f"{path}, line {error.lineno}: not valid JSON ({error.msg})", _EXPORT_HINT
+        ) from None
 
 
 def write_xml(path: Path, root: ElementTree.Element, *, declared: bool = True) -> None:
-    """Write indented XML atomically; ``declared``: with the line that names version and encoding."""
+    """Write indented XML atomically.
+
+    Args:
+        path: the file.
+        root: the root element, which is indented in place.
+        declared: whether to begin with the line that names the version and the encoding.
+    """
     ElementTree.indent(root, "    ")
-    head = '<?xml version="1.0" encoding="UTF-8"?>\n' * declared
+    head = '<?xml version="1.0" encoding="UTF-8"?>\n' if declared else ""
     write_text(path, f"{head}{ElementTree.tostring(root, encoding='unicode')}\n")
 
 
 def _too_deep(where: str) -> DatasetError:
-    return DatasetError(f"{where}: nested more than {MAX_NESTING} levels deep", _AGAIN)
+    return DatasetError(f"{where}: nested more than {MAX_NESTING} levels deep", _EXPORT_HINT)

@@ -1,4 +1,4 @@
-"""ELAN's annotation format (.eaf, version 3.0): one file per recording, with tiers of annotations."""
+"""Reads and writes ELAN's format (.eaf, version 3.0): one file per recording, with tiers of annotations."""
 
 import datetime
 import mimetypes
@@ -16,7 +16,9 @@ from cocon.annotations.tiers import POINT, SCORE, Tiers, is_remark
 from cocon.errors import DatasetError
 from cocon.text.terminal import printable
 
-_ALIGNED, _REFERRING = "ALIGNABLE_ANNOTATION", "REF_ANNOTATION"
+#: An annotation either has times of its own, or refers to one in a parent tier.
+_ALIGNED = "ALIGNABLE_ANNOTATION"
+_REFERRING = "REF_ANNOTATION"
 _EVENT = "event"
 _SCHEMA = {
     "xmlns:xsi": "http://www.w3.org/2001/XMLSchema-instance",
@@ -25,7 +27,7 @@ _SCHEMA = {
 
 
 def read_elan(path: Path, context: Context) -> Tiers:
-    """The annotations of the tiers, for :func:`~cocon.annotations.tiers.label_tiers`.
+    """Return the annotations of a file by tier; :func:`~cocon.annotations.tiers.label_tiers` labels them.
 
     Raises:
         DatasetError: the file is no EAF, its video is not found, or an annotation has no times.
@@ -33,25 +35,31 @@ def read_elan(path: Path, context: Context) -> Tiers:
     root = read_xml(path)
     if root.tag != "ANNOTATION_DOCUMENT":
         raise DatasetError(f"{path} is no file of ELAN: it begins with <{root.tag}>", "save it in ELAN")
-    scores = [tier for tier in root.below("TIER") if _has_our_scores(tier)]
-    own = {tier.get("PARENT_REF") for tier in scores}
-    export = Tiers("ELAN", str(path), ours=root.get("AUTHOR") == AUTHOR or bool(own), own=own)
+    score_tiers = [tier for tier in root.below("TIER") if _has_our_scores(tier)]
+    our_tiers = {tier.get("PARENT_REF") for tier in score_tiers}
+    export = Tiers("ELAN", str(path), ours=root.get("AUTHOR") == AUTHOR or bool(our_tiers), own=our_tiers)
     tiers = {tier.get("TIER_ID"): tier for tier in root.below("TIER") if not _has_our_scores(tier)}
-    remarks = [name for name, tier in tiers.items() if name not in own and _is_remark(tier)]
+    remarks = [name for name, tier in tiers.items() if name not in our_tiers and _is_remark(tier)]
     export.choose(list(tiers), remarks, context.columns)
     video, origin = _recording(path, root, context, export)
-    times, read = _times(path, root), [tiers[name] for name in export.values]
-    named = {each.get("ANNOTATION_REF") for tier in read for each in tier.below(_REFERRING) if _value(each)}
-    for tier in read:
-        for each in tier.below(_ALIGNED, _REFERRING):
-            value, key, where = _value(each), each.get("ANNOTATION_ID"), f"{path}, line {each.line}"
-            if not value and (each.tag == _REFERRING or key in named):
+    times = _times(path, root)
+    chosen_tiers = [tiers[name] for name in export.values]
+    children = [child for tier in chosen_tiers for child in tier.below(_REFERRING)]
+    labelled_by_child = {child.get("ANNOTATION_REF") for child in children if _value(child)}
+    for tier in chosen_tiers:
+        for element in tier.below(_ALIGNED, _REFERRING):
+            value = _value(element)
+            key = element.get("ANNOTATION_ID")
+            where = f"{path}, line {element.line}"
+            if not value and (element.tag == _REFERRING or key in labelled_by_child):
                 continue  # a field that was not filled in, or a segment whose label stands in another tier
             if key not in times:
                 raise DatasetError(f"{where}: the annotation has no times", "align it in ELAN")
             start, end = (origin + time for time in times[key])
-            who = tier.get("ANNOTATOR"), tier.get("PARTICIPANT")
-            export.note(tier.get("TIER_ID"), Annotation(video, start, end, value, where, *who))
+            event = Annotation(
+                video, start, end, value, where, tier.get("ANNOTATOR"), tier.get("PARTICIPANT")
+            )
+            export.note(tier.get("TIER_ID"), event)
     return export
 
 
@@ -70,21 +78,23 @@ def _value(annotation: Element) -> str:
 
 
 def _recording(path: Path, root: Element, context: Context, export: Export) -> tuple[str, float]:
-    """The first video of the header, and the time in it (s) at which the annotations' clock begins."""
-    media = [each for each in root.below("MEDIA_DESCRIPTOR") if not each.get("MIME_TYPE").startswith("audio")]
+    """Return the first linked video, and the second in it at which the annotations' clock begins."""
+    media = [link for link in root.below("MEDIA_DESCRIPTOR") if not link.get("MIME_TYPE").startswith("audio")]
     if not media:
         video = context.names.of_file(path, alone=context.alone)
         export.watched[video] = str(path)
         return video, 0.0
     if len(media) > 1:
         export.notes.append("of several linked videos the first is labelled")
-    first, where = media[0], f"{path}, line {media[0].line}"
-    relative, url = first.get("RELATIVE_MEDIA_URL").removeprefix("file:"), first.get("MEDIA_URL")
+    first = media[0]
+    where = f"{path}, line {first.line}"
+    relative = first.get("RELATIVE_MEDIA_URL").removeprefix("file:")
+    url = first.get("MEDIA_URL")
     # ELAN writes paths as they are; other programs percent-encode them.
     beside = [os.path.abspath(path.parent / form) for form in (relative, _decoded(relative)) if form]
-    there = next(filter(os.path.exists, beside), "")
-    name = there or url or relative
-    video = context.names.match(name, where) or context.names.find(there or _decoded(name), where)
+    existing = next(filter(os.path.exists, beside), "")
+    name = existing or url or relative
+    video = context.names.match(name, where) or context.names.find(existing or _decoded(name), where)
     export.watched[video] = where
     return video, _seconds(path, first, "TIME_ORIGIN") if first.get("TIME_ORIGIN") else 0.0
 
@@ -103,7 +113,7 @@ def _seconds(path: Path, element: Element, name: str) -> float:
 
 
 def _times(path: Path, root: Element) -> dict[str, tuple[float, float]]:
-    """Start and end (s) of each annotation, by its id; those of a tier that refer to one share its time."""
+    """Return the start and the end of each annotation in seconds, by its id."""
     slots = {
         slot.get("TIME_SLOT_ID"): _seconds(path, slot, "TIME_VALUE")
         for slot in root.below("TIME_SLOT")
@@ -111,36 +121,44 @@ def _times(path: Path, root: Element) -> dict[str, tuple[float, float]]:
     }
     times: dict[str, tuple[float, float]] = {}
     for tier in root.below("TIER"):
-        ends = {
-            each.get("ANNOTATION_ID"): (each.get("TIME_SLOT_REF1"), each.get("TIME_SLOT_REF2"))
-            for each in tier.below(_ALIGNED)
+        slot_pairs = {
+            element.get("ANNOTATION_ID"): (element.get("TIME_SLOT_REF1"), element.get("TIME_SLOT_REF2"))
+            for element in tier.below(_ALIGNED)
         }
-        _subdivide(dict(ends.values()), slots)
-        times |= {own: (slots[a], slots[b]) for own, (a, b) in ends.items() if a in slots and b in slots}
-    children: dict[str, list[list[str]]] = {}
-    for tier in root.below("TIER"):
-        siblings: dict[str, list[Element]] = {}
-        for each in tier.below(_REFERRING):
-            siblings.setdefault(each.get("ANNOTATION_REF"), []).append(each)
-        for parent, own in siblings.items():
-            children.setdefault(parent, []).append(_in_order(own))
-    parents = list(times)
-    while parents:
-        start, end = times[parent := parents.pop()]
-        for parts in children.pop(parent, ()):
-            cuts = [start + (end - start) * number / len(parts) for number in range(len(parts))]
-            times |= zip(parts, pairwise([*cuts, end]), strict=True)
-            parents += parts
+        _subdivide(dict(slot_pairs.values()), slots)
+        for key, (start_slot, end_slot) in slot_pairs.items():
+            if start_slot in slots and end_slot in slots:
+                times[key] = slots[start_slot], slots[end_slot]
+    _add_referring_times(root, times)
     return times
 
 
+def _add_referring_times(root: Element, times: dict[str, tuple[float, float]]) -> None:
+    """Divide the time of each annotation evenly among those of one tier that refer to it."""
+    children: dict[str, list[list[str]]] = {}
+    for tier in root.below("TIER"):
+        by_parent: dict[str, list[Element]] = {}
+        for element in tier.below(_REFERRING):
+            by_parent.setdefault(element.get("ANNOTATION_REF"), []).append(element)
+        for parent, siblings in by_parent.items():
+            children.setdefault(parent, []).append(_in_order(siblings))
+    parents = list(times)
+    while parents:
+        parent = parents.pop()
+        start, end = times[parent]
+        for parts in children.pop(parent, ()):
+            cuts = [start + (end - start) * number / len(parts) for number in range(len(parts))]
+            times.update(zip(parts, pairwise([*cuts, end]), strict=True))
+            parents += parts
+
+
 def _in_order(siblings: Sequence[Element]) -> list[str]:
-    """The ids of a symbolic subdivision, in which each annotation names the one before it."""
-    following = {each.get("PREVIOUS_ANNOTATION"): each.get("ANNOTATION_ID") for each in siblings}
+    """Return the ordered ids of a symbolic subdivision, in which each annotation names the one before it."""
+    following = {element.get("PREVIOUS_ANNOTATION"): element.get("ANNOTATION_ID") for element in siblings}
     chain = [""]
     while chain[-1] in following:
         chain.append(following.pop(chain[-1]))
-    return chain[1:] if len(chain) > len(siblings) else [each.get("ANNOTATION_ID") for each in siblings]
+    return chain[1:] if len(chain) > len(siblings) else [element.get("ANNOTATION_ID") for element in siblings]
 
 
 def _subdivide(following: dict[str, str], slots: dict[str, float]) -> None:
@@ -167,9 +185,9 @@ def write_elan(
     Args:
         path: the ``.eaf`` file.
         video: the recording, which is linked by its absolute and its relative path.
-        segments: those of different labels may overlap. Background is left out.
-        classes: they get a tier even without an event.
-        warnings: about the recording; they become a property of the document.
+        segments: the timeline. Different labels may overlap, and background is left out.
+        classes: the labels that get a tier even without an event.
+        warnings: sentences about the recording, which become a property of the document.
         subject: the participant of the tiers; it tells the regions of one video apart.
     """
     now = datetime.datetime.now().astimezone().isoformat(timespec="seconds")
@@ -179,26 +197,29 @@ def write_elan(
     header = SubElement(root, "HEADER", MEDIA_FILE="", TIME_UNITS="milliseconds")
     video = video.parent.resolve() / video.name
     relative = os.path.relpath(video, path.parent.resolve())
-    kind = mimetypes.guess_type(video.name)[0] or ""
+    mime_type = mimetypes.guess_type(video.name)[0] or ""
     SubElement(
         header,
         "MEDIA_DESCRIPTOR",
         MEDIA_URL=f"file://{_link(str(video))}",
-        MIME_TYPE=kind if kind.startswith("video/") else "video/*",
+        MIME_TYPE=mime_type if mime_type.startswith("video/") else "video/*",
         RELATIVE_MEDIA_URL=_link(relative if relative.startswith("../") else f"./{relative}"),
     )
-    order, slots = SubElement(root, "TIME_ORDER"), list[int]()
+    order = SubElement(root, "TIME_ORDER")
+    slots: list[int] = []  # milliseconds
     by_label = lanes(segments, classes)
-    taken = set(by_label)
+    tier_names = set(by_label)
     for label, events in by_label.items():
-        name = f"{label} ({SCORE})"
-        while name in taken:
-            name += f" ({SCORE})"
-        taken.add(name)
+        score_tier_name = f"{label} ({SCORE})"
+        while score_tier_name in tier_names:
+            score_tier_name += f" ({SCORE})"
+        tier_names.add(score_tier_name)
         tier = SubElement(root, "TIER", LINGUISTIC_TYPE_REF=_EVENT, TIER_ID=label)
         if subject:
             tier.set("PARTICIPANT", printable(subject))
-        scores = ElementTree.Element("TIER", LINGUISTIC_TYPE_REF=SCORE, PARENT_REF=label, TIER_ID=name)
+        scores = ElementTree.Element(
+            "TIER", LINGUISTIC_TYPE_REF=SCORE, PARENT_REF=label, TIER_ID=score_tier_name
+        )
         if label != UNWATCHED:
             root.append(scores)
         for start, end, score in events:
@@ -222,7 +243,7 @@ def write_elan(
 
 
 def _link(path: str) -> str:
-    """ELAN does not decode a link, so only one that XML cannot hold is encoded."""
+    """Return a path as a link. ELAN does not decode links, so only one that XML cannot hold is encoded."""
     return path if printable(path) == path else quote(os.fsencode(path))
 
 

@@ -1,4 +1,4 @@
-"""ELAN's export as tab-delimited text: a row per annotation, or a column per tier.
+"""Reads ELAN's export as tab-delimited text, which has a row per annotation or a column per tier.
 
 Each of begin, end and duration may be there in up to three forms: 0:01:02.500, 62.5 and 62500.
 """
@@ -6,6 +6,7 @@ Each of begin, end and duration may be there in up to three forms: 0:01:02.500, 
 import re
 from collections.abc import Iterator, Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 from cocon.annotations.annotation import Annotation, Context
 from cocon.annotations.columns import named
@@ -18,37 +19,53 @@ from cocon.text.times import parse_time
 
 _TIME_COLUMN = re.compile(r"(Begin Time|End Time|Duration) - (.+)")
 _FILE_COLUMNS = ("File", "File Path")
-#: above the rows: "#file:///lab/a.mp4 -- offset: 500, duration: ..."
+#: Matches a line above the rows, such as "#file:///lab/a.mp4 -- offset: 500, duration: ..."
 _MEDIA = re.compile(r"#(.+?) -- offset")
 _VIDEOS = (*VIDEO_SUFFIXES, *RARE_SUFFIXES)
-#: the name and a value of a tier with our scores; an event that was added in ELAN has none
-_SCORES_OF, _OUR_SCORE = re.compile(rf"(.+?)( \({SCORE}\))+"), re.compile(r"[01]\.\d\d|")
-#: s by which the forms of one time differ
+#: Match the name and the values of a tier with our scores. An event that was added in ELAN has no score.
+_SCORES_OF = re.compile(rf"(.+?)( \({SCORE}\))+")
+_OUR_SCORE = re.compile(r"[01]\.\d\d|")
+#: The forms of one time differ by less than so many seconds.
 _SAME = 0.0015
 
-_Entry = tuple[int, str, str, str, str, str]
-"""Line, tier, begin, end, value, and the ``.eaf`` file if the export is of several."""
+
+class _Entry(NamedTuple):
+    """The cells of one annotation. ``file`` is its ``.eaf`` file, if the export is of several."""
+
+    line: int
+    tier: str
+    begin: str
+    end: str
+    value: str
+    file: str
 
 
 def read_elan_text(sheet: Sheet, top: Sequence[tuple[int, list[str]]], context: Context) -> Tiers | None:
-    """The annotations of such an export, of which ``top`` are the first rows; None if it is another table.
+    """Return the annotations of a sheet, or None if it is no text export of ELAN.
+
+    Args:
+        sheet: the table.
+        top: its first rows, with their line numbers.
+        context: the videos, and the tiers that the user has named.
 
     Raises:
         DatasetError: the video is not found, or a row is not like the first ones.
     """
-    first = [list(map(cell_text, cells)) for _, cells in top if not cells[0].startswith("#")]
-    if first and _is_header(first[0]):
-        entries, scale = list(_by_columns(sheet)), 0.001 if first[0][0].endswith("- msec") else 1.0
-    elif first and (places := _places(first)):
+    first_rows = [list(map(cell_text, cells)) for _, cells in top if not cells[0].startswith("#")]
+    if first_rows and _is_header(first_rows[0]):
+        entries = list(_by_columns(sheet))
+        scale = 0.001 if first_rows[0][0].endswith("- msec") else 1.0
+    elif first_rows and (places := _places(first_rows)):
         entries = list(_by_rows(sheet, *places))
-        scale = 0.001 if all((entry[2] + entry[3]).isdecimal() for entry in entries) else 1.0
+        scale = 0.001 if all((entry.begin + entry.end).isdecimal() for entry in entries) else 1.0
     else:
         return None
     scale = SECONDS_OF.get(UNITS.get(context.columns.unit, ""), scale)
     export = _with_chosen_tiers(sheet.place, entries, context)
-    export.notes += ["times are milliseconds"] * (scale == 0.001)
-    media = (found for _, cells in top if (found := _MEDIA.match(cells[0])))
-    linked = next((found[1] for found in media if found[1].lower().endswith(_VIDEOS)), "")
+    if scale == 0.001:
+        export.notes.append("times are milliseconds")
+    media = [match[1] for _, cells in top if (match := _MEDIA.match(cells[0]))]
+    linked = next((name for name in media if name.lower().endswith(_VIDEOS)), "")
     videos: dict[str, str] = {}
     for line, tier, begin, end, value, file in entries:
         where = f"{sheet.place}, line {line}"
@@ -65,24 +82,27 @@ def read_elan_text(sheet: Sheet, top: Sequence[tuple[int, list[str]]], context: 
 
 
 def _with_chosen_tiers(place: str, entries: Sequence[_Entry], context: Context) -> Tiers:
-    """The text has neither the author nor the types of tiers, so a timeline of ours is told by its scores."""
+    """Return an empty export that knows which tiers to read.
+
+    The text has neither the author nor the types of tiers, so a timeline of ours is told by its scores.
+    """
     values: dict[str, set[str]] = {}
-    for _, tier, _, _, value, _ in entries:
-        values.setdefault(tier, set()).add(value)
-    scored = {
-        tier: found[1]
+    for entry in entries:
+        values.setdefault(entry.tier, set()).add(entry.value)
+    score_tiers = {
+        tier: match[1]
         for tier, texts in values.items()
-        if (found := _SCORES_OF.fullmatch(tier)) and any(texts) and all(map(_OUR_SCORE.fullmatch, texts))
+        if (match := _SCORES_OF.fullmatch(tier)) and any(texts) and all(map(_OUR_SCORE.fullmatch, texts))
     }
-    export = Tiers("ELAN, tab-delimited text", place, ours=bool(scored), own=set(scored.values()))
-    tiers = [tier for tier in values if tier not in scored]
+    export = Tiers("ELAN, tab-delimited text", place, ours=bool(score_tiers), own=set(score_tiers.values()))
+    tiers = [tier for tier in values if tier not in score_tiers]
     remarks = [tier for tier in tiers if tier not in export.own and is_remark(tier, values[tier])]
     export.choose(tiers, remarks, context.columns)
     return export
 
 
 def _is_header(cells: Sequence[str]) -> bool:
-    """With a column ``label`` or ``video`` it has become a table of events."""
+    """Return whether a row is ELAN's header. With ``label`` or ``video`` it is that of a table of events."""
     has_times = cells[0].startswith("Begin Time - ") and any(cell.startswith("End Time - ") for cell in cells)
     return has_times and not named(cells, ["label", "video"])
 
@@ -94,6 +114,7 @@ def _body(sheet: Sheet) -> Iterator[tuple[int, list[str]]]:
 
 
 def _by_columns(sheet: Sheet) -> Iterator[_Entry]:
+    """Yield the annotations of an export with a column per tier."""
     rows = _body(sheet)
     _, titles = next(rows)
     end = next(title for title in titles if title.startswith("End Time - "))
@@ -103,48 +124,56 @@ def _by_columns(sheet: Sheet) -> Iterator[_Entry]:
     for line, cells in rows:
         row = dict.fromkeys(titles, "") | dict(zip(titles, cells, strict=False))
         file = row.get("File Path") or row.get("File", "")
-        yield from ((line, tier, cells[0], row[end], row[tier], file) for tier in tiers if row[tier])
+        yield from (_Entry(line, tier, cells[0], row[end], row[tier], file) for tier in tiers if row[tier])
 
 
 def _by_rows(sheet: Sheet, begin: int, end: int, value: int) -> Iterator[_Entry]:
+    """Yield the annotations of an export with a row for each, given the indices of three columns."""
     for line, cells in _body(sheet):
         file = next((cell for cell in reversed(cells[value + 1 :]) if cell.lower().endswith(".eaf")), "")
         cells += [""] * (value + 1 - len(cells))
-        yield line, cells[0], cells[begin], cells[end], cells[value], file
+        yield _Entry(line, cells[0], cells[begin], cells[end], cells[value], file)
 
 
 def _places(rows: Sequence[Sequence[str]]) -> tuple[int, int, int] | None:
-    """The columns of begin, end and value, if the rows are tier, perhaps participant, times and value."""
+    """Return the columns of begin, end and value, if rows have tier, perhaps participant, times and value."""
     if not all(map(_begins_with_tier, rows)):
         return None
-    found = []
-    for begin in (2, 1):
+    candidates = []
+    for begin in (2, 1):  # with a column of participants, and without
         forms = 1
         while forms < 3 and all(_are_same(row[begin : begin + forms + 1 : forms]) for row in rows):
             forms += 1
-        end, rest = begin + forms, begin + 2 * forms
+        end = begin + forms
+        rest = end + forms
         if not all(len(row) > end and is_time(row[begin]) and is_time(row[end]) for row in rows):
             continue
         lengths = [parse_time(row[end]) - parse_time(row[begin]) for row in rows]
-        stated = [parse_time(row[rest]) if len(row) > rest and is_time(row[rest]) else -1 for row in rows]
-        if all(b >= 0 and abs(a - b) < _SAME for a, b in zip(lengths, stated, strict=True)):
+        durations = [parse_time(row[rest]) if len(row) > rest and is_time(row[rest]) else -1 for row in rows]
+        if all(
+            duration >= 0 and abs(length - duration) < _SAME
+            for length, duration in zip(lengths, durations, strict=True)
+        ):
             return begin, end, rest + forms
         # Without a duration, only the empty participant or ELAN's three decimals tell it from other tables.
         is_elan = all(re.search(r"\.\d{3}$", row[begin]) for row in rows) or not any(row[1] for row in rows)
         if is_elan and min(lengths) >= 0 and all(len(row) > rest for row in rows):
-            found.append((begin, end, rest))
-    return found[-1] if found else None
+            candidates.append((begin, end, rest))
+    return candidates[-1] if candidates else None
 
 
 def _begins_with_tier(row: Sequence[str]) -> bool:
-    """A number is the name of a tier only as in our timelines: without a participant, and as its value."""
+    """Return whether the first cell can be the name of a tier.
+
+    A number can be one only as in our timelines: without a participant, and repeated as the value.
+    """
     if is_time(row[0]):
         return row[0] in row[4:] and not row[1]
     return bool(row[0]) and not row[0].lower().endswith(_VIDEOS)
 
 
 def _are_same(cells: Sequence[str]) -> bool:
-    """Whether two cells are one time in two forms."""
+    """Return whether two cells are one time in two forms."""
     if len(cells) < 2 or cells[0] == cells[1] or not all(map(is_time, cells)):
         return False
     return abs(parse_time(cells[0]) - parse_time(cells[1], 0.001 if cells[1].isdecimal() else 1.0)) < _SAME

@@ -37,9 +37,9 @@ from cocon.text.tables import Sheet, Table
 from cocon.text.times import parse_time
 from cocon.text.words import listed
 
-#: the columns of a timeline of ours
-_OURS = {"video", "start", "end", "label", "score", "reason"}
-#: stands for the column of frames in a table that has none
+#: The columns of a timeline that ``cocon predict`` has written.
+_TIMELINE_COLUMNS = {"video", "start", "end", "label", "score", "reason"}
+#: Stands for the column of frames in a table that has none.
 _LINE = "the line"
 _ARENA = ("arena", "well", "cage", "tank", "chamber", "roi")
 _SUBJECT = ("subject", "animal", "individual", "participant", "subject id", "animal id", *_ARENA)
@@ -54,16 +54,16 @@ class NoTimesError(NoAnnotationsError):
 
 @dataclass(frozen=True)
 class Layout:
-    """The columns that are read; an empty name: there is no such column.
+    """The names of the columns that are read. A name is empty if the table has no such column.
 
     Attributes:
-        video: empty if the table is about one recording.
-        labels: each gives an event.
-        times: when it is.
-        observer: who has marked it.
-        subject: who shows it.
-        roles: those of splits and groups.
-        ours: the table is a timeline that we wrote.
+        video: the column of recordings; empty if the table is about one.
+        labels: the columns of labels, each of which gives an event.
+        times: the columns that say when the event is.
+        observer: the column that says who has marked it.
+        subject: the column that says who shows it.
+        roles: the columns of splits and groups.
+        ours: whether the table is a timeline that we wrote.
         unclear: the cells of times whose comma may stand between thousands.
     """
 
@@ -77,11 +77,11 @@ class Layout:
     unclear: set[str] = field(default_factory=set)
 
     def times_of(self, row: Mapping[str, str]) -> tuple[str, str]:
-        """The cells of start and end."""
+        """Return a row's cells of start and end."""
         return row[self.times.start], row[self.times.end] if self.times.end else ""
 
     def described(self, table: Table) -> Iterator[str]:
-        """What is taken from which column."""
+        """Yield phrases that tell the user what is taken from which column."""
         if self.video != "video":
             yield f"'{self.video}' is read as video" if self.video else "its name gives the video"
         yield f"{listed(self.labels)} is read as label"
@@ -93,19 +93,24 @@ class Layout:
 
 
 def layout_of(sheet: Sheet, table: Table, context: Context) -> tuple[Layout, list[Row]] | None:
-    """The columns of a sheet's table, and its rows of events; None if it has no column of times.
+    """Return the columns of a table and its rows of events, or None if it has no column of times.
+
+    Args:
+        sheet: the sheet or CSV file.
+        table: the table in it, whose rows are consumed.
+        context: the videos, and the columns that the user has named.
 
     Raises:
         NoTimesError: it has videos and labels, but no times.
         NoAnnotationsError: it has no column of labels.
         DatasetError: several columns may be meant.
     """
-    ours = set(table.columns) >= _OURS
+    ours = set(table.columns) >= _TIMELINE_COLUMNS
     columns = Columns() if ours else context.columns
     pair = range_columns(table, columns)
     times = pair or lone_column(table, columns)
-    with _only_named(context.in_folder and not times):
-        video = next(iter(named(table.columns, [columns.video]).values()), "") or usual_column(table, "video")
+    with _errors_as_refusals(context.in_folder and not times):
+        video = named(table.columns, [columns.video]).get(columns.video) or usual_column(table, "video")
         may_be_clips = video and context.maybe_clips and not (pair or named(table.columns, [columns.start]))
         if not (times or video):
             return _by_line(sheet, table, context)
@@ -115,7 +120,7 @@ def layout_of(sheet: Sheet, table: Table, context: Context) -> tuple[Layout, lis
             if not _has_times(sheet, context, video, labels[0], times) or not times:
                 raise NoTimesError(f"{sheet.place} has no times", "add the columns start and end")
     layout = _layout(table, video, times, columns, ours)
-    with _only_named(context.in_folder and not layout.labels):
+    with _errors_as_refusals(context.in_folder and not layout.labels):
         rows = rows_of(table, literal=context.literal or ours)
     layout, rows = _without_units_and_sums(layout, rows, context, table)
     if video and not context.in_folder and not any(any(layout.times_of(row)) for _, row in rows):
@@ -125,14 +130,16 @@ def layout_of(sheet: Sheet, table: Table, context: Context) -> tuple[Layout, lis
 
 
 def _by_line(sheet: Sheet, table: Table, context: Context) -> tuple[Layout, list[Row]] | None:
-    """A table of labels alone that is named after a video, and has a line for each of its frames."""
+    """Read a table without times that is named after a video, and has a label for each of its frames."""
     names = context.names
     labels = _labels(table, context.columns, events=True)
     if not labels or not (video := names.of_sheet(sheet) or names.named_like(sheet.path, alone=False)):
         return None
     table.read_only(labels)
-    written = {int(where.rpartition(" ")[2]): row for where, row in rows_of(table, literal=context.literal)}
-    lines = range(table.first_line, max([sheet.lines(), *written]) + 1)
+    rows_by_line = {
+        int(where.rpartition(" ")[2]): row for where, row in rows_of(table, literal=context.literal)
+    }
+    lines = range(table.first_line, max([sheet.lines(), *rows_by_line]) + 1)
     frames = len(frame_times_of(names.folder / video, sheet.place)) - 1
     if abs(len(lines) - frames) > SLACK:
         raise NoAnnotationsError(
@@ -140,13 +147,16 @@ def _by_line(sheet: Sheet, table: Table, context: Context) -> tuple[Layout, list
             f"add a column frame or time, or start and end; or name one: {to_type('start', 'NAME')}",
         )
     empty = dict.fromkeys(table.columns, "")
-    rows = [(f"{sheet.place}, line {n}", written.get(n, empty) | {_LINE: str(n - lines[0])}) for n in lines]
+    rows = [
+        (f"{sheet.place}, line {line}", rows_by_line.get(line, empty) | {_LINE: str(line - lines[0])})
+        for line in lines
+    ]
     return Layout("", labels, RangeColumns(_LINE, "", False, (FRAMES, FRAMES)), "", "", [], ours=False), rows
 
 
 @contextlib.contextmanager
-def _only_named(is_other: bool) -> Iterator[None]:
-    """The faults of a table that is something else do not stop anything."""
+def _errors_as_refusals(is_other: bool) -> Iterator[None]:
+    """Turn errors into NoAnnotationsError, which stops no run, if the table seems to be something else."""
     try:
         yield
     except DatasetError as error:
@@ -156,12 +166,13 @@ def _only_named(is_other: bool) -> Iterator[None]:
 
 
 def _labels(table: Table, columns: Columns, *, events: bool) -> list[str]:
+    """Return the columns of labels that the user has named, or else the usual one."""
     asked = list(named(table.columns, columns.label).values())
     return asked or list(filter(None, [usual_column(table, "label", events=events)]))
 
 
 def _has_times(sheet: Sheet, context: Context, video: str, label: str, times: RangeColumns | None) -> bool:
-    """Whether a table that may be of clips is one of events: a video has labels at several times.
+    """Return whether a table that may list clips lists events, since a video has labels at several times.
 
     Raises:
         DatasetError: it is, and the names of the columns do not say where the times are.
@@ -172,10 +183,12 @@ def _has_times(sheet: Sheet, context: Context, video: str, label: str, times: Ra
     if not others:
         return False
     table.read_only([video, label])
-    first: dict[str, dict[str, str]] = {}
+    first_rows: dict[str, dict[str, str]] = {}
     for _, row in rows_of(table, literal=context.literal):
-        other = first.setdefault(row[video], row) if row[label] else row
-        if differing := [c for c in others if row[c] != other[c] and is_time(row[c]) and is_time(other[c])]:
+        first_row = first_rows.setdefault(row[video], row) if row[label] else row
+        if differing := [
+            c for c in others if row[c] != first_row[c] and is_time(row[c]) and is_time(first_row[c])
+        ]:
             if times:
                 return True
             options = " ".join(map(to_type, ("start", "end"), differing))
@@ -201,7 +214,7 @@ def _layout(table: Table, video: str, times: RangeColumns, columns: Columns, our
 def _without_units_and_sums(
     layout: Layout, rows: list[Row], context: Context, table: Table
 ) -> tuple[Layout, list[Row]]:
-    """A first row may give the units, and a last one sums."""
+    """Remove a first row of units, which then count for the times, and a last row of sums."""
     if rows and _are_units(rows[0][1], layout):
         cells = layout.times_of(rows[0][1])
         units = unit_of(cells[0]), unit_of(cells[1] or cells[0])
@@ -209,13 +222,13 @@ def _without_units_and_sums(
             layout = replace(layout, times=replace(layout.times, units=units))
         table.notes.append("the first row gives units")
         rows = rows[1:]
-    for where, row in rows[-1:]:
+    if rows:
+        where, row = rows[-1]
         word = next(filter(None, row.values()), "")
-        is_event = (
-            context.names.match(row[layout.video], where)
-            if layout.video
-            else is_time(row[layout.times.start])
-        )
+        if layout.video:
+            is_event = bool(context.names.match(row[layout.video], where))
+        else:
+            is_event = is_time(row[layout.times.start])
         if is_total(word) and not is_event:
             table.notes.append(f"the last row, '{word}', is left out")
             rows = rows[:-1]
@@ -228,7 +241,9 @@ def _are_units(row: Mapping[str, str], layout: Layout) -> bool:
 
 
 def _columns_of_names(table: Table, layout: Layout, rows: Sequence[Row]) -> list[str]:
-    """Without a usual name: all other columns of a row per frame, if they hold words, as of Solomon Coder.
+    """Return the columns of labels in a table where none has a usual name.
+
+    With a row per frame, as Solomon Coder writes it, these are all remaining columns if they hold words.
 
     Raises:
         NoAnnotationsError: it is another table.
@@ -236,17 +251,19 @@ def _columns_of_names(table: Table, layout: Layout, rows: Sequence[Row]) -> list
     times = layout.times
     taken = ("", layout.video, times.start, times.end, layout.observer, layout.subject, *layout.roles)
     others = [c for c in table.columns if c not in taken and not clock_unit(c) and not REMARKS.fullmatch(c)]
-    words = [column for column in others if not any(is_time(row[column].lstrip("-")) for _, row in rows)]
+    text_columns = [
+        column for column in others if not any(is_time(row[column].lstrip("-")) for _, row in rows)
+    ]
     starts = [row[times.start] for _, row in rows]
     if (
-        words
-        and words == others
+        text_columns
+        and text_columns == others
         and not times.end
         and all(map(is_time, starts))
         and are_frames(list(map(parse_time, starts)))
     ):
-        return words
+        return text_columns
     raise NoAnnotationsError(
         f"{table.place} has no column 'label'; it has {listed(filter(None, table.columns))}",
-        f"add {' or '.join(to_type('label', column) for column in (words or others or ['NAME'])[:3])}",
+        f"add {' or '.join(to_type('label', column) for column in (text_columns or others or ['NAME'])[:3])}",
     )

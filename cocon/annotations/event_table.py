@@ -1,4 +1,4 @@
-"""Tables with a row per event: a label, and when. They are made by hand, or by ``cocon predict``."""
+"""Reads tables with a row per event, which are made by hand or by ``cocon predict``."""
 
 import math
 import re
@@ -19,29 +19,29 @@ from cocon.errors import DatasetError
 from cocon.text.tables import Sheet, Table
 
 TABLE = "a table of events"
-#: in the column of ends: the end of the recording
+#: In the column of ends, this word stands for the end of the recording.
 END = "end"
-#: behind the name of a video of which only a range was predicted
+#: Matches what follows the name of a video of which only a range was predicted.
 _RANGE = re.compile(r"@f?[\d.]+-(f?[\d.]+|end)$")
 _SWITCH = re.compile(r"(state )?(stop|end|off|offset)", re.IGNORECASE)
-#: in a row per frame, no behaviour
+#: In a table with a row per frame, these cells mean no behaviour.
 _NOTHING = ("", "-", "none", "background")
-#: s by which two observers differ on one moment
+#: Two observers mark one moment up to so many seconds apart.
 _REACTION = 0.25
 _RATE_COLUMNS = ("fps", "frame rate", "video fps")
 
 
 def read_event_table(sheet: Sheet, context: Context) -> Export | None:
-    """The events of a table; None if it has no column of times.
+    """Return the events of a table, or None if it has no column of times.
 
     Raises:
         NoAnnotationsError: it has no times or no labels, or names no video.
         DatasetError: several columns may be meant, or a row has a fault, with its line.
     """
     table = sheet.table(known_names(context.columns, events=True))
-    if not (found := layout_of(sheet, table, context)):
+    if not (layout_and_rows := layout_of(sheet, table, context)):
         return None
-    layout, recordings = _by_recording(sheet, table, *found, context)
+    layout, recordings = _by_recording(sheet, table, *layout_and_rows, context)
     export = Export(TABLE, sheet.place, layout.ours, notes=[*layout.described(table), *table.notes])
     export.named |= named(table.columns, context.columns.names).keys()
     convert_clock_times(recordings, layout.times, context, export)
@@ -49,41 +49,47 @@ def read_event_table(sheet: Sheet, context: Context) -> Export | None:
         for column in named(table.columns, _RATE_COLUMNS).values() if rows else ():
             check_rate(export, context.names.folder / recording, rows[0][1][column])
         events = []
-        for observer, own in _by_observer(rows, layout).items():
-            runs = _frames(recording, own, layout, context, export)
-            read = _events(recording, own, layout, context) if runs is None else runs
-            events += [each._replace(observer=observer) for each in read]
-        export.annotations += [*events, *(_not_predicted(rows, events) if layout.ours else ())]
+        for observer, observer_rows in _by_observer(rows, layout).items():
+            marked = _frames(recording, observer_rows, layout, context, export)
+            if marked is None:
+                marked = _events(recording, observer_rows, layout, context)
+            events += [event._replace(observer=observer) for event in marked]
+        export.annotations += events
+        if layout.ours:
+            export.annotations += _not_predicted(rows, events)
         if not rows or any(event.label for event in events):
             export.watched[recording] = rows[0][0] if rows else sheet.place
-    export.classes |= {each.label for each in export.annotations if layout.ours}
-    if not layout.ours:
+    if layout.ours:
+        export.classes |= {event.label for event in export.annotations}
+    else:
         cells = {where: row for rows in recordings.values() for where, row in rows}
         export.doubts += _doubled(export.annotations, cells, table.unread)
     return export
 
 
 def _by_observer(rows: Sequence[Row], layout: Layout) -> dict[str, list[Row]]:
-    found: dict[str, list[Row]] = {}
+    grouped: dict[str, list[Row]] = {}
     for where, row in rows:
-        found.setdefault(layout.observer and row[layout.observer], []).append((where, row))
-    return found or {"": []}
+        grouped.setdefault(layout.observer and row[layout.observer], []).append((where, row))
+    return grouped or {"": []}
 
 
 def _doubled(
     annotations: Sequence[Annotation], cells: Mapping[str, Mapping[str, str]], unread: Sequence[str]
 ) -> Iterator[str]:
-    """A sentence on events that stand twice, if a column of an unknown name always tells the two apart."""
+    """Yield a warning if events stand twice, and an unread column always tells the two apart."""
     kind = attrgetter("video", "observer", "subject", "label")
-    events = [each for each in annotations if each.label not in ("", NONE) and each.origin in cells]
+    events = [event for event in annotations if event.label not in ("", NONE) and event.origin in cells]
     twice = [
         (one.origin, other.origin)
-        for one, other in pairwise(sorted(events, key=lambda each: (kind(each), each.start)))
+        for one, other in pairwise(sorted(events, key=lambda event: (kind(event), event.start)))
         if kind(one) == kind(other) and other.start <= (one.start + one.end) / 2 + _REACTION
     ]
-    values = {column: len({row[column] for row in cells.values()}) for column in unread}
-    for column in sorted(unread, key=values.__getitem__) if twice else ():
-        is_name = values[column] <= max(2, len(cells) ** 0.5)  # and no running number or remark
+    if not twice:
+        return
+    distinct_values = {column: len({row[column] for row in cells.values()}) for column in unread}
+    for column in sorted(unread, key=distinct_values.__getitem__):
+        is_name = distinct_values[column] <= max(2, len(cells) ** 0.5)  # and no running number or remark
         if is_name and all(cells[one][column] != cells[other][column] for one, other in twice):
             yield (
                 f"{twice[0][1]}: this event is marked twice ({len(twice):,} in all), in rows that differ in "
@@ -95,24 +101,27 @@ def _doubled(
 def _by_recording(
     sheet: Sheet, table: Table, layout: Layout, rows: Sequence[Row], context: Context
 ) -> tuple[Layout, dict[str, list[Row]]]:
-    """Without a column of videos, sheet or file is named after one; or some column names videos."""
+    """Group the rows by their recording, and return the layout with the column that names it.
+
+    Without a column ``video``, the sheet or the file is named after a video, or another column lists videos.
+    """
     names = context.names
     if not layout.video:
-        video = names.of_sheet(sheet) or names.named_like(sheet.path, alone=False)
-        naming = (column for column in table.unread if rows and all(_are_videos(rows, column, context)))
-        if video or not (column := next(naming, "")):
-            if not (video := video or names.named_like(sheet.path, alone=context.alone)):
-                likely = (column for column in table.unread if any(_are_videos(rows, column, context)))
-                raise NoAnnotationsError(
-                    f"{sheet.place} has no column 'video', and is not named after a video of {names.folder}",
-                    f"add {to_type('video', next(likely, 'NAME'))}, or give it the video's name",
-                )
+        if video := names.of_sheet(sheet) or names.named_like(sheet.path, alone=False):
             return layout, {video: list(rows)}
-        layout = replace(layout, video=column)
+        naming = (column for column in table.unread if rows and all(_are_videos(rows, column, context)))
+        layout = replace(layout, video=next(naming, ""))
+    if not layout.video:
+        if video := names.named_like(sheet.path, alone=context.alone):
+            return layout, {video: list(rows)}
+        likely = (column for column in table.unread if any(_are_videos(rows, column, context)))
+        raise NoAnnotationsError(
+            f"{sheet.place} has no column 'video', and is not named after a video of {names.folder}",
+            f"add {to_type('video', next(likely, 'NAME'))}, or give it the video's name",
+        )
     recordings: dict[str, list[Row]] = {}
     for where, row in rows:
-        name = row[layout.video]
-        name = _RANGE.sub("", name) if layout.ours else name
+        name = _RANGE.sub("", row[layout.video]) if layout.ours else row[layout.video]
         recordings.setdefault(names.match(name, where) or name, []).append((where, row))
     return layout, recordings
 
@@ -126,21 +135,27 @@ def _are_videos(rows: Sequence[Row], column: str, context: Context) -> Iterator[
 
 
 def _events(recording: str, rows: Sequence[Row], layout: Layout, context: Context) -> list[Annotation]:
-    """A row without times is the whole recording. Without an end it is a moment or, unlabelled, the rest."""
-    times, path = layout.times, context.names.folder / recording
+    """Return an event for each label of each row.
+
+    A row without times is the whole recording. One without an end is a point event or, if it has no label,
+    the rest of the recording.
+    """
+    times = layout.times
+    path = context.names.folder / recording
     if not times.end:
         _check_moments(rows, layout)
-    frames, found = cache(times_of_frames), []
+    frame_times = cache(times_of_frames)
+    events = []
     for where, row in rows:
         labels = [as_meant(row[column]) for column in layout.labels if row[column]] or [""]
         start, end = _span(row, where, layout, is_event=any(labels) or not times.end)
         if FRAMES in times.units and (start, end) != (0, math.inf):
-            start, end = in_seconds(start, end, frames(path), path, where)
+            start, end = in_seconds(start, end, frame_times(path), path, where)
         ids = (cell for column, cell in row.items() if column.lower() == "id" and cell in context.names.ids)
         subject = row[layout.subject] if layout.subject else next(ids, "")
         event = Annotation(recording, start, end, "", where, subject=subject, cells=_roles(row, layout))
-        found += [event._replace(label=label) for label in labels]
-    return found
+        events += [event._replace(label=label) for label in labels]
+    return events
 
 
 def _roles(row: Mapping[str, str], layout: Layout) -> dict[str, str]:
@@ -148,29 +163,31 @@ def _roles(row: Mapping[str, str], layout: Layout) -> dict[str, str]:
 
 
 def _span(row: Mapping[str, str], where: str, layout: Layout, *, is_event: bool) -> tuple[float, float]:
-    """Start and end in seconds, or in frames."""
+    """Return the start and the end of a row, in seconds or in frames."""
     times = layout.times
-    first, second = layout.times_of(row)
-    if not first and (second or not times.end):
+    start_cell, end_cell = layout.times_of(row)
+    if not start_cell and (end_cell or not times.end):
         raise DatasetError(
             f"{where}: '{times.start}' is empty", "fill it in; 0 is the beginning of the video"
         )
-    if not first:
+    if not start_cell:
         return 0.0, math.inf
-    start = value_of(first, times.start, times.units[0], where, layout.unclear)
-    if second.lower() == END or not (second or is_event):
+    start = value_of(start_cell, times.start, times.units[0], where, layout.unclear)
+    if end_cell.lower() == END or not (end_cell or is_event):
         end = math.inf
-    elif second:
-        end = value_of(second, times.end, times.units[1], where, layout.unclear) + start * times.is_duration
+    elif end_cell:
+        end = value_of(end_cell, times.end, times.units[1], where, layout.unclear)
+        if times.is_duration:
+            end += start
     else:
         end = start
     if round(end, 3) < round(start, 3):
-        raise times.not_after(first, second, where)
+        raise times.not_after(start_cell, end_cell, where)
     return round(start, 3), round(end, 3)
 
 
 def _check_moments(rows: Sequence[Row], layout: Layout) -> None:
-    """A log with one row for a start and one for its stop has no moments."""
+    """Raise DatasetError for a log of starts and stops, whose rows would be taken for point events."""
     for where, row in rows:
         for column in row.keys() - set(layout.labels):
             if _SWITCH.fullmatch(row[column]):
@@ -183,36 +200,40 @@ def _check_moments(rows: Sequence[Row], layout: Layout) -> None:
 def _frames(
     recording: str, rows: Sequence[Row], layout: Layout, context: Context, export: Export
 ) -> list[Annotation] | None:
-    """The runs of equal labels, if there is a row for every frame or step of time."""
+    """Return the runs of equal labels if there is a row for every frame or time step, and otherwise None."""
     times = layout.times
     if times.end or not all(row[times.start] for _, row in rows):
         return None
-    shown: dict[float, tuple[str, set[str]]] = {}
+    by_position: dict[float, tuple[str, set[str]]] = {}
     for where, row in rows:
         position = value_of(row[times.start], times.start, times.units[0], where, layout.unclear)
         labels = (as_meant(row[column]) for column in layout.labels if row[column].lower() not in _NOTHING)
-        shown.setdefault(position, (where, set()))[1].update(labels)
-    positions = sorted(shown)
-    has_idle = not all(labels for _, labels in shown.values())
-    if not (are_frames(positions) or (has_idle and FRAMES not in times.units and regular_step(positions))):
+        by_position.setdefault(position, (where, set()))[1].update(labels)
+    positions = sorted(by_position)
+    has_unlabelled_rows = not all(labels for _, labels in by_position.values())
+    if not (
+        are_frames(positions)
+        or (has_unlabelled_rows and FRAMES not in times.units and regular_step(positions))
+    ):
         export.notes.append("without an end, rows are point events")
         return None
     frames = frame_times_of(context.names.folder / recording, export.place)
     if FRAMES in times.units:
-        steps = Steps.of_frames(positions, frames, recording, shown[positions[-1]][0])
+        steps = Steps.of_frames(positions, frames, recording, by_position[positions[-1]][0])
     else:
         steps = Steps.of_seconds(positions, frames)
-    in_order = [shown[position] for position in positions]
-    tracks = [_changes(label, in_order) for label in sorted(set().union(*(labels for _, labels in in_order)))]
+    in_order = [by_position[position] for position in positions]
+    classes = {label for _, labels in in_order for label in labels}
+    tracks = [_changes(label, in_order) for label in sorted(classes)]
     export.notes.append("a row lasts until the next")
     export.watched[recording] = rows[0][0]
     cells = _roles(rows[0][1], layout)
     events = steps.events(recording, tracks, export.place)
-    return [each._replace(start=round(each.start, 3), end=round(each.end, 3), cells=cells) for each in events]
+    return [run._replace(start=round(run.start, 3), end=round(run.end, 3), cells=cells) for run in events]
 
 
 def _changes(label: str, rows: Sequence[tuple[str, set[str]]]) -> list[Change]:
-    """Where a label begins and ends, of the place and the labels of each row."""
+    """Return the rows at which a label begins or ends, given the place and the labels of each row."""
     return [
         (number, label if label in labels else None, where)
         for number, (where, labels) in enumerate(rows)
@@ -221,11 +242,11 @@ def _changes(label: str, rows: Sequence[tuple[str, set[str]]]) -> list[Change]:
 
 
 def _not_predicted(rows: Sequence[Row], events: Sequence[Annotation]) -> Iterator[Annotation]:
-    """The time of a recording that lies outside the ranges of a timeline of ours, or could not be read."""
+    """Yield, as not watched, the time that a timeline of ours has left out or could not read."""
     if not any(_RANGE.search(row["video"]) or row["reason"] for _, row in rows):
         return
-    seen = 0.0
+    covered_until = 0.0
     for start, end in [*sorted(event[1:3] for event in events), (math.inf, math.inf)]:
-        if start > seen:
-            yield events[0]._replace(start=seen, end=start, label="")
-        seen = max(seen, end)
+        if start > covered_until:
+            yield events[0]._replace(start=covered_until, end=start, label="")
+        covered_until = max(covered_until, end)

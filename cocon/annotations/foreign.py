@@ -14,7 +14,7 @@ _OBSERVER = "a file of Observer XT", "keep a row per event, in the columns video
 _VIA = "a file of the VGG Image Annotator (VIA)", _TABLE
 _LABEL_STUDIO = "Label Studio's export as a table", "export the project as JSON"
 _SUBTITLES = "a file of subtitles that is neither WebVTT nor SRT", "save it as one of these"
-#: what each is, and the advice
+#: By suffix, what such a file is and the advice for it.
 SUFFIXES = {
     ".boris": _BORIS,
     **dict.fromkeys((".odx", ".vop"), _OBSERVER),
@@ -30,7 +30,7 @@ _CVAT = re.compile(rb"<annotations>\s*<version>")
 
 
 def check_file(path: Path) -> None:
-    """Raise NoAnnotationsError if the name or the beginning of a file tells such a format."""
+    """Raise NoAnnotationsError if the suffix or the beginning of a file shows a format that is not read."""
     if (suffix := path.suffix.lower()) in SUFFIXES:
         raise _refusal(path, *SUFFIXES[suffix])
     if suffix == ".xml":
@@ -40,7 +40,7 @@ def check_file(path: Path) -> None:
 
 
 def check_json(path: Path, content: Any) -> None:
-    """The same, by the value of a JSON file."""
+    """Raise NoAnnotationsError if the content of a JSON file shows a format that is not read."""
     keys = content.keys() if isinstance(content, dict) else set()
     if "behaviors_conf" in keys:
         raise _refusal(path, *_BORIS)
@@ -49,7 +49,7 @@ def check_json(path: Path, content: Any) -> None:
 
 
 def check_table(place: str, top: Sequence[tuple[int, list[str]]]) -> None:
-    """The same, by the first rows of a table."""
+    """Raise NoAnnotationsError if the first rows of a table show a format that is not read."""
     for _, cells in top:
         titles = [cell_text(cell).lower().replace(" ", "_") for cell in cells]
         names = set(titles)
@@ -59,9 +59,8 @@ def check_table(place: str, top: Sequence[tuple[int, list[str]]]) -> None:
             if any(_REGIONS.match(row[column]) for _, row in top if column < len(row)):
                 raise _refusal(place, *_LABEL_STUDIO)
             return
-        if "event_type" in names and any(
-            name.startswith(("time_relative", "relative_time")) for name in names
-        ):
+        has_relative_time = any(name.startswith(("time_relative", "relative_time")) for name in names)
+        if "event_type" in names and has_relative_time:
             raise _refusal(place, *_OBSERVER)
         if {"annotation_id", "lead_time"} <= names:
             raise _refusal(place, *_LABEL_STUDIO)

@@ -1,4 +1,4 @@
-"""Label Studio's JSON: a task per recording, whose timeline labels count frames from 1, the last included.
+"""Reads Label Studio's JSON: a task per recording, whose labels count frames from 1, the last included.
 
 These are not the frames of the video: the player divides time by the ``frameRate`` of the labeling
 configuration, which an export does not hold.
@@ -30,40 +30,47 @@ from cocon.errors import DatasetError
 from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES
 
 LABEL_STUDIO = "Label Studio"
-#: frames per second of a configuration that names none
+#: The frames per second of a labeling configuration that names none.
 DEFAULT_RATE = 24
-#: in place of ``.json``, the name of the labeling configuration beside an export
+#: The labeling configuration beside an export has this suffix in place of ``.json``.
 CONFIGURATION = ".labeling.xml"
 _RATE_KEYS = ("fps", "framerate", "frame_rate")
-#: s that an event may end behind its video; the sound may be longer
-_BEHIND = 1.0
+#: An event may end so many seconds after its video, since the sound may be longer.
+_END_TOLERANCE = 1.0
 
-#: frames per second from which a single frame is a moment
-_FLUENT = 10
-#: in the data of our own tasks: the exact times of the predictions, which frames would round
+#: From so many frames per second on, a single frame is a point event.
+_POINT_EVENT_RATE = 10
+#: Under this key, our own tasks keep the exact times of the predictions, which frames would round.
 EXACT = "cocon"
 
 
 def read_label_studio(path: Path, content: Any, context: Context) -> Export | None:
-    """The annotations of an export as JSON or JSON-MIN; None if ``content``, the file's, is other JSON.
+    """Return the annotations of an export as JSON or JSON-MIN, or None if the file is other JSON.
+
+    Args:
+        path: the file.
+        content: its parsed JSON.
+        context: the videos, and the tags that the user has named.
 
     Raises:
         DatasetError: a task is malformed, its video is not found, the frame rate cannot be right, or what is
             annotated is no event.
     """
     entries = content if isinstance(content, list) else [content]
-    if not any(isinstance(each, dict) and ("annotation_id" in each or is_full(each)) for each in entries):
+    objects = [entry for entry in entries if isinstance(entry, dict)]
+    if not any("annotation_id" in entry or is_full(entry) for entry in objects):
         return None
     export = Export(LABEL_STUDIO, str(path))
-    export.predicted = not any(
-        isinstance(e, dict) and (e.get("annotations") or not is_full(e)) for e in entries
-    )
+    export.predicted = all(is_full(entry) and not entry.get("annotations") for entry in objects)
     tasks = tasks_of(path, entries, context, export)
     export.ours = any(EXACT in task.data for task in tasks) or export.predicted
     tags = tags_to_read(tasks, context, export)
-    read = [task._replace(values=task.values and [v for v in task.values if v[0] in tags]) for task in tasks]
-    rate, moments = _configured_rate(path), _single_frames(read)
-    for task in read:
+    for task in tasks:
+        if task.values:
+            task.values[:] = [(tag, value) for tag, value in task.values if tag in tags]
+    rate = _configured_rate(path)
+    point_labels = _single_frames(tasks)
+    for task in tasks:
         with malformed(task.where):
             name = _video_name(task.data, context, export)
             if task.values is None or (not task.values and "choices" in tags.values()):
@@ -74,7 +81,7 @@ def read_label_studio(path: Path, content: Any, context: Context) -> Export | No
             export.watched.setdefault(video, task.where)
             events = [
                 *_in_seconds(task),
-                *_in_frames(task, rate, moments, context.names.folder / video, export),
+                *_in_frames(task, rate, point_labels, context.names.folder / video, export),
             ]
             number = task.where.rpartition(", ")[2]
             for start, end, label in events:
@@ -83,21 +90,27 @@ def read_label_studio(path: Path, content: Any, context: Context) -> Export | No
 
 
 def _ranges(task: Task) -> list[tuple[float, float, str]]:
+    """Return the first frame, the last frame and the label of each range on a task's timeline."""
     return [
-        (float(each["start"]), float(each["end"]), _text(label))
+        (float(frames["start"]), float(frames["end"]), _text(label))
         for _, value in task.values or ()
         for label in value.get(TIMELINE, ())
-        for each in value["ranges"]
+        for frames in value["ranges"]
     ]
 
 
 def _single_frames(tasks: Sequence[Task]) -> set[str]:
-    """The labels that only ever mark one frame, or of which we have predicted point events."""
-    single, longer, predicted = set[str](), set[str](), set[str]()
+    """Return the labels that only ever mark one frame, or of which we have predicted point events."""
+    single: set[str] = set()
+    longer: set[str] = set()
+    predicted: set[str] = set()
     for task in tasks:
         with malformed(task.where):
             for first, last, label in _ranges(task):
-                (single if first == last else longer).add(label)
+                if first == last:
+                    single.add(label)
+                else:
+                    longer.add(label)
             predicted |= {label for start, end, label in _predicted(task) if start == end}
     return (single - longer) | predicted
 
@@ -109,7 +122,7 @@ def _predicted(task: Task) -> list[tuple[float, float, str]]:
 
 
 def _in_seconds(task: Task) -> Iterator[tuple[float, float, str]]:
-    """The labels on the sound, and the choices of the whole video."""
+    """Yield the events that count seconds: labels on the sound, and choices for the whole video."""
     for _, value in task.values or ():
         if "labels" in value and "start" in value:
             yield from (
@@ -120,28 +133,32 @@ def _in_seconds(task: Task) -> Iterator[tuple[float, float, str]]:
 
 
 def _in_frames(
-    task: Task, configured: str | None, moments: set[str], video: Path, export: Export
+    task: Task, configured: str | None, point_labels: set[str], video: Path, export: Export
 ) -> Iterator[tuple[float, float, str]]:
-    """The labels of the timeline; a prediction of ours that was not moved has its exact times again."""
+    """Yield the events of the timeline in seconds. An unmoved prediction of ours gets its exact times."""
     if not (ranges := _ranges(task)):
         return
-    rate, how = _rate(task.data, configured, task.where)
-    if how is None:
+    rate, source = _rate(task.data, configured, task.where)
+    if source is None:
         file = configuration_of(Path(export.place))
         advice = f'write <Video frameRate="30"/>, with the rate of your project, into {file}'
         _check_end(video, max(last for _, last, _ in ranges) / rate, task.where, advice)
         export.notes.append(f"frames are counted at {rate:g} per second, its default (if not, {advice})")
     else:
-        export.notes.append(f"frames are counted at {rate:g} per second, as {how} says")
+        export.notes.append(f"frames are counted at {rate:g} per second, as {source} says")
     exact: dict[tuple[float, float], list[tuple[float, float, str]]] = {}
-    for event in _predicted(task) if rate == DEFAULT_RATE else ():
-        exact.setdefault(frames_of(*event[:2]), []).append(event)
+    if rate == DEFAULT_RATE:
+        for event in _predicted(task):
+            exact.setdefault(frames_of(*event[:2]), []).append(event)
     firsts = {first for first, _, _ in ranges}
     for first, last, label in ranges:
-        if written := exact.get((first, last)):
-            written.remove(event := min(written, key=lambda event: event[2] != label))
+        if predictions := exact.get((first, last)):
+            event = min(
+                predictions, key=lambda event: event[2] != label
+            )  # One with the same label comes first.
+            predictions.remove(event)
             yield event[0], event[1], label
-        elif first == last and label in moments and rate >= _FLUENT:
+        elif first == last and label in point_labels and rate >= _POINT_EVENT_RATE:
             yield (first - 1) / rate, (first - 1) / rate, label
         else:
             # One drags a range up to where the next begins; that frame does not show both.
@@ -150,7 +167,7 @@ def _in_frames(
 
 
 def frames_of(start: float, end: float) -> tuple[int, int]:
-    """The first and the last frame of an event of ours."""
+    """Return the first and the last frame that we write for an event, given its seconds."""
     first = round(start * DEFAULT_RATE) + 1
     return first, max(first, round(end * DEFAULT_RATE))
 
@@ -160,7 +177,7 @@ def _text(label: object) -> str:
 
 
 def _video_name(data: Json, context: Context, export: Export) -> str:
-    """The path in the address of the task's video: an upload, a local file, or one in a storage."""
+    """Return the path in the address of a task's video: an upload, a local file, or one in a storage."""
     for name, key in named(data, [context.columns.video]).items():
         export.named.add(name)
         data = {"video": data[key]}
@@ -174,12 +191,12 @@ def _video_name(data: Json, context: Context, export: Export) -> str:
 
 
 def configuration_of(path: Path) -> Path:
-    """The labeling configuration beside an export."""
+    """Return the path of the labeling configuration beside an export."""
     return path.with_suffix(CONFIGURATION)
 
 
 def _configured_rate(path: Path) -> str | None:
-    """The ``frameRate`` of the configuration beside the export: a number, or ``$key``. None: no such file."""
+    """Return the ``frameRate`` of the configuration, a number or ``$key``; None if there is no file."""
     if not (file := configuration_of(path)).is_file():
         return None
     root = read_xml(file)
@@ -190,22 +207,25 @@ def _configured_rate(path: Path) -> str | None:
 
 
 def _rate(data: Json, configured: str | None, where: str) -> tuple[float, str | None]:
-    """The frames per second of a task, and what says so; None: nothing does."""
+    """Return the frames per second of a task and their source, which is None for the default."""
     if configured is None:
         key = next((key for key in data if key.lower() in _RATE_KEYS), None)
         if key is None:
             return DEFAULT_RATE, None
-        written, how = data[key], f"'{key}' of the task"
+        written = data[key]
+        source = f"'{key}' of the task"
     else:
         written = data[configured[1:]] if configured.startswith("$") else configured
-        how = "the labeling configuration"
+        source = "the labeling configuration"
     try:
         rate = float(written)
     except (TypeError, ValueError):
         rate = math.nan
     if not 0 < rate < math.inf:
-        raise DatasetError(f"{where}: {how} gives the frame rate '{written}'", "write a number, as 29.97")
-    return rate if rate >= 1 else 1 / rate, how  # as in Label Studio, a small one is seconds per frame
+        raise DatasetError(f"{where}: {source} gives the frame rate '{written}'", "write a number, as 29.97")
+    if rate < 1:  # Label Studio takes a small number for seconds per frame.
+        rate = 1 / rate
+    return rate, source
 
 
 def _check_end(video: Path, end: float, where: str, advice: str) -> None:
@@ -216,7 +236,7 @@ def _check_end(video: Path, end: float, where: str, advice: str) -> None:
         length = duration(video)
     except VideoError:  # reported with the other damaged files
         return
-    if end > length + _BEHIND:
+    if end > length + _END_TOLERANCE:
         raise DatasetError(
             f"{where}: at Label Studio's default of {DEFAULT_RATE} frames per second an event ends at "
             f"{end:.1f} s, but {video} lasts {length:.1f} s",

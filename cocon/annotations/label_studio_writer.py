@@ -30,15 +30,16 @@ def write_label_studio(
         path: the ``.json`` file.
         timelines: the segments of each recording; those of different labels may overlap. Background is left
             out.
-        classes: they can be chosen even without an event.
-        warnings: about each recording; the list of tasks shows them as a column.
+        classes: the labels that can be chosen even without an event.
+        warnings: sentences about each recording; the list of tasks shows them as a column.
 
     Returns:
         The path of the configuration.
     """
     videos = [video.parent.resolve() / video.name for video in timelines]
     root = document_root(videos)
-    labels, tasks = dict.fromkeys(lanes((), classes)), []
+    labels = dict.fromkeys(lanes((), classes))
+    tasks = []
     for video, (given, segments) in zip(videos, timelines.items(), strict=True):
         events = lanes(segments, classes)
         labels |= dict.fromkeys(events)
@@ -63,8 +64,9 @@ def write_label_studio(
 
 
 def document_root(videos: Iterable[Path]) -> Path:
-    """The parent of the folder that holds all videos: Label Studio takes no storage at its root itself."""
-    return Path(os.path.commonpath([video.parent.resolve() for video in videos] or [Path(os.sep)])).parent
+    """Return the parent of the folder with all videos, since Label Studio takes no storage at its root."""
+    folders = [video.parent.resolve() for video in videos] or [Path(os.sep)]
+    return Path(os.path.commonpath(folders)).parent
 
 
 def _regions(events: Mapping[str, Sequence[tuple[float, float, float]]]) -> Iterator[dict[str, Any]]:

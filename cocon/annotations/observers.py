@@ -16,14 +16,14 @@ _ROLE = (
     "beobachter(?:in)?|kodierer|bewerter|observateur|codeur|observador|osservatore"
 )
 _DONE = "observed|coded|rated|annotated|scored|label+ed|marked|reviewed|analy[sz]ed|created|completed"
-#: of the letters of a column's name, the likeliest first
+#: Patterns for the letters of an observer column's name, the likeliest first.
 _COLUMNS = [
     re.compile(rf"(?:(?:name|id|initials)(?:of)?)?(?:{role})s?(?:id|name|initials?|code|number|num|no|nr)?")
     for role in (rf"{_ROLE}|(?:{_DONE})by", "user|author|experimenter|researcher|initials")
 ]
-#: in the name of a folder, a file or a sheet: ``rater_2``, ``Observer Anna``
+#: Matches an observer in the name of a folder, a file or a sheet: ``rater_2``, ``Observer Anna``.
 _IN_PATH = re.compile(rf"(?<![a-z])(?:{_ROLE})(?:[ _-][^\W_]+|\d+|[a-z](?![a-z]))", re.IGNORECASE)
-#: fewer events that only one observer has are a disagreement, and no share of the work
+#: Fewer events that only one observer has are a disagreement, and no division of the work.
 _FEWEST = 5
 
 
@@ -32,9 +32,9 @@ class SecondOpinion(NamedTuple):
 
     Attributes:
         reference: the observer who is learned from.
-        observer: the other.
-        learned: the annotations of the first.
-        compared: those of the other.
+        observer: the second observer.
+        learned: the annotations of the reference.
+        compared: the annotations of the second observer.
     """
 
     reference: str
@@ -44,11 +44,11 @@ class SecondOpinion(NamedTuple):
 
     @property
     def content(self) -> list[object]:
-        """What the agreement depends on besides the rows that are learned from; no places in files."""
-        return [self.reference, self.observer, sorted(each[:4] for each in self.compared)]
+        """The names and events on which the agreement depends, besides the rows that are learned from."""
+        return [self.reference, self.observer, sorted(event[:4] for event in self.compared)]
 
     def __str__(self) -> str:
-        recordings = counted(len({each.video for each in self.learned}), "recording")
+        recordings = counted(len({event.video for event in self.learned}), "recording")
         return (
             f"'{self.reference}' and '{self.observer}' have scored {recordings} twice: there, only the rows "
             f"of '{self.reference}' are used ({to_type('reference', self.observer)} changes this)"
@@ -56,19 +56,24 @@ class SecondOpinion(NamedTuple):
 
 
 def observer_column(columns: Sequence[str]) -> str:
-    """The column with a usual name for who has scored, as ``Observer ID`` or ``coded_by``; else empty."""
-    found = (c for usual in _COLUMNS for c in columns if usual.fullmatch(re.sub(r"[\W_]", "", c.lower())))
-    return next(found, "")
+    """Return the column that says who has scored, such as ``Observer ID`` or ``coded_by``, or ""."""
+    for pattern in _COLUMNS:
+        for column in columns:
+            if pattern.fullmatch(re.sub(r"[\W_]", "", column.lower())):
+                return column
+    return ""
 
 
 def observer_in(place: str) -> str:
-    """The observer whom the path of a file or the name of its sheet names; else empty."""
-    return "".join(_IN_PATH.findall(place)[-1:])
+    """Return the last observer that the path of a file or the name of its sheet mentions, or ""."""
+    observers: list[str] = _IN_PATH.findall(place)
+    return observers[-1] if observers else ""
 
 
 def interleave(one: Sequence[Annotation], other: Sequence[Annotation]) -> bool:
-    """Whether two lists of events are about the same stretch of time."""
-    (start, end), (other_start, other_end) = _stretch(one), _stretch(other)
+    """Return whether two lists of events are about the same stretch of time."""
+    start, end = _stretch(one)
+    other_start, other_end = _stretch(other)
     return (start < other_end and other_start < end) or start == other_start
 
 
@@ -82,74 +87,88 @@ def take_second_opinions(exports: Sequence[Export], reference: str = "") -> list
     Raises:
         DatasetError: no observer has the name ``reference``.
     """
-    scorings = _scorings([each for export in exports for each in export.annotations if each.observer])
-    work = Counter(name for scoring in scorings for name in scoring)
-    chosen = _named(reference, list(work))
-    order = [name for name, _ in work.most_common()]
-    rivals = {
-        frozenset(two)
-        for own in scorings
-        for two in combinations(own, 2)
-        if _repeat(own[two[0]], own[two[1]])
+    scorings = _scorings([event for export in exports for event in export.annotations if event.observer])
+    recordings_scored = Counter(name for scoring in scorings for name in scoring)
+    chosen = _named(reference, list(recordings_scored))
+    order = [name for name, _ in recordings_scored.most_common()]
+    overlapping_pairs = {
+        frozenset((first, other))
+        for by_observer in scorings
+        for first, other in combinations(by_observer, 2)
+        if _repeat(by_observer[first], by_observer[other])
     }
-    ethograms = {name: _behaviours(e for own in scorings for e in own.get(name, ())) for name in order}
+    ethograms = {
+        name: _behaviours(event for by_observer in scorings for event in by_observer.get(name, ()))
+        for name in order
+    }
     opinions: dict[tuple[str, str], SecondOpinion] = {}
-    for own in scorings:
-        for first in sorted(own, key=lambda name: (name != chosen, order.index(name))):
-            for other in [name for name in own if first in own and {first, name} in rivals]:
-                if first == chosen or (other != chosen and _covers(own[first], own[other], ethograms[first])):
+    for by_observer in scorings:
+        for first in sorted(by_observer, key=lambda name: (name != chosen, order.index(name))):
+            if first not in by_observer:  # This observer has already become a second opinion.
+                continue
+            for other in [name for name in by_observer if {first, name} in overlapping_pairs]:
+                if first == chosen or (
+                    other != chosen and _covers(by_observer[first], by_observer[other], ethograms[first])
+                ):
                     opinion = opinions.setdefault((first, other), SecondOpinion(first, other, [], []))
-                    opinion.learned.extend(own[first])
-                    opinion.compared.extend(own.pop(other))
-    taken = {id(each) for opinion in opinions.values() for each in opinion.compared}
+                    opinion.learned.extend(by_observer[first])
+                    opinion.compared.extend(by_observer.pop(other))
+    taken = {id(event) for opinion in opinions.values() for event in opinion.compared}
     for export in exports:
-        export.annotations = [each for each in export.annotations if id(each) not in taken]
+        export.annotations = [event for event in export.annotations if id(event) not in taken]
     return list(opinions.values())
 
 
 def _scorings(annotations: Sequence[Annotation]) -> list[dict[str, list[Annotation]]]:
-    """The annotations by observer of each recording or, where all of them name one, of each subject in it."""
-    unnamed = {each.video for each in annotations if not each.subject}
-    spelt: dict[str, str] = {}
-    found: dict[tuple[str, str], dict[str, list[Annotation]]] = defaultdict(dict)
-    for each in annotations:
-        observer = spelt.setdefault(look_alike(each.observer), each.observer)
-        subject = "" if each.video in unnamed else look_alike(each.subject)
-        found[each.video, subject].setdefault(observer, []).append(each)
-    return [{name: own for name, own in by.items() if any(e.label for e in own)} for by in found.values()]
+    """Group annotations by observer for each recording or, where all name a subject, for each subject."""
+    without_subject = {event.video for event in annotations if not event.subject}
+    first_spellings: dict[str, str] = {}
+    scorings: dict[tuple[str, str], dict[str, list[Annotation]]] = defaultdict(dict)
+    for event in annotations:
+        observer = first_spellings.setdefault(look_alike(event.observer), event.observer)
+        subject = "" if event.video in without_subject else look_alike(event.subject)
+        scorings[event.video, subject].setdefault(observer, []).append(event)
+    return [
+        {name: events for name, events in by_observer.items() if any(event.label for event in events)}
+        for by_observer in scorings.values()
+    ]
 
 
 def _named(reference: str, observers: Sequence[str]) -> str:
-    found = next((name for name in observers if look_alike(name) == look_alike(reference)), "")
-    if reference and not found:
+    """Return the observer that the user means by ``reference``, or "" if none is given."""
+    observer = next((name for name in observers if look_alike(name) == look_alike(reference)), "")
+    if reference and not observer:
         raise DatasetError(
             f"there is no observer '{reference}'; the annotations name {listed(observers) or 'none'}",
             f"add {to_type('reference', next(iter(observers), ''))}",
         )
-    return found
+    return observer
 
 
 def _behaviours(annotations: Iterable[Annotation]) -> dict[str, list[Annotation]]:
-    found = defaultdict(list)
-    for each in annotations:
-        if each.label not in ("", NONE):
-            found[look_alike(each.label)].append(each)
-    return found
+    by_label = defaultdict(list)
+    for event in annotations:
+        if event.label not in ("", NONE):
+            by_label[look_alike(event.label)].append(event)
+    return by_label
 
 
 def _repeat(one: Sequence[Annotation], other: Sequence[Annotation]) -> bool:
-    """Whether both mark some behaviour in the same stretch."""
-    first, second = _behaviours(one), _behaviours(other)
+    """Return whether two observers both mark some behaviour in the same stretch."""
+    first = _behaviours(one)
+    second = _behaviours(other)
     return any(interleave(first[label], second[label]) for label in first.keys() & second.keys())
 
 
 def _covers(one: Sequence[Annotation], other: Sequence[Annotation], ethogram: Iterable[str]) -> bool:
-    """Whether the first observer has looked for most events of the other: at their time, and their kind."""
-    start, end = _stretch([each for each in one if each.label])
+    """Return whether most events of the other observer lie in the time and the ethogram of the first."""
+    start, end = _stretch([event for event in one if event.label])
     events = _behaviours(other)
-    within = sum(start <= e.end and e.start <= end for label in ethogram for e in events.get(label, ()))
-    return sum(map(len, events.values())) - within < max(_FEWEST, within)
+    in_ethogram = [event for label in ethogram for event in events.get(label, ())]
+    within = sum(start <= event.end and event.start <= end for event in in_ethogram)
+    outside = sum(map(len, events.values())) - within
+    return outside < max(_FEWEST, within)
 
 
 def _stretch(events: Sequence[Annotation]) -> tuple[float, float]:
-    return min(each.start for each in events), max(each.end for each in events)
+    return min(event.start for event in events), max(event.end for event in events)

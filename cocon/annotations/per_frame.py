@@ -1,4 +1,4 @@
-"""Tables with a row per frame and a 0/1 column per behaviour, as DeepEthogram, SimBA and BORIS write them."""
+"""Reads tables with a row per frame and a 0/1 column per behaviour, as of DeepEthogram, SimBA and BORIS."""
 
 import math
 import re
@@ -17,7 +17,7 @@ from cocon.text.tables import Rows, Sheet, cell_text
 from cocon.text.times import parse_time
 from cocon.text.words import listed
 
-#: DeepEthogram writes -1 in frames that nobody has labelled
+#: The state that each cell stands for. DeepEthogram writes -1 in frames that nobody has labelled.
 _STATES = {
     **dict.fromkeys(("0", "0.0", "0,0", "0.00", "false", "no", ""), 0),
     **dict.fromkeys(("1", "1.0", "1,0", "1.00", "true", "yes", "x"), 1),
@@ -26,25 +26,35 @@ _STATES = {
 _NUMBER = re.compile(r"[+-]?(\d+[.,]?\d*|[.,]\d+)(e[+-]?\d+)?|nan|inf|true|false|")
 _COUNT = re.compile(r"\d\d?([.,]0)?")
 _INDEX = re.compile(r"unnamed: 0|index")
-#: columns of a table of videos or of events, whose names and labels may be numbers
+#: These columns show a table of videos or of events, even if its names and labels are numbers.
 _PLAIN = re.compile(r"(video|file|clip|path)s?([ _]?(name|path|file))?|labels?|class|start|end")
 #: DeepEthogram's "no behaviour"; SimBA's last features, which are counts and often 0
 _NO_BEHAVIOUR = re.compile(r"background|low_prob_detections.*")
 #: SimBA's features of regions, which are 0 or 1 as well
 _REGION = re.compile(r".+[ _](in[ _]zone|facing)|.+ in roi")
-#: ends the names of features that SimBA adds later, before or behind the behaviours
+#: The ending of features that SimBA adds later, before or behind the behaviours.
 _SUBSET = "_FEATURE_SUBSET"
 #: DeepEthogram keeps what it has predicted beside the labels, in the same form
 _PREDICTED = "_predictions.csv"
-#: a column with more cells that are not 0 or 1 holds measurements; after so many rows it is passed over
-_MISTAKES, _LOOK_AGAIN = 3, 50
-#: a table with more columns has none of names
+#: A column with more cells that are not 0 or 1 holds measurements.
+_MOST_MISTAKES = 3
+#: After so many rows, the columns of measurements are no longer read.
+_PROBED_ROWS = 50
+#: A table with more columns is not searched for names of behaviours in its cells.
 _FEW_COLUMNS = 30
 
 
 @dataclass
 class _Column:
-    """Where the state of a column changes: row, new state and line. ``others``: line and cell of the rest."""
+    """What has been read of one column so far.
+
+    Attributes:
+        name: its title.
+        changes: the row, the new state and the line wherever its state changes.
+        others: the line and the text of each cell that is no state.
+        state: the state in the latest row.
+        has_zero: whether any row has the state 0.
+    """
 
     name: str
     changes: list[tuple[int, int, int]] = field(default_factory=list)
@@ -65,8 +75,8 @@ class _Column:
 
     @property
     def measures(self) -> bool:
-        """Whether its other values are too many for mistakes."""
-        return len(self.others) > _MISTAKES
+        """Whether it holds measurements, since too many of its cells are no states."""
+        return len(self.others) > _MOST_MISTAKES
 
     @property
     def varies(self) -> bool:
@@ -80,16 +90,25 @@ class _Column:
 
 
 def header_of(sheet: Sheet, top: Sequence[tuple[int, list[str]]], columns: Columns) -> int | None:
-    """The line with the names of the columns, if the first rows of a table are those of frames."""
+    """Return the line of the header if a table has a 0/1 row per frame, and otherwise None.
+
+    Args:
+        sheet: the table.
+        top: its first rows, with their line numbers.
+        columns: the columns that the user has named.
+    """
     for number, ((line, names), (_, cells)) in enumerate(pairwise(top)):
-        words, values = ([cell_text(cell).lower() for cell in row] for row in (names, cells))
-        if any(map(_PLAIN.fullmatch, words)) or (
-            has_pair(words, columns) and not any(map(clock_unit, words))
-        ):
+        words = [cell_text(name).lower() for name in names]
+        values = [cell_text(cell).lower() for cell in cells]
+        has_ranges = has_pair(words, columns) and not any(map(clock_unit, words))
+        if has_ranges or any(map(_PLAIN.fullmatch, words)):
             break
         row = list(zip_longest(words, values, fillvalue=""))
         asked = named(words, columns.label).values()
-        values = [value for word, value in row if (word in asked if asked else not REMARKS.fullmatch(word))]
+        if asked:
+            values = [value for word, value in row if word in asked]
+        else:
+            values = [value for word, value in row if not REMARKS.fullmatch(word)]
         if all(_NUMBER.fullmatch(value) or value in _STATES or is_time(value) for value in values):
             is_named = not all(map(_NUMBER.fullmatch, words))
             if (
@@ -105,7 +124,7 @@ def header_of(sheet: Sheet, top: Sequence[tuple[int, list[str]]], columns: Colum
 
 
 def _has_names(sheet: Sheet, header: int, words: Sequence[str], columns: Columns) -> bool:
-    """Whether the cells are names of behaviours; the first rows, of no behaviour, do not tell."""
+    """Return whether the cells name behaviours. All rows are read, since the first may show none."""
     if len(words) > _FEW_COLUMNS:
         return False
     asked = named(words, columns.label).values()
@@ -117,13 +136,18 @@ def _has_names(sheet: Sheet, header: int, words: Sequence[str], columns: Columns
         for cell, is_read in zip(row, read, strict=False)
         if is_read and line > header
     }
-    return any(not (_NUMBER.fullmatch(cell) or cell in _STATES) for cell in cells) and not any(
-        _STATES.get(cell) == 1 for cell in cells
-    )
+    has_text = any(not _NUMBER.fullmatch(cell) and cell not in _STATES for cell in cells)
+    has_ones = any(_STATES.get(cell) == 1 for cell in cells)
+    return has_text and not has_ones
 
 
 def read_per_frame(sheet: Sheet, header: int, context: Context) -> Export:
-    """The runs of 1 in a table that is named after its video, and whose columns are named in line ``header``.
+    """Return an event for each run of 1 in a table that is named after its video.
+
+    Args:
+        sheet: the table.
+        header: the line with the names of its columns, see :func:`header_of`.
+        context: the videos, and the columns that the user has named.
 
     Raises:
         NoAnnotationsError: the table holds measurements or predictions, or is named after no video.
@@ -141,31 +165,31 @@ def read_per_frame(sheet: Sheet, header: int, context: Context) -> Export:
     times = frame_times_of(context.names.folder / video, sheet.place)
     if counter is None:
         rows = _with_empty_rows(sheet, header, list(rows), len(times) - 1)
-    columns, counted = _scan(sheet.place, titles, counter, rows)
+    columns, counter_cells = _scan(sheet.place, titles, counter, rows)
     behaviours = _behaviours(columns, context.columns, export)
-    positions = _positions(counted, unit, sheet.place)
+    positions = _positions(counter_cells, unit, sheet.place)
     if unit == FRAMES:
-        steps = Steps.of_frames(positions, times, video, f"{sheet.place}, line {counted[-1][0]}")
+        steps = Steps.of_frames(positions, times, video, f"{sheet.place}, line {counter_cells[-1][0]}")
     else:
         steps = Steps.of_seconds(positions, times)
         if len(positions) > 1 and abs(len(positions) - (len(times) - 1)) <= SLACK:  # a row for each sample
             frame_rate = (len(positions) - 1) / (positions[-1] - positions[0])
             check_rate(export, context.names.folder / video, f"{frame_rate:.3f}", f"{positions[-1]:.3f}")
-    is_said = context.columns.unit in UNITS or (counter is not None and not _is_index(titles[counter]))
-    if steps.is_short and not is_said:
+    unit_is_known = context.columns.unit in UNITS or (counter is not None and not _is_index(titles[counter]))
+    if steps.is_short and not unit_is_known:
         _check_rows_are_frames(sheet.place, columns[0], len(positions), times)
-    tracks = (
-        [
-            (row, {1: each.name, -1: ""}.get(state), f"{sheet.place}, line {line}")
-            for row, state, line in each.changes
-        ]
-        for each in behaviours
-    )
+    tracks = []
+    for column in behaviours:
+        labels = {1: column.name, 0: None, -1: ""}
+        tracks.append(
+            [(row, labels[state], f"{sheet.place}, line {line}") for row, state, line in column.changes]
+        )
     for event in steps.events(video, tracks, sheet.place):
         export.add(event)
     export.named |= named(titles, [context.columns.start, *context.columns.label]).keys()
-    said = f"'{titles[counter]}' gives" if counter is not None and titles[counter] else "rows are"
-    export.notes[:0] = [f"the behaviours are {listed(each.name for each in behaviours)}", f"{said} {unit}"]
+    source = f"'{titles[counter]}' gives" if counter is not None and titles[counter] else "rows are"
+    classes = listed(column.name for column in behaviours)
+    export.notes[:0] = [f"the behaviours are {classes}", f"{source} {unit}"]
     if steps.is_short or steps.begins_late:
         export.notes.append("time without a row counts as not watched")
     return export
@@ -176,7 +200,7 @@ def _is_index(title: str) -> bool:
 
 
 def _counter(titles: Sequence[str], columns: Columns) -> tuple[int | None, str]:
-    """The column that says when each row is, if there is one, and its unit; without one, that of rows."""
+    """Return the index of the column that says when each row is, or None, and the unit that rows count."""
     for title in named(titles, [columns.start]).values():
         return titles.index(title), UNITS.get(columns.unit) or unit_of(title)
     clocks = sorted(filter(clock_unit, titles), key=lambda title: clock_unit(title) != FRAMES)
@@ -187,52 +211,59 @@ def _counter(titles: Sequence[str], columns: Columns) -> tuple[int | None, str]:
 
 
 def _with_empty_rows(sheet: Sheet, header: int, rows: list[tuple[int, list[str]]], frames: int) -> Rows:
-    """Empty rows are frames as well if 0 is never written, or if only with them the rows fit the video."""
-    filled: list[tuple[int, list[str]]] = []
-    following = header + 1
+    """Return the rows with the empty ones, if 0 is never written or only then they fit the video."""
+    all_rows: list[tuple[int, list[str]]] = []
+    next_line = header + 1
     for line, cells in rows:
-        filled += [*((empty, []) for empty in range(following, line)), (line, cells)]
-        following = line + 1 + sum(cell.count("\n") for cell in cells)
+        all_rows += [*((empty, []) for empty in range(next_line, line)), (line, cells)]
+        next_line = line + 1 + sum(cell.count("\n") for cell in cells)
     texts = {cell_text(cell).lower() for _, cells in rows for cell in cells}
     if any(text and _STATES.get(text) == 0 for text in texts):
-        return iter(filled if abs(len(filled) - frames) <= SLACK < abs(len(rows) - frames) else rows)
-    more = range(following, sheet.lines() + 1)[: max(frames - len(filled), 0)]
-    return iter([*filled, *((empty, []) for empty in more)])
+        return iter(all_rows if abs(len(all_rows) - frames) <= SLACK < abs(len(rows) - frames) else rows)
+    trailing = range(next_line, sheet.lines() + 1)[: max(frames - len(all_rows), 0)]
+    return iter([*all_rows, *((empty, []) for empty in trailing)])
 
 
 def _scan(
     place: str, titles: Sequence[str], counter: int | None, rows: Rows
 ) -> tuple[list[_Column], list[tuple[int, str]]]:
-    """The columns but those that count; and each row's line, with its cell of the counter or its number."""
+    """Read all rows. Return the columns that are no counters, and each row's line and counter cell.
+
+    Without a ``counter`` column, the number of the row stands for that cell.
+    """
     columns = {
         number: _Column(title)
         for number, title in enumerate(titles)
         if number != counter and not _is_index(title) and not clock_unit(title)
     }
-    watched, counted, before = dict(columns), list[tuple[int, str]](), None
+    active = dict(columns)
+    counter_cells: list[tuple[int, str]] = []
+    previous = None
     for row, (line, cells) in enumerate(rows):
         if len(cells) != len(titles):
             if any(map(cell_text, cells[len(titles) :])):
                 raise DatasetError(f"{place}, line {line}: more cells than columns", "correct the line")
             cells = [*cells, *[""] * (len(titles) - len(cells))]
-        counted.append((line, str(row) if counter is None else cells[counter]))
-        if (values := [cells[number] for number in watched]) != before:  # most rows are like the last
-            are_states = [column.read(cells[number], row, line) for number, column in watched.items()]
-            before = values if all(are_states) else None
-        if row == _LOOK_AGAIN:  # SimBA has hundreds of measurements
-            watched = {number: column for number, column in watched.items() if not column.measures}
-    return list(columns.values()), counted
+        counter_cells.append((line, str(row) if counter is None else cells[counter]))
+        if (values := [cells[number] for number in active]) != previous:  # most rows are like the last
+            are_states = [column.read(cells[number], row, line) for number, column in active.items()]
+            previous = values if all(are_states) else None
+        if row == _PROBED_ROWS:  # SimBA has hundreds of measurements
+            active = {number: column for number, column in active.items() if not column.measures}
+    return list(columns.values()), counter_cells
 
 
-def _positions(counted: Iterable[tuple[int, str]], unit: str, place: str) -> list[float]:
-    """The frame of each row, or its seconds."""
-    positions, scale = list[float](), SECONDS_OF.get(unit, 1.0)
-    for line, cell in counted:
+def _positions(counter_cells: Iterable[tuple[int, str]], unit: str, place: str) -> list[float]:
+    """Return the frame of each row, or its seconds."""
+    positions: list[float] = []
+    scale = SECONDS_OF.get(unit, 1.0)
+    for line, cell in counter_cells:
         try:
             position = float(cell) * scale if cell.isdecimal() else parse_time(cell, scale)
         except ValueError:
             position = math.nan
-        if not (positions[-1] if positions else -1) < position < math.inf:
+        previous = positions[-1] if positions else -1
+        if not previous < position < math.inf:
             raise DatasetError(
                 f"{place}, line {line}: '{cell}' is not a frame or time behind that of the row above",
                 "correct the line",
@@ -242,45 +273,45 @@ def _positions(counted: Iterable[tuple[int, str]], unit: str, place: str) -> lis
 
 
 def _behaviours(columns: Sequence[_Column], chosen: Columns, export: Export) -> list[_Column]:
-    """Those that are named; else the columns behind the last one with measurements."""
+    """Return the columns that the user has named, or else those behind the last one with measurements."""
     if asked := named((column.name for column in columns), chosen.label).values():
-        found = [column for column in columns if column.name in asked]
+        behaviours = [column for column in columns if column.name in asked]
     else:
-        found = _last_columns(
-            [
-                c
-                for c in columns
-                if not (_NO_BEHAVIOUR.fullmatch(c.name.lower()) or REMARKS.fullmatch(c.name))
-            ],
-            export,
-        )
-    for column in found:
+        candidates = [column for column in columns if not _NO_BEHAVIOUR.fullmatch(column.name.lower())]
+        candidates = [column for column in candidates if not REMARKS.fullmatch(column.name)]
+        behaviours = _last_columns(candidates, export)
+    for column in behaviours:
         if column.others:
-            raise DatasetError(_no_state(export.place, column), _to_choose(found, "correct the cell"))
-    return found
+            raise DatasetError(_no_state(export.place, column), _to_choose(behaviours, "correct the cell"))
+    return behaviours
 
 
 def _last_columns(columns: Sequence[_Column], export: Export) -> list[_Column]:
-    order = "behaviours are the last columns, with 0 or 1 for each frame"
+    """Return the columns behind the last one with measurements, without SimBA's own features."""
+    order_hint = "behaviours are the last columns, with 0 or 1 for each frame"
     subsets = [column.name for column in columns if column.name.upper().endswith(_SUBSET)]
-    export.notes += [f"SimBA's features are not read: {listed(subsets)}"] * bool(subsets)
+    if subsets:
+        export.notes.append(f"SimBA's features are not read: {listed(subsets)}")
     if not (columns := [column for column in columns if column.name not in subsets]):
-        raise NoAnnotationsError(f"{export.place} has no column of a behaviour", order)
+        raise NoAnnotationsError(f"{export.place} has no column of a behaviour", order_hint)
     if not (measured := [number for number, column in enumerate(columns) if column.measures]):
         return list(columns)
-    first, last, found = columns[measured[0]], columns[measured[-1]], columns[measured[-1] + 1 :]
+    first = columns[measured[0]]
+    last = columns[measured[-1]]
+    trailing = columns[measured[-1] + 1 :]
     # Where a table begins with behaviours or counts, its order does not tell them from measurements.
-    if any(column.varies for column in columns[: measured[0]]) or (
-        first.counts and first.varies and found and len(measured) == 1
-    ):
-        advice = "if it counts events, write 1" if first.counts else order
+    begins_with_behaviours = any(column.varies for column in columns[: measured[0]])
+    begins_with_counts = first.counts and first.varies and trailing and len(measured) == 1
+    if begins_with_behaviours or begins_with_counts:
+        advice = "if it counts events, write 1" if first.counts else order_hint
         raise DatasetError(_no_state(export.place, first), _to_choose(columns, advice))
-    regions = [column.name for column in found if _REGION.fullmatch(column.name.lower())]
-    if len(regions) == len(found):
-        raise NoAnnotationsError(_no_state(export.place, last), _to_choose(columns, order))
+    regions = [column.name for column in trailing if _REGION.fullmatch(column.name.lower())]
+    if len(regions) == len(trailing):
+        raise NoAnnotationsError(_no_state(export.place, last), _to_choose(columns, order_hint))
     export.notes.append(f"the columns up to '{last.name}' are taken for measurements")
-    export.notes += [f"so are SimBA's regions, {listed(regions)}"] * bool(regions)
-    return [column for column in found if column.name not in regions]
+    if regions:
+        export.notes.append(f"so are SimBA's regions, {listed(regions)}")
+    return [column for column in trailing if column.name not in regions]
 
 
 def _no_state(place: str, column: _Column) -> str:
@@ -289,17 +320,20 @@ def _no_state(place: str, column: _Column) -> str:
 
 
 def _to_choose(columns: Iterable[_Column], advice: str) -> str:
+    """Return a hint that adds to some advice how to name the columns of behaviours."""
     clean = [column.name for column in columns if not column.others]
     return f"{advice}; or name the behaviours: {to_type('label', *clean[-8:])}" if clean else advice
 
 
 def _check_rows_are_frames(place: str, first: _Column, rows: int, times: Sequence[float]) -> None:
-    """Of a table that has fewer rows than frames, and does not say what they are."""
+    """Raise DatasetError if a table with fewer rows than frames seems to count something else."""
     values = [parse_time(cell) for _, cell in first.others if is_time(cell)]
     if first.measures and regular_step(values) and not first.name.lower().endswith("x"):
-        what, option = f"the column '{first.name}' may hold times", to_type("start", first.name)
+        what = f"the column '{first.name}' may hold times"
+        option = to_type("start", first.name)
     elif abs(rows - times[-1]) <= 1:
-        what, option = "there is one for each second", "--column unit=s"
+        what = "there is one for each second"
+        option = "--column unit=s"
     else:
         return
     raise DatasetError(

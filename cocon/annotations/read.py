@@ -36,7 +36,7 @@ from cocon.text.words import counted, listed
 
 log = logging.getLogger(__name__)
 
-#: of files that are mostly something else, so that in a folder they need not even be text
+#: Files with these suffixes are mostly something else, so in a folder they need not even be text.
 _SELDOM = (".txt", ".xls")
 _SUFFIXES = (
     ".csv",
@@ -51,12 +51,12 @@ _SUFFIXES = (
     *_SELDOM,
     *foreign.SUFFIXES,
 )
-#: rows among which the names of the columns are looked for; BORIS lists files and variables above them
+#: The header is looked for among so many rows, since BORIS lists files and variables above it.
 _FIRST_ROWS = 200
 _FORMATS = "BORIS, ELAN, Label Studio, a 0/1 column per behaviour, WebVTT or SRT"
-#: so many classes, most of them with one event, are remarks or speech
+#: So many classes, most of them with one event, are remarks or speech.
 _MANY_CLASSES = 50
-#: lines on what was read, and on what was not
+#: At most so many lines are logged on what was read, and so many on what was not.
 _MOST_LINES = 12
 #: `cocon suggest` gives these names to its columns of times in a project whose settings name other columns or
 #: units. They tell that those settings are not meant for this table.
@@ -65,7 +65,7 @@ SAVED_TIME_COLUMNS = {"start": "start_seconds", "end": "end_seconds"}
 
 @dataclass(frozen=True)
 class Reading:
-    """What a file or a folder says.
+    """The merged annotations of a file or a folder.
 
     Attributes:
         annotations: file by file. A recording that was annotated and has no event has one from 0 to
@@ -86,8 +86,8 @@ class Reading:
 
 
 @dataclass
-class _Found:
-    """What is read of some files, what is not and why, and the names of those of no known format."""
+class _Collected:
+    """The exports of some files, the errors of those that are refused, and the names of unknown ones."""
 
     exports: list[Export] = field(default_factory=list)
     refused: list[NoAnnotationsError] = field(default_factory=list)
@@ -124,15 +124,15 @@ def read_annotations(
     files = [path for path in annotation_files(source) if not path.name.endswith(CONFIGURATION)]
     files = [path for path in files if not (layout and path.stem == "layout" and source.is_dir())]
     alone = sum(path.suffix.lower() not in (*_SELDOM, ".xml", *foreign.SUFFIXES) for path in files) <= 1
-    names = VideoNames(videos, {each.id: each.video for each in layout})
+    names = VideoNames(videos, {recording.id: recording.video for recording in layout})
     if _is_saved_table(source):
         columns = None
     context = Context(names, columns or Columns(), source.is_dir(), alone, literal, maybe_clips)
-    found = _Found()
+    collected = _Collected()
     for path in files:
-        _read(path, context, found)
-    if not (exports := found.exports):
-        _check_is_table(source, found)
+        _read(path, context, collected)
+    if not (exports := collected.exports):
+        _check_is_table(source, collected)
         return None
     check_found(source, context.columns, {name for export in exports for name in export.named})
     dropped = label_tiers([export for export in exports if isinstance(export, Tiers)], context.columns)
@@ -142,13 +142,14 @@ def read_annotations(
     second_opinions = take_second_opinions(exports, context.columns.reference)
     annotations = joined(exports)
     is_table = all(export.form == TABLE for export in exports)
-    if not is_table and not any(each.label for each in annotations):
+    if not is_table and not any(event.label for event in annotations):
         raise DatasetError(f"{source} has no annotated recording", "annotate one, and export again")
     if not context.columns.label:
         _check_classes(source, annotations)
-    for level, text in _said(source, found, annotations, dropped):
+    for level, text in _messages(source, collected, annotations, dropped):
         _say_once(source.absolute(), level, printable(text, keep="\n"))
-    for doubt in [*second_opinions, *(each for export in exports for each in export.doubts)][:_MOST_LINES]:
+    doubts = [doubt for export in exports for doubt in export.doubts]
+    for doubt in [*second_opinions, *doubts][:_MOST_LINES]:
         _say_once(source.absolute(), logging.WARNING, printable(str(doubt)))
     return Reading(
         annotations,
@@ -157,7 +158,7 @@ def read_annotations(
             video for export in exports if export.ours and export.form != TABLE for video in export.watched
         },
         is_table=is_table,
-        is_complete=not (found.refused or found.unknown),
+        is_complete=not (collected.refused or collected.unknown),
         second_opinions=second_opinions,
     )
 
@@ -173,43 +174,43 @@ def _is_saved_table(source: Path) -> bool:
 
 
 def _name_observers(source: Path, exports: Sequence[Export]) -> None:
-    """Most formats have no place for the observer; then folder, file or sheet may name one."""
+    """Give events without an observer the one that their folder, file or sheet is named after."""
     for export in exports:
         if name := observer_in(export.place.removeprefix(str(source))):
             export.annotations = [
-                each._replace(observer=each.observer or name) for each in export.annotations
+                event._replace(observer=event.observer or name) for event in export.annotations
             ]
 
 
 def annotation_files(source: Path) -> list[Path]:
-    """The files on which :func:`read_annotations` depends, in order; hidden ones are left out."""
+    """Return the sorted files on which :func:`read_annotations` depends, without hidden ones."""
     if not source.is_dir():
         beside = source.with_suffix(CONFIGURATION)
         return [source, beside] if source.suffix.lower() == ".json" and beside.is_file() else [source]
-    found = []
+    paths = []
     for folder, folders, files in os.walk(source):
         folders[:] = [name for name in folders if not name.startswith(".")]
-        found += [
+        paths += [
             Path(folder, name)
             for name in files
             if (name.lower().endswith(_SUFFIXES) or signal_at(Path(folder, name)))
             and not name.startswith((".", "~$"))  # Excel has it open
         ]
-    return sorted(path for path in found if path.is_file())
+    return sorted(path for path in paths if path.is_file())
 
 
-def _read(path: Path, context: Context, found: _Found) -> None:
+def _read(path: Path, context: Context, collected: _Collected) -> None:
     """Add what a file holds; a workbook has an export for each sheet."""
 
     def add(export: Export | None, place: str) -> None:
         if export is None:
-            found.unknown.append(place)
+            collected.unknown.append(place)
         else:
             export.predicted |= export.ours and is_unchanged(path)
-            found.exports.append(export)
+            collected.exports.append(export)
 
     suffix = path.suffix.lower()
-    with _refusals_kept(found):
+    with _refusals_kept(collected):
         foreign.check_file(path)
         if recording := signal_at(path):
             add(read_sample_labels(recording, context), str(path))
@@ -218,23 +219,24 @@ def _read(path: Path, context: Context, found: _Found) -> None:
         elif suffix in (".vtt", ".srt"):
             add(read_subtitles(path, context), str(path))
         elif suffix == ".json":
-            foreign.check_json(path, content := read_json(path))
+            content = read_json(path)
+            foreign.check_json(path, content)
             add(read_label_studio(path, content, context), str(path))
         elif context.in_folder and (suffix == ".xml" or (suffix in _SELDOM and not _is_text(path))):
             add(None, str(path))
         else:
             with open_sheets(path) as sheets:
                 for sheet in sheets:
-                    with _refusals_kept(found):
+                    with _refusals_kept(collected):
                         add(_read_sheet(sheet, context), sheet.place)
 
 
 @contextlib.contextmanager
-def _refusals_kept(found: _Found) -> Iterator[None]:
+def _refusals_kept(collected: _Collected) -> Iterator[None]:
     try:
         yield
     except NoAnnotationsError as error:
-        found.refused.append(error)
+        collected.refused.append(error)
 
 
 def _is_text(path: Path) -> bool:
@@ -244,6 +246,7 @@ def _is_text(path: Path) -> bool:
 
 
 def _read_sheet(sheet: Sheet, context: Context) -> Export | None:
+    """Read a table in the first format that fits it; return None if none does."""
     top = []
     with contextlib.suppress(DatasetError):  # raised again by whoever reads all rows
         for row in islice(sheet.rows(), _FIRST_ROWS):
@@ -258,13 +261,16 @@ def _read_sheet(sheet: Sheet, context: Context) -> Export | None:
     return read_event_table(sheet, context)
 
 
-def _check_is_table(source: Path, found: _Found) -> None:
+def _check_is_table(source: Path, collected: _Collected) -> None:
     """Raise DatasetError unless a source without annotations may be a table of videos."""
     is_table = source.is_file() and source.suffix.lower() != ".json"
-    if is_table and (not found.refused or any(isinstance(error, NoTimesError) for error in found.refused)):
+    if is_table and (
+        not collected.refused or any(isinstance(error, NoTimesError) for error in collected.refused)
+    ):
         return
-    for error in found.refused[:1]:
-        others = f"; {source} holds no other annotations" * source.is_dir()
+    if collected.refused:
+        error = collected.refused[0]
+        others = f"; {source} holds no other annotations" if source.is_dir() else ""
         raise DatasetError(error.message + others, error.hint)
     raise DatasetError(
         f"{source} holds no annotations", f"give an export of {_FORMATS}, or a table of events"
@@ -272,7 +278,8 @@ def _check_is_table(source: Path, found: _Found) -> None:
 
 
 def _check_classes(source: Path, annotations: Sequence[Annotation]) -> None:
-    counts = Counter(each.label for each in annotations if each.label not in ("", NONE))
+    """Raise DatasetError if the labels seem to be free text, since most of them occur once."""
+    counts = Counter(event.label for event in annotations if event.label not in ("", NONE))
     single = [label for label, count in counts.items() if count == 1]
     if len(single) >= max(_MANY_CLASSES, len(counts) / 2):
         raise DatasetError(
@@ -282,35 +289,37 @@ def _check_classes(source: Path, annotations: Sequence[Annotation]) -> None:
         )
 
 
-def _said(
-    source: Path, found: _Found, annotations: Sequence[Annotation], dropped: Sequence[str]
+def _messages(
+    source: Path, collected: _Collected, annotations: Sequence[Annotation], dropped: Sequence[str]
 ) -> Iterator[tuple[int, str]]:
-    """The messages on a reading, each with its level."""
+    """Yield the log level and the text of each message on what was read and what was left out."""
 
     def short(place: str) -> str:
         return place.removeprefix(f"{source if source.is_dir() else source.parent}/")
 
-    events = {each[:4] for each in annotations if each.label not in ("", NONE)}
-    recordings = {each.video for each in annotations if each.label}
-    read = [export for export in found.exports if export.watched or export.annotations]
-    classes = {event[3] for event in events}
+    events = {event[:4] for event in annotations if event.label not in ("", NONE)}
+    recordings = {event.video for event in annotations if event.label}
+    read = [export for export in collected.exports if export.watched or export.annotations]
+    classes = {label for *_, label in events}
     head = (
         f"{source.name}: {counted(len(events), 'event')} of "
         f"{counted(len(classes), 'behaviour')} in {counted(len(recordings), 'recording')}"
     )
     alike: dict[str, list[str]] = defaultdict(list)
     for export in read:
-        alike["; ".join(dict.fromkeys([f"read as {export.form}", *export.notes]))].append(short(export.place))
+        how = "; ".join(dict.fromkeys([f"read as {export.form}", *export.notes]))
+        alike[how].append(short(export.place))
     if len(read) == 1 and read[0].place == str(source):
         lines = [f"{head}, {next(iter(alike))}"]
     else:
         lines = [head, *(f"{listed(places, 3, quoted=False)}: {how}" for how, places in alike.items())]
-        lines[_MOST_LINES + 1 :] = [f"and {len(alike) - _MOST_LINES:,} more"] * (len(alike) > _MOST_LINES)
-    if found.unknown:
-        names = listed(map(short, found.unknown), quoted=False)
-        lines.append(f"{counted(len(found.unknown), 'file')} of no known format left out: {names}")
+        if len(alike) > _MOST_LINES:
+            lines[_MOST_LINES + 1 :] = [f"and {len(alike) - _MOST_LINES:,} more"]
+    if collected.unknown:
+        names = listed(map(short, collected.unknown), quoted=False)
+        lines.append(f"{counted(len(collected.unknown), 'file')} of no known format left out: {names}")
     yield logging.INFO, "\n  ".join(lines)
-    left_out = [*dropped, *(f"{error.message} ({error.hint})" for error in found.refused)]
+    left_out = [*dropped, *(f"{error.message} ({error.hint})" for error in collected.refused)]
     yield from ((logging.WARNING, f"left out: {sentence}") for sentence in left_out[:_MOST_LINES])
     if len(left_out) > _MOST_LINES:
         yield logging.WARNING, f"{len(left_out) - _MOST_LINES:,} more are left out; -v names them"
@@ -325,5 +334,5 @@ def _said(
 
 @cache
 def _say_once(source: Path, level: int, text: str) -> None:
-    """A command may read annotations several times; ``source`` tells equal lines of different ones apart."""
+    """Log a message once for each source, although a command may read it several times."""
     log.log(level, "%s", text)

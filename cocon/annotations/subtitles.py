@@ -1,4 +1,4 @@
-"""WebVTT and SRT: one file per recording, in which the text of a cue is a label."""
+"""Reads WebVTT and SRT, and writes WebVTT: one file per recording, in which a cue's text is a label."""
 
 import html
 import os
@@ -25,13 +25,13 @@ from cocon.files import write_text
 from cocon.text.tables import read_text
 from cocon.text.times import parse_time, timestamp
 
-#: s for which the cue of a point event is shown
+#: The cue of a point event is shown for so many seconds.
 POINT_SHOWN = 0.5
-#: begins the identifier of such a cue
+#: The identifier of such a cue begins with this.
 _POINT = "point-"
-#: a comment in our own files, with the path of the video from there
+#: Our own files have this comment, followed by the relative path of the video.
 _OF_VIDEO = f"NOTE {AUTHOR}'s timeline of "
-#: among the names of the key ``label``: whatever a cue says is a label
+#: With ``--column label=text``, whatever a cue says is a label.
 _TEXT = "text"
 #: <i>, <v Anna>, <00:01.000>, and SRT's {\an8}
 _MARKUP = re.compile(r"</?[A-Za-z\d][^<>]*>|\{\\[^{}]*\}")
@@ -42,7 +42,7 @@ _Blocks = list[tuple[int, list[str]]]
 
 
 def read_subtitles(path: Path, context: Context) -> Export:
-    """The cues of a file that is named after its video, or that we wrote.
+    """Return the cues of a file that is named after its video, or that we wrote.
 
     Raises:
         NoAnnotationsError: the cues are speech, or what a camera has measured.
@@ -66,18 +66,21 @@ def read_subtitles(path: Path, context: Context) -> Export:
 
 
 def _video(path: Path, linked: str, context: Context) -> str:
-    """The one that is linked, unless the file was copied and named after another."""
+    """Return the linked video, unless the file was copied and named after another one."""
     names = context.names
     video = linked and names.match(os.path.abspath(path.parent / linked), str(path))
     if not video:
         return names.of_file(path, alone=context.alone)
-    return video if path.stem == Path(video).stem else names.named_like(path, alone=False) or video
+    if path.stem == Path(video).stem:
+        return video
+    return names.named_like(path, alone=False) or video
 
 
 def _check_are_labels(path: Path, texts: Sequence[str]) -> None:
     measured = sum(len(re.findall(r"\d+", text)) >= 3 for text in texts)
-    if 2 * measured > len(texts) or are_sentences(texts):
-        what = "the data of a camera" if 2 * measured > len(texts) else "speech"
+    are_measurements = 2 * measured > len(texts)
+    if are_measurements or are_sentences(texts):
+        what = "the data of a camera" if are_measurements else "speech"
         raise NoAnnotationsError(
             f"the cues of {path} seem to be {what}, as '{texts[0][:40]}'",
             f"if they are behaviours, add {to_type('label', _TEXT)}",
@@ -108,7 +111,7 @@ def _cues(path: Path, blocks: _Blocks) -> Iterator[Annotation]:
 
 
 def _blocks(text: str) -> _Blocks:
-    """The lines between empty ones, with the number of the first; further times begin a block as well."""
+    """Split a text at empty lines and at a second line of times. Each block has its first line's number."""
     blocks: _Blocks = []
     lines: list[str] = []
     has_times = False
@@ -116,7 +119,8 @@ def _blocks(text: str) -> _Blocks:
         if has_times and _ARROW in line and len(lines) > 2 and lines[-1].isdecimal():
             lines.pop()  # the number of the next cue
         if not line or (has_times and _ARROW in line):
-            lines, has_times = [], False
+            lines = []
+            has_times = False
         if line:
             if not lines:
                 blocks.append((number, lines))
@@ -128,13 +132,23 @@ def _blocks(text: str) -> _Blocks:
 def write_subtitles(
     path: Path, video: Path, segments: Iterable[Segment], warnings: Sequence[str] = ()
 ) -> None:
-    """Write WebVTT with a cue for every segment but background, and a comment for every warning."""
+    """Write the timeline of one recording as WebVTT.
+
+    Args:
+        path: the ``.vtt`` file.
+        video: the recording, which a comment links.
+        segments: the timeline. Every segment but background becomes a cue.
+        warnings: sentences about the recording, which become comments.
+    """
     relative = os.path.relpath(video.parent.resolve() / video.name, path.parent.resolve())
     blocks = ["WEBVTT", _OF_VIDEO + quote(os.fsencode(relative))]
     blocks += [f"NOTE Warning: {html.escape(shown(warning), quote=False)}" for warning in warnings]
     for number, (start, end, label, _) in enumerate(segments, start=1):
         if label is not None:
-            name, end = ("", end) if end > start else (f"{_POINT}{number}\n", start + POINT_SHOWN)
+            name = ""
+            if end <= start:
+                name = f"{_POINT}{number}\n"
+                end = start + POINT_SHOWN
             text = html.escape(shown(label), quote=False).replace("{\\", "&#123;\\")
             blocks.append(f"{name}{timestamp(start)} {_ARROW} {timestamp(end)}\n{text}")
     write_text(path, "\n\n".join(blocks) + "\n")

@@ -1,4 +1,4 @@
-"""Which tiers of ELAN hold behaviours, and whether their values or their names are the labels.
+"""Decides which tiers of ELAN hold behaviours, and whether their values or their names are the labels.
 
 One file says too little: all files of a folder are looked at together.
 """
@@ -15,19 +15,19 @@ from cocon.config.schema import Columns
 from cocon.errors import DatasetError
 from cocon.text.words import listed, look_alike
 
-#: among the names of the key ``label``: the names of the tiers are the labels
+#: With ``--column label=tier``, the names of the tiers are the labels.
 TIER = "tier"
-#: we write the scores of the tier ``groom`` into the tier ``groom (score)``
+#: We write the scores of the tier ``groom`` into the tier ``groom (score)``.
 SCORE = "score"
-#: ms; ELAN has no annotation without a length, so this is a point event
+#: The milliseconds of a point event, since ELAN has no annotation without a length.
 POINT = 1
-#: values that only say that the behaviour of their tier is there
+#: These values are marks: they only say that the behaviour of their tier occurs.
 _MARKS = {"", "x", "+", "yes", "true"}
-#: the same, if several tiers have no other
+#: These values are marks if several tiers have no other value.
 _LIKELY_MARK = re.compile(r"\d+|\S|on|ok|ja|oui|present|event|behaviou?r|bout", re.IGNORECASE)
 _SPEECH = re.compile(r"transcri|speech|utterance|translation|words?\b", re.IGNORECASE)
 _CODER = re.compile(r"coder|rater|observer|annotator|scorer", re.IGNORECASE)
-#: what tells mouse 1 from mouse 2, and child A from child B
+#: Matches what tells mouse 1 from mouse 2, and child A from child B.
 _NUMBERING = re.compile(r"\d+|(?<![^\W_])[A-Z]$")
 
 
@@ -44,7 +44,12 @@ class Tiers(Export):
     own: set[str] = field(default_factory=set)
 
     def choose(self, tiers: Sequence[str], remarks: Collection[str], columns: Columns) -> None:
-        """Note in ``values`` the tiers to read: those that are named, else all but the remarks.
+        """Note in ``values`` which tiers to read: those that are named, or else all but the remarks.
+
+        Args:
+            tiers: the names of all tiers of the file.
+            remarks: the names of those that hold remarks.
+            columns: has the tiers that the user has named.
 
         Raises:
             NoAnnotationsError: tiers are named, and the file has none of them.
@@ -70,7 +75,13 @@ class Tiers(Export):
 
 
 def is_remark(name: str, values: set[str], kind: str = "") -> bool:
-    """Whether a tier's name or type says so; a behaviour may be called score, and then is its value too."""
+    """Return whether a tier holds remarks or scores, and no behaviours.
+
+    Args:
+        name: the tier's name.
+        values: its values. A behaviour may be called "score", and then that is its only value.
+        kind: its linguistic type.
+    """
     return values != {name} and any(REMARKS.fullmatch(word) or word.lower() == SCORE for word in (name, kind))
 
 
@@ -80,31 +91,39 @@ def label_tiers(exports: Sequence[Tiers], columns: Columns) -> list[str]:
     Raises:
         DatasetError: the user has named no tier, and all hold speech, or several have one word as only value.
     """
-    foreign: dict[str, list[Annotation]] = defaultdict(list)
+    user_tiers: dict[str, list[Annotation]] = defaultdict(list)
     for export in exports:
-        for tier in (tier for tier in export.values if tier not in export.own):
-            foreign[tier] += export.values[tier]
-    is_said = bool(set(columns.label) - {TIER})
-    spoken = [] if is_said else _spoken(foreign)
-    left_out = [_on_speech(foreign, spoken, has_own=any(e.own for e in exports))] if spoken else []
-    foreign = {tier: annotations for tier, annotations in foreign.items() if tier not in spoken}
-    by_name = set(foreign) if TIER in columns.label and TIER not in foreign else _marked(foreign, is_said)
+        for tier, annotations in export.values.items():
+            if tier not in export.own:
+                user_tiers[tier] += annotations
+    tiers_are_named = bool(set(columns.label) - {TIER})
+    spoken = [] if tiers_are_named else _spoken(user_tiers)
+    left_out = []
+    if spoken:
+        left_out.append(_on_speech(user_tiers, spoken, has_own=any(export.own for export in exports)))
+    user_tiers = {tier: annotations for tier, annotations in user_tiers.items() if tier not in spoken}
+    by_name = (
+        set(user_tiers)
+        if TIER in columns.label and TIER not in user_tiers
+        else _marked(user_tiers, tiers_are_named)
+    )
     for export in exports:
-        read = {tier: own for tier, own in export.values.items() if tier in export.own or tier not in spoken}
+        read = [tier for tier in export.values if tier in export.own or tier not in spoken]
         export.notes.insert(0, f"the tiers {listed(read)}" if read else "no tier")
-        for tier, annotations in read.items():
-            for each in annotations:
-                is_mark = each.label.lower() in _MARKS and each.label not in export.own
-                label = tier if is_mark or (tier in by_name and tier not in export.own) else each.label
-                observer = "" if is_said else each.observer or tier * bool(_CODER.search(tier))
-                export.add(each._replace(label=label, observer=observer), typed=label != tier)
+        for tier in read:
+            coder = tier if _CODER.search(tier) else ""
+            for event in export.values[tier]:
+                is_mark = event.label.lower() in _MARKS and event.label not in export.own
+                label = tier if is_mark or (tier in by_name and tier not in export.own) else event.label
+                observer = "" if tiers_are_named else event.observer or coder
+                export.add(event._replace(label=label, observer=observer), typed=label != tier)
         if by_name & export.values.keys() - export.own:
             export.notes.append("the names of tiers are the labels")
     return left_out
 
 
 def are_sentences(texts: Sequence[str]) -> bool:
-    """Whether these are things that somebody says: hardly one is there twice, and they have several words."""
+    """Return whether texts are speech: hardly one occurs twice, and they are long or punctuated."""
     if not _all_differ(texts, 6):
         return False
     punctuated = statistics.mean(text.endswith(tuple(".?!。\uff1f\uff01")) for text in texts)
@@ -116,18 +135,21 @@ def _all_differ(texts: Sequence[str], fewest: int) -> bool:
 
 
 def _spoken(tiers: dict[str, list[Annotation]]) -> list[str]:
-    """The tiers of sentences and, beside such, those of words and glosses, which seldom repeat either."""
-    texts = {tier: [each.label for each in annotations if each.label] for tier, annotations in tiers.items()}
+    """Return the tiers of sentences and, beside such, those of words and glosses, which seldom repeat."""
+    texts = {
+        tier: [event.label for event in annotations if event.label] for tier, annotations in tiers.items()
+    }
     spoken = [
         tier
-        for tier, own in texts.items()
-        if are_sentences(own) or (_SPEECH.search(tier) and len(set(own)) > max(2, len(own) / 2))
+        for tier, values in texts.items()
+        if are_sentences(values) or (_SPEECH.search(tier) and len(set(values)) > max(2, len(values) / 2))
     ]
-    return [tier for tier, own in texts.items() if tier in spoken or (spoken and _all_differ(own, 10))]
+    return [tier for tier, values in texts.items() if tier in spoken or (spoken and _all_differ(values, 10))]
 
 
 def _on_speech(tiers: dict[str, list[Annotation]], spoken: Sequence[str], *, has_own: bool) -> str:
-    first = next(each for each in tiers[spoken[0]] if each.label)
+    """Return the warning about tiers of speech, or raise it as a DatasetError if no other tier is left."""
+    first = next(event for event in tiers[spoken[0]] if event.label)
     sentence = f"{first.origin}: the values of {listed(spoken)} seem to be speech, as '{first.label[:40]}'"
     hint = f"if they are behaviours, name all tiers to read: {to_type('label', *list(tiers)[:12])}"
     if not has_own and not any(annotations for tier, annotations in tiers.items() if tier not in spoken):
@@ -135,14 +157,15 @@ def _on_speech(tiers: dict[str, list[Annotation]], spoken: Sequence[str], *, has
     return f"{sentence} ({hint})"
 
 
-def _marked(tiers: dict[str, list[Annotation]], is_said: bool) -> set[str]:
-    """The tiers whose one value is that of other tiers too, and so no behaviour."""
-    sharing: dict[str, list[str]] = defaultdict(list)
+def _marked(tiers: dict[str, list[Annotation]], tiers_are_named: bool) -> set[str]:
+    """Return the tiers whose only value is that of other tiers too, and so a mark and no behaviour."""
+    tiers_by_value: dict[str, list[str]] = defaultdict(list)
     for tier, annotations in tiers.items():
-        if len(values := {each.label for each in annotations if each.label.lower() not in _MARKS}) == 1:
-            sharing[values.pop()].append(tier)
+        values = {event.label for event in annotations if event.label.lower() not in _MARKS}
+        if len(values) == 1:
+            tiers_by_value[values.pop()].append(tier)
     marked = set()
-    for value, names in sharing.items():
+    for value, names in tiers_by_value.items():
         subjects = {tiers[name][0].subject or tiers[name][0].observer for name in names}
         are_subjects = len(subjects) == len(names) or len({_NUMBERING.sub("", name) for name in names}) == 1
         is_class = look_alike(value) in map(look_alike, names) or any(map(_CODER.search, names))
@@ -150,7 +173,7 @@ def _marked(tiers: dict[str, list[Annotation]], is_said: bool) -> set[str]:
             continue
         if _LIKELY_MARK.fullmatch(value):
             marked |= set(names)
-        elif not is_said:
+        elif not tiers_are_named:
             raise DatasetError(
                 f"{tiers[names[0]][0].origin}: the tiers {listed(names)} have only the value '{value}'",
                 f"if their names are the behaviours, add {to_type('label', TIER)}; if the value is, "

@@ -19,11 +19,17 @@ from cocon.text.times import parse_time
 if TYPE_CHECKING:
     import numpy as np
 
-SECONDS, MILLISECONDS, MINUTES, FRAMES = "seconds", "milliseconds", "minutes", "frames"
+SECONDS = "seconds"
+MILLISECONDS = "milliseconds"
+MINUTES = "minutes"
+FRAMES = "frames"
 SECONDS_OF = {SECONDS: 1.0, MILLISECONDS: 0.001, MINUTES: 60.0}
-#: as the key ``unit`` has them
+#: The unit that each value of ``--column unit=`` stands for.
 UNITS = {"s": SECONDS, "ms": MILLISECONDS, "min": MINUTES, "frames": FRAMES}
-_START, _END, _DURATION = "start", "end", "duration"
+_START = "start"
+_END = "end"
+_DURATION = "duration"
+#: A pattern may hold this twice, so its groups get a number through ``format``.
 _UNIT = (
     "s|secs?|seconds?|(?P<milliseconds{0}>ms|msec|millis|milliseconds)|(?P<minutes{0}>mins?|minutes)|"
     "(?P<frames{0}>f|frames?)"
@@ -45,7 +51,7 @@ _CLOCK = re.compile(
     f"(?P<frames1>frames?)(?:number|num|index|idx|id|no|nr)?)(?:in)?(?:hh?mmss|mmss|{_UNIT.format(2)})?"
 )
 _LAST_WORD = re.compile(rf"(?:.*[^a-z])?(?:{_UNIT.format(1)})[^a-z]*")
-#: a decimal comma, or one between thousands
+#: Matches a number whose comma may be a decimal comma, or stand between thousands.
 _UNCLEAR = re.compile(r"[1-9]\d{0,2},\d{3}")
 
 
@@ -54,9 +60,9 @@ class RangeColumns:
     """The two columns of a table that give ranges.
 
     Attributes:
-        start: name of the first.
-        end: name of the second; empty: there is none, and rows are moments.
-        is_duration: the second is the length of the range.
+        start: the name of the column of starts.
+        end: the name of the column of ends; "" if there is none, and the rows are point events.
+        is_duration: whether ``end`` holds the length of the range.
         units: what a bare number counts in each of them.
     """
 
@@ -66,42 +72,55 @@ class RangeColumns:
     units: tuple[str, str]
 
     def __str__(self) -> str:
-        unit = {SECONDS: "", FRAMES: " in frames, counted from 0" + " and without the end" * bool(self.end)}
-        counted = unit.get(self.units[0], f" in {self.units[0]}")
+        unit = self.units[0]
+        counted = "" if unit == SECONDS else f" in {unit}"
+        if unit == FRAMES:
+            counted += ", counted from 0 and without the end" if self.end else ", counted from 0"
         if self.end:
             return f"'{self.start}' and '{self.end}' give ranges{counted}"
         return f"'{self.start}' gives times{counted}"
 
     def unclear(self, rows: Iterable[Mapping[str, str]]) -> set[str]:
-        """The cells whose comma may stand between thousands."""
+        """Return the cells whose comma may stand between thousands."""
         written = {row[name] for row in rows for name in (self.start, self.end) if name} - {"", "0"}
         commas = {cell for cell in written if "," in cell}
         # Beside 12,5 or among its like, 1,234 has a decimal comma; beside 987 it may have none.
         return commas if commas != written and all(map(_UNCLEAR.fullmatch, commas)) else set()
 
     def not_after(self, first: str, second: str, where: str) -> DatasetError:
-        """The error of a row whose cells give no range."""
+        """Return the error for a row that ends before it starts.
+
+        Args:
+            first: its cell of the start.
+            second: its cell of the end or the duration.
+            where: its file and line.
+        """
         fault = "leaves nothing" if self.is_duration else f"is not after '{self.start}' ({first or 0})"
         return DatasetError(f"{where}: '{self.end}' ({second}) {fault}", "correct the line")
 
 
 def range_columns(table: Table, columns: Columns | None = None) -> RangeColumns | None:
-    """The columns with start and end, or start and duration; of times and frames, the times. None: no pair.
+    """Return the columns with start and end, or with start and duration; None if there is no such pair.
+
+    Times are preferred to frames.
 
     Args:
-        table: with its columns.
-        columns: what the user has said about them.
+        table: the table to look in.
+        columns: the columns and the unit that the user has named.
 
     Raises:
         DatasetError: several columns may be meant.
     """
-    found = by_side(table.columns, columns or Columns())
-    starts, ends = found[_START], found[_END] or found[_DURATION]
-    pairs = [(a, b) for a in starts for b in ends if (starts[a] == FRAMES) == (ends[b] == FRAMES)]
-    pairs = [(a, b) for a, b in pairs if starts[a] != FRAMES] or pairs
-    pairs = [(a, b) for a, b in pairs if (a.lower(), b.lower()) == (_START, _END)] or pairs
+    sides = by_side(table.columns, columns or Columns())
+    starts = sides[_START]
+    ends = sides[_END] or sides[_DURATION]
+    pairs = [
+        (start, end) for start in starts for end in ends if (starts[start] == FRAMES) == (ends[end] == FRAMES)
+    ]
+    pairs = [(start, end) for start, end in pairs if starts[start] != FRAMES] or pairs
+    pairs = [(start, end) for start, end in pairs if (start.lower(), end.lower()) == (_START, _END)] or pairs
     if len(pairs) > 1 or (starts and ends and not pairs):
-        side = _END if found[_END] else _DURATION
+        side = _END if sides[_END] else _DURATION
         options = [f"{to_type(_START, start)} {to_type(side, end)}" for start, end in pairs]
         options.append(f"{to_type('unit', 'frames')}, if both count frames")
         raise DatasetError(
@@ -109,54 +128,62 @@ def range_columns(table: Table, columns: Columns | None = None) -> RangeColumns 
             "keep 'start' and 'end', or 'start_frame' and 'end_frame', and rename or delete the others; or "
             f"add {options[0]}",
         )
-    for start, end in pairs:
-        return RangeColumns(start, end, not found[_END], (starts[start], ends[end]))
-    return None
+    if not pairs:
+        return None
+    start, end = pairs[0]
+    return RangeColumns(start, end, is_duration=not sides[_END], units=(starts[start], ends[end]))
 
 
 def has_pair(available: Sequence[str], columns: Columns) -> bool:
-    """Whether some of these names are those of a start, and of an end or a duration."""
-    found = by_side(available, columns)
-    return bool(found[_START] and (found[_END] or found[_DURATION]))
+    """Return whether some of these names are those of a start, and of an end or a duration."""
+    sides = by_side(available, columns)
+    return bool(sides[_START] and (sides[_END] or sides[_DURATION]))
 
 
 def lone_column(table: Table, columns: Columns) -> RangeColumns | None:
-    """Of a table without a pair: the column that says when, with the end or duration beside it, if any."""
-    found = by_side(table.columns, columns)
+    """Return the column of times in a table without a pair, with an end or a duration if there is one."""
+    sides = by_side(table.columns, columns)
     clocks = {column: unit for column in table.columns if (unit := clock_unit(column))}
-    starts = found[_START] or {column: UNITS.get(columns.unit, unit) for column, unit in clocks.items()}
-    for start in sorted(starts, key=lambda column: starts[column] == FRAMES):
-        for end, unit in (found[_END] or found[_DURATION]).items():
-            if (unit == FRAMES) == (starts[start] == FRAMES):
-                return RangeColumns(start, end, not found[_END], (starts[start], unit))
-        return RangeColumns(start, "", False, (starts[start],) * 2)
-    return None
+    starts = sides[_START] or {column: UNITS.get(columns.unit, unit) for column, unit in clocks.items()}
+    if not starts:
+        return None
+    start = min(starts, key=lambda column: starts[column] == FRAMES)  # Times are preferred to frames.
+    for end, unit in (sides[_END] or sides[_DURATION]).items():
+        if (unit == FRAMES) == (starts[start] == FRAMES):
+            return RangeColumns(start, end, is_duration=not sides[_END], units=(starts[start], unit))
+    return RangeColumns(start, "", is_duration=False, units=(starts[start], starts[start]))
 
 
 def by_side(available: Sequence[str], columns: Columns) -> dict[str, dict[str, str]]:
-    """The columns that may be start, end and duration, each with its unit."""
-    found: dict[str, dict[str, str]] = {_START: {}, _END: {}, _DURATION: {}}
-    chosen = {side: c for side in found for c in named(available, [getattr(columns, side)]).values()}
+    """Return, for "start", "end" and "duration", the columns that may hold it, each with its unit."""
+    sides: dict[str, dict[str, str]] = {_START: {}, _END: {}, _DURATION: {}}
+    chosen = {side: name for side in sides for name in named(available, [getattr(columns, side)]).values()}
     for column in available:
         if column not in chosen.values() and (match := _COLUMN.fullmatch(_letters(column))):
-            found[next(side for side in found if match[side])][column] = _unit(match)
-    if not found[_START] and _START not in chosen and found[_DURATION]:  # offset and duration
-        found[_START] = {column: unit for column, unit in found[_END].items() if "offset" in column.lower()}
-        found[_END] = {column: unit for column, unit in found[_END].items() if not found[_START]}
+            side = next(side for side in sides if match[side])
+            sides[side][column] = _unit(match)
+    # Beside a duration and without a start, an offset is the start and not the end.
+    if not sides[_START] and _START not in chosen and sides[_DURATION]:
+        sides[_START] = {column: unit for column, unit in sides[_END].items() if "offset" in column.lower()}
+        if sides[_START]:
+            sides[_END] = {}
     if _DURATION in chosen:
-        found[_END] = {}
-    found |= {side: {column: unit_of(column)} for side, column in chosen.items()}
-    return {side: {c: UNITS.get(columns.unit, unit) for c, unit in of.items()} for side, of in found.items()}
+        sides[_END] = {}
+    for side, column in chosen.items():
+        sides[side] = {column: unit_of(column)}
+    if columns.unit in UNITS:
+        return {side: dict.fromkeys(names, UNITS[columns.unit]) for side, names in sides.items()}
+    return sides
 
 
 def clock_unit(column: str) -> str:
-    """The unit of a column such as ``Time (ms)`` or ``frame``; empty if it has another name."""
+    """Return the unit of a column such as ``Time (ms)`` or ``frame``, or "" if it has another name."""
     match = _CLOCK.fullmatch(_letters(column)) if not re.search(r"\d", column) else None
     return _unit(match) if match else ""
 
 
 def unit_of(text: str) -> str:
-    """The unit that the name of any column says, or a cell below it; seconds if it says none."""
+    """Return the unit that a column's name or a cell of units states, and seconds if it states none."""
     letters = _letters(text)
     match = _COLUMN.fullmatch(letters) or _CLOCK.fullmatch(letters) or _LAST_WORD.fullmatch(text.lower())
     return _unit(match) if match else SECONDS
@@ -172,7 +199,7 @@ def _unit(match: re.Match[str]) -> str:
 
 
 def is_time(cell: str) -> bool:
-    """Whether a cell is a number or a time."""
+    """Return whether a cell is a number or a time."""
     try:
         parse_time(cell)
     except ValueError:
@@ -181,7 +208,18 @@ def is_time(cell: str) -> bool:
 
 
 def value_of(cell: str, column: str, unit: str, where: str, unclear: set[str]) -> float:
-    """The seconds of a cell, or the number of its frame; raises DatasetError if it is neither."""
+    """Return the seconds in a cell, or the number of its frame.
+
+    Args:
+        cell: its text.
+        column: the name of its column, for errors.
+        unit: what a bare number counts.
+        where: its file and line, for errors.
+        unclear: the cells that are refused because their comma is ambiguous.
+
+    Raises:
+        DatasetError: the cell is neither.
+    """
     check_text(cell, f"'{column}'", where)
     if unit == FRAMES:
         if not (whole := re.fullmatch(r"(\d{1,12})(?:[.,]00?)?", cell, re.ASCII)):
@@ -207,7 +245,7 @@ def value_of(cell: str, column: str, unit: str, where: str, unclear: set[str]) -
 
 
 def times_of_frames(video: Path) -> np.ndarray | None:
-    """When each frame begins and the last one ends, s; None if the file cannot be read."""
+    """Return the seconds at which each frame begins and the last one ends; None for an unreadable file."""
     from cocon.signals.recordings import frame_times
     from cocon.video import VideoError  # PyAV takes time to load
 
@@ -219,7 +257,14 @@ def times_of_frames(video: Path) -> np.ndarray | None:
 def in_seconds(
     start: float, end: float, times: np.ndarray | None, video: Path, where: str
 ) -> tuple[float, float]:
-    """The times of two frames; of a file that cannot be read, at the usual rate.
+    """Convert a range of frames to seconds.
+
+    Args:
+        start: the first frame.
+        end: the frame after the last one, or ``math.inf`` for the end of the video.
+        times: the result of :func:`times_of_frames`. For None, the usual frame rate is assumed.
+        video: the video, for errors.
+        where: the file and line of the range, for errors.
 
     Raises:
         DatasetError: the video has no such frame.

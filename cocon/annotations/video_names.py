@@ -17,7 +17,7 @@ from cocon.text.tables import Sheet
 from cocon.text.words import from_latin_1
 from cocon.video import Footage
 
-#: what tools append to the name of a recording in that of its annotations; a language, as in a.en.vtt
+#: Matches what tools append to a recording's name for its annotations, such as the language in a.en.vtt.
 _APPENDED = re.compile(
     r"([_. -](labels?|annotations?|events|timeline|no focal subject)|\.old\d*|\.[a-z]{2,3}(-[a-z]{2,4})?)$",
     re.I,
@@ -38,12 +38,13 @@ class VideoNames:
     """
 
     def __init__(self, folder: Path, ids: Mapping[str, str] | None = None) -> None:
-        self.folder, self.ids = folder, ids or {}
+        self.folder = folder
+        self.ids = ids or {}
         self._found: dict[str, str | None] = {}
         self._claims: dict[str, tuple[_Parts, str, str]] = {}
 
     def match(self, name: str, where: str) -> str | None:
-        """The path below the folder, with ``/``, of the video that ``name`` means; None: there is none.
+        """Return the path below the folder, with ``/``, of the video that a name means, or None.
 
         Args:
             name: a path of any system.
@@ -60,13 +61,13 @@ class VideoNames:
         return self._found[name]
 
     def find(self, name: str, where: str) -> str:
-        """As :meth:`match`; that there is no such video is an error as well."""
+        """Return the video as :meth:`match` does, but raise DatasetError if there is none."""
         if video := self.match(name, where):
             return video
         raise self._missing(name, where)
 
     def named_like(self, path: Path, *, alone: bool) -> str | None:
-        """The video that a file of annotations is named after: ``a.mp4`` for ``a_labels.csv``.
+        """Return the video that a file is named after, as ``a.mp4`` for ``a_labels.csv``, or None.
 
         Args:
             path: the file.
@@ -84,18 +85,18 @@ class VideoNames:
         return self._videos[0] if alone and len(self._videos) == 1 else None
 
     def none_like(self, path: Path) -> DatasetError:
-        """The error for a file that is named after no video."""
+        """Return the error for a file that is named after no video."""
         hint = f"give the file the name of its video: a.mp4 has a{path.suffix}"
         return self._missing(_APPENDED.sub("", path.stem), str(path), hint)
 
     def of_file(self, path: Path, *, alone: bool) -> str:
-        """As :meth:`named_like`; that there is no such video is an error as well."""
+        """Return the video as :meth:`named_like` does, but raise DatasetError if there is none."""
         if video := self.named_like(path, alone=alone):
             return video
         raise self.none_like(path)
 
     def of_sheet(self, sheet: Sheet) -> str | None:
-        """The video that one of several sheets is named after."""
+        """Return the video that one of several sheets is named after, or None."""
         return self.match(sheet.name, sheet.place) if sheet.name else None
 
     def _exact(self, name: str) -> str | None:
@@ -111,7 +112,8 @@ class VideoNames:
     def _by_name(self, name: str, where: str) -> str | None:
         if not (parts := _parts(name)):
             return None
-        file, uploaded = parts[-1], _HASH.sub("", parts[-1])
+        file = parts[-1]
+        uploaded = _HASH.sub("", file)
         named = (
             self._named.get(file)
             or self._named.get(uploaded)
@@ -123,6 +125,7 @@ class VideoNames:
         return self._nearest(named, parts, name, where) if named else None
 
     def _nearest(self, videos: list[str], parts: _Parts, name: str, where: str) -> str:
+        """Return the one of several videos with equal names that shares the most folders with a path."""
         roots = self.folder.absolute(), self.folder.resolve()
         shared = {
             video: (
@@ -141,8 +144,9 @@ class VideoNames:
         return best[0]
 
     def _claim(self, video: str, name: str, where: str) -> None:
-        """Cameras number their files alike: day1/001.mp4 and day2/001.mp4 are not both the one that is here.
+        """Note that a path means a video, and raise DatasetError if another path already does.
 
+        Cameras number their files alike: day1/001.mp4 and day2/001.mp4 are not both the one that is here.
         Paths that agree in the name of their folder are one file on two computers.
         """
         folder = _parts(name)[-2:-1]
@@ -171,11 +175,13 @@ class VideoNames:
 
     @cached_property
     def _named(self) -> dict[str, list[str]]:
+        """The videos by their normalised file names, and by the ids of the layout."""
         of_ids = _grouped(("".join(_parts(name)[-1:]), video) for name, video in self.ids.items())
         return _grouped((_parts(video)[-1], video) for video in self._videos) | of_ids
 
     @cached_property
     def _stems(self) -> dict[str, list[str]]:
+        """The videos by their normalised names without a suffix."""
         stems = [(_stem(_parts(video)[-1]), video) for video in self._videos]
         if signals_below(self.folder):  # annotations name the video that was tracked
             stems += [(_parts(recording_name(Path(video)))[-1], video) for video in self._videos]
@@ -183,7 +189,7 @@ class VideoNames:
 
     @cached_property
     def _as_uploaded(self) -> dict[str, list[str]]:
-        """A server keeps letters, digits, ``-``, ``_`` and ``.`` of a name, and writes ``_`` for a blank."""
+        """The videos by their names on a server, which drops unusual signs and writes ``_`` for blanks."""
         names = ((_parts(video)[-1].replace(" ", "_"), video) for video in self._videos)
         return _grouped((re.sub(r"[^-\w.]", "", name), video) for name, video in names)
 
@@ -196,6 +202,7 @@ def _grouped(pairs: Iterable[tuple[str, str]]) -> dict[str, list[str]]:
 
 
 def _parts(name: str) -> _Parts:
+    """Split a path of any system into its parts, ignoring capitals and Unicode forms."""
     plain = unicodedata.normalize("NFC", from_latin_1(name)).casefold()
     return tuple(part for part in re.split(r"[/\\]", plain) if part not in ("", ".", ".."))
 
@@ -205,5 +212,5 @@ def _stem(file: str) -> str:
 
 
 def _shared(one: _Parts, other: _Parts) -> int:
-    """How many folders two paths have in common, counted from the file."""
+    """Return how many folders two paths have in common, counted from the file."""
     return sum(takewhile(bool, map(str.__eq__, one[::-1], other[::-1])))

@@ -1,4 +1,4 @@
-"""Knows the files that we wrote, so that none that a person has changed since is lost.
+"""Remembers the files that we wrote, so that a person's later corrections are never overwritten.
 
 A hidden file in their folder has a line for each: the sha256 of its content, and a fingerprint of its name.
 """
@@ -19,7 +19,7 @@ RECORD = ".cocon_written"
 
 
 def is_unchanged(path: Path) -> bool:
-    """Whether a file is as we wrote it."""
+    """Return whether a file is exactly as we wrote it."""
     record = _record(path)
     return bool(record) and sha256_of(path) in record
 
@@ -35,7 +35,7 @@ def refuse_corrected(path: Path) -> None:
 
 @contextlib.contextmanager
 def replacing(path: Path) -> Iterator[None]:
-    """For a block that writes a file. One that is there, and not as we wrote it, is kept as ``a.old.csv``."""
+    """Guard a block that writes a file. An existing file that is not ours is kept as ``a.old.csv``."""
     copy = _copied(path) if _is_somebodys(path) else None
     try:
         yield
@@ -50,16 +50,19 @@ def replacing(path: Path) -> Iterator[None]:
 
 
 def _is_somebodys(path: Path) -> bool:
+    """Return whether a file has content that we did not write."""
     return path.is_file() and path.stat().st_size > 0 and not is_unchanged(path)
 
 
 def _record(path: Path) -> list[str]:
+    """Return all hashes and fingerprints that are noted in the folder of a file."""
     with contextlib.suppress(OSError):
         return path.with_name(RECORD).read_text(encoding="ascii", errors="replace").split()
     return []
 
 
 def _copied(path: Path) -> Path:
+    """Copy a file to the first free name such as ``a.old.csv`` or ``a.old2.csv``, and return that."""
     names = (path.with_stem(f"{path.stem}.old{number if number > 1 else ''}") for number in count(1))
     copy = next(name for name in names if not name.exists())
     with atomic_path(copy) as temporary:

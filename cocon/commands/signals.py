@@ -15,7 +15,7 @@ from cocon.text.words import counted
 
 log = logging.getLogger(__name__)
 
-#: values of whole training recordings from which the usual size of each measure is learned, about
+#: The measures are learned from whole training recordings that have about so many values together.
 _SAMPLE = 4_000_000
 
 
@@ -34,10 +34,8 @@ def run(args: argparse.Namespace) -> None:
     if args.view not in settings.observed or not args.time_step > 0:
         raise ConfigError("--view has to be an observed view of the settings, and --time-step above 0")
     listed = list_untrimmed(settings)
-    observed, training = (
-        listed.observed[args.view],
-        listed.pretrained_on(settings.pretrained_on(settings.first_split)),
-    )
+    observed = listed.observed[args.view]
+    training = listed.pretrained_on(settings.pretrained_on(settings.first_split))
     sample = {}
     for recording in sorted(training & observed.files.keys(), key=fingerprint):
         sample[recording] = observed.read(recording)

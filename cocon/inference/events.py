@@ -42,16 +42,22 @@ from cocon.video.subject import Subject
 
 log = logging.getLogger(__name__)
 
-#: among the arrays of a chunk; no view has such a name
-_PRESENCE, _THUMBNAILS, _OUTLINES, _ZOOM = ".presence", ".thumbnails", ".outlines", ".zoom"
+#: Keys among the arrays of a chunk. The dot keeps them apart from the names of views.
+_PRESENCE = ".presence"
+_THUMBNAILS = ".thumbnails"
+_OUTLINES = ".outlines"
+_ZOOM = ".zoom"
 
 
 @dataclass(frozen=True, eq=False)
 class StepScores(Scores):
-    """A row per time step; ``decoding`` is the JSON of the classifier's.
+    """The scores of a recording, with a row for each of its T time steps.
 
-    ``still`` says in which rows nothing moves, and ``absent`` in which nobody is seen either; bool (T,).
-    ``boundaries`` has the scores of each class's onset and offset, float16 (T, 2, C).
+    Attributes:
+        decoding: how the classifier turns scores into events, as JSON.
+        absent: the rows in which nobody is seen, bool (T,).
+        still: the rows in which nothing moves, bool (T,).
+        boundaries: the scores of each class's onset and offset, float16 (T, 2, C).
     """
 
     kind: ClassVar[str] = "instants"
@@ -62,7 +68,7 @@ class StepScores(Scores):
     boundaries: np.ndarray | None = None
 
     def curves(self) -> Iterator[Curve]:
-        """The smoothed scores of each uninterrupted part of the video."""
+        """Yield the smoothed scores of each uninterrupted part of the video."""
         smoothing = read_decoding(self.decoding).smoothing
         breaks = np.flatnonzero(self.times[1:, 0] > self.times[:-1, 1] + 1e-6) + 1
         presence_T = np.full(len(self.times), MOVING, np.int8)
@@ -70,46 +76,50 @@ class StepScores(Scores):
             if flags_T is not None:
                 presence_T[flags_T] = value
         for first, stop in pairwise([0, *breaks, len(self.times)]):
-            times_T2, p_TC = self.times[first:stop], self.probabilities[first:stop]
+            times_T2 = self.times[first:stop]
+            p_TC = self.probabilities[first:stop]
             track = TrackScores(times_T2[0, 0], times_T2[-1, 1], times_T2[:, 0], p_TC, presence_T[first:stop])
             if self.boundaries is not None:
                 track = track._replace(boundaries_T2C=self.boundaries[first:stop])
             yield Curve.of([track], smoothing)
 
     def at(self, times_N: np.ndarray) -> np.ndarray:
-        """The smoothed scores at any times, (N, C)."""
+        """Return the smoothed scores at any times, (N, C)."""
         times_M, p_MC, *_ = map(np.concatenate, zip(*self.curves(), strict=True))
         return interpolated(times_N, times_M, p_MC)
 
     def segments(self, threshold: float | None = None, min_duration: float | None = None) -> list[Segment]:
-        """The events, which may overlap, and the time without any; the arguments count for all classes."""
+        """Return the events, which may overlap, and the time without any.
+
+        A given ``threshold`` or ``min_duration`` in seconds replaces the tuned one of every class.
+        """
         decoding = read_decoding(self.decoding)
         segments = []
         for curve in self.curves():
             extent = Span(float(curve.times_N[0]), float(curve.times_N[-1]))
-            found = [
+            events = [
                 Segment(start, end, self.classes[number], float(curve.mean(start, end)[number]))
                 for number, events_E2 in enumerate(decoding.events(curve, threshold, min_duration))
                 for start, end in events_E2.tolist()
             ]
-            empty = gaps((Span(*each[:2]) for each in found if each.end > each.start), extent, shortest=1e-3)
-            segments += [
-                *found,
-                *(Segment(*span, None, float(1 - curve.mean(*span).max())) for span in empty),
-            ]
+            background = gaps(
+                (Span(*event[:2]) for event in events if event.end > event.start), extent, shortest=1e-3
+            )
+            segments += events
+            segments += [Segment(*span, None, float(1 - curve.mean(*span).max())) for span in background]
         return sorted(segments, key=lambda segment: segment[:2])
 
 
 @dataclass(frozen=True)
 class EventSegmenter:
-    """A classifier of time steps.
+    """Scores recordings with a classifier of time steps.
 
     Attributes:
-        features: computes what it reads.
-        classes: their names.
-        classifier: from components of features to scores.
+        features: computes the features of a video's views.
+        classes: the names of the classes.
+        classifier: turns projected features into scores.
         kept: holds the finished chunks of long recordings, so that a stopped command resumes.
-        subject: that of the training, with which each recording's is compared.
+        subject: the subject of the training, with which each recording's is compared.
         observed: the tracks and sensors of the model, by name.
     """
 
@@ -123,46 +133,53 @@ class EventSegmenter:
     @property
     def views(self) -> list[str]:
         """The views of the video whose features it needs."""
-        return [source_of(name, self.features.clip)[0] for name in self._of_video]
+        return [source_of(name, self.features.clip)[0] for name in self._video_features]
 
     @property
-    def _of_video(self) -> list[str]:
+    def _video_features(self) -> list[str]:
         return by_source(self.classifier.projections).get(VIDEO, [])
 
     def scores(self, videos: Sequence[Video]) -> Iterator[tuple[StepScores | None, str]]:
-        """See :class:`~cocon.inference.scores.Segmenter`. Time that cannot be read has no rows."""
+        """Yield the scores of each video, or None, and why some of it could not be read.
+
+        Time that cannot be read has no rows.
+        """
         if not self.views:
             yield from map(self._without_video, videos)
             return
         chunks = [chunks_of(video, extent_of(video.path)) for video in videos]
         encoded = resumed_chunks(chunks, self._encoded, self.kept)
-        for video, own in zip(videos, chunks, strict=True):
-            yield self._of_recording(video, own, islice(encoded, len(own)))
+        for video, video_chunks in zip(videos, chunks, strict=True):
+            yield self._score_recording(video, video_chunks, islice(encoded, len(video_chunks)))
 
     def _without_video(self, video: Video) -> tuple[StepScores | None, str]:
-        """A file that cannot be used gets its reason, as a damaged video does."""
+        """Score a file of tracks or channels. An unusable one gets a reason, as a damaged video does."""
         try:
             extent = next(file for file in video.signals.values() if file.path == video.path).extent
             if not length(within(video, extent)):
                 return None, f"it lasts only {extent.end:.1f} s"
             chunks = chunks_of(video, extent)
             times = (times_of_steps(within(chunk, extent), self.classifier.step) for chunk in chunks)
-            scores, _ = self._of_recording(video, chunks, (EncodedChunk({"times": own}, "") for own in times))
+            scores, _ = self._score_recording(
+                video, chunks, (EncodedChunk({"times": times_T}, "") for times_T in times)
+            )
         except DatasetError as error:
             # A reason stands beside the name of its file.
-            fault = (
-                error.message.replace(f"{video.path} ", "it ", 1).removeprefix(str(video.path)).lstrip(":, ")
-            )
+            fault = error.message.replace(f"{video.path} ", "it ", 1)
+            fault = fault.removeprefix(str(video.path)).lstrip(":, ")
             return None, "; ".join(filter(None, [fault, error.hint]))
         return (
             scores,
             "" if scores else "all its values are missing, or far less sure than those of the training",
         )
 
-    def _of_recording(
+    def _score_recording(
         self, video: Video, chunks: Sequence[Video], encoded: Iterable[EncodedChunk]
     ) -> tuple[StepScores | None, str]:
-        projections, reasons, measured = self.classifier.projections, [], []
+        """Score one recording from its encoded chunks and its tracks and sensors."""
+        projections = self.classifier.projections
+        reasons = []
+        outlines_and_zooms = []
         models = {name: self.observed[name] for name in by_source(projections) if name != VIDEO}
         observed = MeasuredRecording(models, video.signals)
         with SpooledRecording(self.classifier) as recording:
@@ -172,17 +189,17 @@ class EventSegmenter:
                     arrays = {**arrays, **observed.components(projections, arrays["times"][:-1])}
                     recording.append(self._chunk(arrays, is_whole=len(chunks) == 1))
                 if _OUTLINES in arrays:
-                    measured.append((arrays[_OUTLINES], arrays[_ZOOM]))
+                    outlines_and_zooms.append((arrays[_OUTLINES], arrays[_ZOOM]))
             if scores := self._scores(recording):
                 warnings = (
-                    *self._warnings(scores, recording, measured),
+                    *self._warnings(scores, recording, outlines_and_zooms),
                     *observed.warnings(self.classifier.losses),
                 )
                 scores = replace(scores, warnings=warnings)
         return scores, reasons_of(chunks, reasons)
 
     def predict(self, videos: Sequence[Video]) -> Iterator[tuple[Windows, np.ndarray]]:
-        """Every video with the highest smoothed score of each class, (C,); (0,) if it is unreadable."""
+        """Yield each video with the highest smoothed score of each class, (C,); (0,) if it is unreadable."""
         for video, (scores, reason) in zip(videos, self.scores(videos), strict=True):
             if scores is None:
                 yield Windows(video.id, SKIPPED, reason), np.zeros(0)
@@ -203,29 +220,34 @@ class EventSegmenter:
         return Chunk.of_views(arrays["times"], components, [presence_T], [arrays.get(_THUMBNAILS)])
 
     def _warnings(
-        self, scores: StepScores, recording: SpooledRecording, measured: Sequence[tuple[np.ndarray, ...]]
+        self,
+        scores: StepScores,
+        recording: SpooledRecording,
+        outlines_and_zooms: Sequence[tuple[np.ndarray, ...]],
     ) -> Iterator[str]:
-        """``measured`` has the outlines and the zoom of each chunk, if a view shows the subject."""
-        if measured:
-            outlines, zooms = zip(*measured, strict=True)
+        """Yield the warnings about a video, given the outlines and the zoom of each chunk that has any."""
+        if outlines_and_zooms:
+            outlines, zooms = zip(*outlines_and_zooms, strict=True)
             yield from about_subject(self.subject, np.concatenate(outlines), float(np.median(zooms)))
         elif scores.absent is not None and scores.absent.all():
             yield "no subject is seen in it: nothing moves"
-        yield from about_scene(self.classifier, recording, bool(measured and self.features.clip.follows))
+        yield from about_scene(
+            self.classifier, recording, bool(outlines_and_zooms and self.features.clip.follows)
+        )
         start, end = scores.span
         yield from about_frames(self.classifier, self.classes, recording.frame_interval(), end - start)
 
     def _scores(self, recording: SpooledRecording) -> StepScores | None:
-        scored = list(recording.scores())
-        if not scored:
+        sections = list(recording.scores())
+        if not sections:
             return None
-        times = [np.c_[each.times_T, np.append(each.times_T[1:], each.end)] for each in scored]
-        boundaries = [each.boundaries_T2C for each in scored if each.boundaries_T2C is not None]
-        presence_T = np.concatenate([np.asarray(each.presence_T) for each in scored])
+        times = [np.c_[section.times_T, np.append(section.times_T[1:], section.end)] for section in sections]
+        boundaries = [section.boundaries_T2C for section in sections if section.boundaries_T2C is not None]
+        presence_T = np.concatenate([np.asarray(section.presence_T) for section in sections])
         return StepScores(
             self.classes,
             np.concatenate(times),
-            np.concatenate([each.p_TC for each in scored]),
+            np.concatenate([section.p_TC for section in sections]),
             self.classifier.decoding.model_dump_json(),
             absent=presence_T == ABSENT,
             still=presence_T != MOVING,
@@ -233,8 +255,10 @@ class EventSegmenter:
         )
 
     def _encoded(self, chunks: Sequence[Video], at_once: int) -> Iterator[EncodedChunk]:
-        projections, step = self.classifier.projections, self.classifier.step
-        sources = {name: source_of(name, self.features.clip) for name in self._of_video}
+        """Extract and encode chunks, ``at_once`` at a time, and yield their projected features."""
+        projections = self.classifier.projections
+        step = self.classifier.step
+        sources = {name: source_of(name, self.features.clip) for name in self._video_features}
         # Crops need the view that they follow; the whole picture does not.
         framed = max((clip for _, clip in sources.values()), key=lambda clip: bool(clip.follows))
         for part, shards in self.features.extracted(chunks, self.views, at_once, framed):
@@ -255,14 +279,13 @@ class EventSegmenter:
 
     @without_numba()
     def _scene(self, shards: Mapping[str, ShardSet], chunk: str, times: np.ndarray) -> dict[str, np.ndarray]:
-        """The arrays of a chunk that belong to no single view."""
-        told = [presence_of(own, chunk, self.classifier.step) for own in shards.values()]
-        arrays = {"times": times, _PRESENCE: in_any_view(told, len(times) - 1)}
+        """Return the arrays of a chunk that belong to no single view."""
+        presences = [presence_of(shard_set, chunk, self.classifier.step) for shard_set in shards.values()]
+        arrays = {"times": times, _PRESENCE: in_any_view(presences, len(times) - 1)}
         if shown := showing_subject(shards):
             arrays |= {_OUTLINES: outlines_of(shown, chunk), _ZOOM: np.array(zoom_of(shown, chunk))}
         for view in self.views:
-            if (
-                thumbnails_SHW := thumbnails_of(shards[shards_of(view)], chunk, self.classifier.step)
-            ) is not None:
+            thumbnails_SHW = thumbnails_of(shards[shards_of(view)], chunk, self.classifier.step)
+            if thumbnails_SHW is not None:
                 return arrays | {_THUMBNAILS: thumbnails_SHW}
         return arrays

@@ -17,11 +17,12 @@ from cocon.signals.signal import Signal
 
 #: An hour of tracks has some megabytes, so one shard holds all recordings.
 SHARD = "00000"
-#: samples that are stored together, in the place of a frame
+#: So many samples are stored together, where the shard of a video has a frame.
 _BLOCK = 4096
 
 
 def _sample_type(layout: Layout) -> np.dtype:
+    """Return the record of one stored sample. Channels have no confidences."""
     points = len(layout.columns)
     values = "values", "<f4", (points, layout.dimensions)
     return np.dtype([("time", "<f8"), values, ("confidence", "<f4", (points * (layout.dimensions > 1),))])
@@ -30,14 +31,14 @@ def _sample_type(layout: Layout) -> np.dtype:
 def write_signals(
     path: Path, view: str, measures: Measures, files: Mapping[str, Path], read: Callable[[str], Signal]
 ) -> None:
-    """Write the shard.
+    """Write the samples of all recordings of a view into one shard.
 
     Args:
-        path: its name.
-        view: the name that the user has given.
-        measures: are stored as its parameters.
-        files: by the id of their recording.
-        read: the samples of an id, with times, in the layout of the measures.
+        path: the shard.
+        view: the name that the user has given to the tracks or the sensor.
+        measures: how the samples are measured; stored as the shard's parameters.
+        files: the source files, by the id of their recording.
+        read: returns the samples of an id, with times, in the layout of the measures.
     """
     # The state of a file does not say which clock it was put on, so no earlier work is taken over.
     shutil.rmtree(work_folder(path), ignore_errors=True)
@@ -51,7 +52,8 @@ def write_signals(
             signal = read(recording)
             count, points, dimensions = signal.values_NPD.shape
             samples_N = np.empty(count, _sample_type(measures.layout))
-            samples_N["time"], samples_N["values"] = signal.times_N, signal.values_NPD
+            samples_N["time"] = signal.times_N
+            samples_N["values"] = signal.values_NPD
             if signal.is_keypoints:
                 samples_N["confidence"] = signal.confidence_NP
             times_N = samples_N["time"]
@@ -74,7 +76,7 @@ class SignalShard(Shard):
     """Reads the observed view ``view`` among the ``shards`` of a data set; errors as of :class:`Shard`.
 
     Attributes:
-        measures: of its samples.
+        measures: how its samples are measured.
     """
 
     def __init__(self, shards: Path, view: str) -> None:
@@ -85,7 +87,7 @@ class SignalShard(Shard):
             raise DamagedShardError(f"{self.path} holds no tracks and no channels") from error
 
     def signal(self, recording: str) -> Signal:
-        """The samples of one of its ``videos``."""
+        """Return the samples of a recording, given its id."""
         layout = self.measures.layout
         data = b"".join(self.stored(recording, range(self._info(recording).frames)))
         if len(data) % _sample_type(layout).itemsize:

@@ -1,1 +1,1 @@
-"""Observed views: keypoint tracks and sensors, from their files."""
+"""Reads and measures keypoint tracks and sensors, which the manual calls observed views."""

@@ -1,4 +1,4 @@
-"""What the tracks themselves say about their points: which are objects, and how a body is built."""
+"""Infers from keypoint tracks which points are animals, which are objects, and how a body is built."""
 
 import warnings
 from collections.abc import Sequence
@@ -14,13 +14,13 @@ from cocon.signals.signal import Signal
 _SURE = 0.5
 #: A training file whose confidences are mostly below this share of the best ones hardly shows the animal.
 _HIDDEN = 0.5
-#: a point is fixed if it moves by less than this share of what the liveliest one does
+#: A point is fixed if it moves by less than this share of what the liveliest one does.
 _FIXED = 0.08
-#: points of a body to which distances are measured, at most: their number grows only linearly with the points
+#: Distances are measured to at most so many body parts, so their number grows only linearly with the points.
 _ANCHORS = 9
-#: share of a body's extent along an axis that must keep its direction
+#: A coordinate is upright if this share of the body's extent along it keeps its direction.
 _UPRIGHT = 0.3
-#: frames of a recording that are looked at
+#: The number of frames of each recording that are looked at.
 _FRAMES = 500
 
 
@@ -28,12 +28,12 @@ class Body(BaseModel, frozen=True):
     """The animals among P points, which all have the same K body parts.
 
     Attributes:
-        animals: the numbers of each one's points, (A, K).
-        objects: those of the other points: fixed ones, and what belongs to no animal.
+        animals: the indices of each animal's points, (A, K).
+        objects: the indices of the other points: fixed ones, and what belongs to no animal.
         anchors: body parts that spread over the whole body, the outermost first.
         axis: the two body parts whose distance is the longest steady one.
         upright: the coordinates along which a body keeps its direction, as the height in 3D or from the side.
-        size: that distance, in the units of the files; of a single point, a tenth of its range.
+        size: the length of the axis in the units of the files; for a single point, a tenth of its range.
         least_confidence: a point below it is unsure, even in a file whose other points are no surer.
     """
 
@@ -47,53 +47,54 @@ class Body(BaseModel, frozen=True):
 
     @classmethod
     def fit(cls, signals: Sequence[Signal], least_confidence: float = 0.0) -> Self:
-        """From recordings of one layout."""
-        samples = [
-            sure_points(signal, least_confidence)[:: 1 + len(signal.values_NPD) // _FRAMES]
-            for signal in signals
-        ]
-        with warnings.catch_warnings(action="ignore", category=RuntimeWarning):  # of points never seen
-            ranges_RP = [
-                length(np.ptp(np.nanquantile(p_NPD, [0.05, 0.95], axis=0), axis=0)) for p_NPD in samples
-            ]
+        """Infer the body from recordings of one layout, ignoring points below ``least_confidence``."""
+        samples = [subsampled(sure_points(signal, least_confidence), _FRAMES) for signal in signals]
+        with warnings.catch_warnings(action="ignore", category=RuntimeWarning):  # about points never seen
+            ranges_RP = [_range_of_motion(p_NPD) for p_NPD in samples]
             ranges_P = np.nan_to_num(np.nanmedian(ranges_RP, axis=0))
-            animals = _animals(signals[0], ranges_P >= _FIXED * ranges_P.max())
-            p_NKD = np.concatenate([p_NPD[:, own] for p_NPD in samples for own in animals])
-            p_NKD = p_NKD[:: 1 + len(p_NKD) // (4 * _FRAMES)]
-            d_NKK = length(p_NKD[:, :, None] - p_NKD[:, None])
-            low_KK, usual_KK, high_KK = np.nan_to_num(np.nanquantile(d_NKK, [0.1, 0.5, 0.9], axis=0))
-            offsets_NKD = p_NKD - np.nanmean(p_NKD, 1, keepdims=True)
-            kept_D = np.nansum(np.nanmean(offsets_NKD, 0) ** 2, 0)
-            upright_D = kept_D > _UPRIGHT * np.nansum(np.nanmean(offsets_NKD**2, 0), 0)
-        steady_KK = low_KK * (low_KK / high_KK.clip(1e-12) * np.isfinite(d_NKK).mean(0)) ** 2
-        front, back = divmod(int(steady_KK.argmax()), len(steady_KK))
+            animals = _animals(signals[0], moves_P=ranges_P >= _FIXED * ranges_P.max())
+            poses_NKD = np.concatenate([p_NPD[:, points] for p_NPD in samples for points in animals])
+            poses_NKD = subsampled(poses_NKD, 4 * _FRAMES)
+            distances_NKK = length(poses_NKD[:, :, None] - poses_NKD[:, None])
+            low_KK, usual_KK, high_KK = np.nan_to_num(np.nanquantile(distances_NKK, [0.1, 0.5, 0.9], axis=0))
+            upright = _upright_coordinates(poses_NKD)
+        # The axis should be long, vary little, and be seen often.
+        steadiness_KK = low_KK / high_KK.clip(1e-12) * np.isfinite(distances_NKK).mean(0)
+        front, back = divmod(int((low_KK * steadiness_KK**2).argmax()), len(low_KK))
         return cls(
             animals=animals,
-            objects=tuple(sorted({*range(len(ranges_P))}.difference(*animals))),
-            anchors=_spread(usual_KK, _ANCHORS),
+            objects=tuple(sorted(set(range(len(ranges_P))).difference(*animals))),
+            anchors=_farthest_points(usual_KK, _ANCHORS),
             axis=(front, back),
-            upright=tuple(np.flatnonzero(upright_D).tolist()),
+            upright=upright,
             size=float(usual_KK[front, back] or ranges_P.max() / 10 or 1),
             least_confidence=least_confidence,
         )
 
     def size_in(self, p_NPD: np.ndarray, seconds: float) -> float:
-        """The size in one recording, whose camera may be elsewhere. A short one may show a single posture."""
+        """Return the body size in one recording of this length, whose camera may be nearer or farther."""
         front_A, back_A = np.array(self.animals)[:, self.axis].T
-        d_NA = length(p_NPD[:, front_A] - p_NPD[:, back_A])
-        if not (d_NA > 0).any():
+        sizes_NA = length(p_NPD[:, front_A] - p_NPD[:, back_A])
+        if not (sizes_NA > 0).any():
             return self.size
-        ratio, by_posture = np.log(np.median(d_NA[d_NA > 0]) / self.size), 0.5 / (1 + seconds / 20)
-        return float(self.size * np.exp(ratio - ratio.clip(-by_posture, by_posture)))
+        log_ratio = np.log(np.median(sizes_NA[sizes_NA > 0]) / self.size)
+        # A short recording may show a single posture, which explains so much of the difference.
+        by_posture = 0.5 / (1 + seconds / 20)
+        return float(self.size * np.exp(log_ratio - log_ratio.clip(-by_posture, by_posture)))
+
+
+def subsampled(x: np.ndarray, rows: int) -> np.ndarray:
+    """Return at most so many evenly spaced rows of an array."""
+    return x[:: 1 + len(x) // rows]
 
 
 def length(x: np.ndarray) -> np.ndarray:
-    """Of vectors along the last axis."""
+    """Return the Euclidean norm along the last axis."""
     return np.asarray(np.sqrt(dot(x, x)))
 
 
 def dot(x: np.ndarray, y: np.ndarray) -> np.ndarray:
-    """Along the last axis, which is so short that a loop over it is quickest."""
+    """Return the dot product along the last axis, which is so short that a loop over it is quickest."""
     return np.asarray(sum(x[..., axis] * y[..., axis] for axis in range(x.shape[-1])))
 
 
@@ -127,17 +128,30 @@ def training_threshold(signals: Sequence[Signal]) -> float:
     return 0.9 * min(thresholds, default=lowest)  # The margin leaves ordinary new files their own threshold.
 
 
+def _range_of_motion(p_NPD: np.ndarray) -> np.ndarray:
+    """Return the diagonal of the box in which each point usually stays, (P,)."""
+    return length(np.ptp(np.nanquantile(p_NPD, [0.05, 0.95], axis=0), axis=0))
+
+
+def _upright_coordinates(poses_NKD: np.ndarray) -> tuple[int, ...]:
+    """Return the coordinates along which the mean pose keeps much of the extent of the single poses."""
+    offsets_NKD = poses_NKD - np.nanmean(poses_NKD, 1, keepdims=True)
+    kept_D = np.nansum(np.nanmean(offsets_NKD, 0) ** 2, 0)
+    total_D = np.nansum(np.nanmean(offsets_NKD**2, 0), 0)
+    return tuple(np.flatnonzero(kept_D > _UPRIGHT * total_D).tolist())
+
+
 def _animals(signal: Signal, moves_P: np.ndarray) -> tuple[tuple[int, ...], ...]:
-    """The moving points of the individual that has the most, and the same of all that have them too."""
-    points: dict[str, dict[str, int]] = {}
-    for number, (individual, name) in enumerate(zip(signal.individuals, signal.names, strict=True)):
-        points.setdefault(individual, {})[name] = number
-    parts = max(([name for name in own if moves_P[own[name]]] for own in points.values()), key=len)
-    return tuple(tuple(own[name] for name in parts) for own in points.values() if own.keys() >= {*parts})
+    """Return the points of each animal. The individual with the most moving points defines the body parts."""
+    individuals = signal.points_by_individual().values()
+    moving = [[name for name, index in points.items() if moves_P[index]] for points in individuals]
+    parts = max(moving, key=len)
+    animals = [points for points in individuals if points.keys() >= set(parts)]
+    return tuple(tuple(points[name] for name in parts) for points in animals)
 
 
-def _spread(distances_KK: np.ndarray, count: int) -> tuple[int, ...]:
-    """Each next point is the farthest from those before it."""
+def _farthest_points(distances_KK: np.ndarray, count: int) -> tuple[int, ...]:
+    """Choose points that spread over the body: each is the farthest from those before it."""
     chosen = [int(distances_KK.sum(0).argmax())]
     while len(chosen) < min(count, len(distances_KK)):
         nearest_K = distances_KK[chosen].min(0)

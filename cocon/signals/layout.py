@@ -15,36 +15,43 @@ _KINDS = {1: "channels of a sensor", 2: "keypoints in 2D", 3: "keypoints in 3D"}
 
 
 class Layout(NamedTuple):
-    """The individual and the name of each point or channel, and its coordinates: 1 of a channel."""
+    """The points or channels of a view.
+
+    Attributes:
+        columns: the individual and the name of each point or channel.
+        dimensions: the number of coordinates of a point; 1 for channels.
+    """
 
     columns: tuple[tuple[str, str], ...]
     dimensions: int
 
     @classmethod
     def of(cls, signal: Signal) -> Self:
-        """In the order of the file."""
+        """Return the layout of a signal, in the order of its file."""
         return cls(tuple(zip(signal.individuals, signal.names, strict=True)), signal.values_NPD.shape[2])
 
     @property
     def names(self) -> frozenset[str]:
-        """Of the body parts or channels, whoever has them."""
+        """The names of the body parts or channels, whichever animal has them."""
         return frozenset(name for _, name in self.columns)
 
     @property
     def individuals(self) -> dict[str, frozenset[str]]:
-        """The names that each has."""
+        """The names of each individual's body parts."""
         return {
             owner: frozenset(name for individual, name in self.columns if individual == owner)
             for owner in sorted(dict(self.columns))
         }
 
     def places_of(self, other: "Layout", path: Path, whose: str) -> list[int]:
-        """Where the columns of a file belong. Its animals may have other names, and some may be absent.
+        """Return the index in this layout of each column of a file.
+
+        The file's animals may have other names, and some may be absent.
 
         Args:
-            other: of the file.
-            path: of the file, for errors.
-            whose: this layout is, for errors: "the model".
+            other: the layout of the file.
+            path: the file, for errors.
+            whose: what errors call this layout, such as "the model".
 
         Raises:
             DatasetError: it has other body parts or channels, or more animals.
@@ -55,24 +62,37 @@ class Layout(NamedTuple):
             raise DatasetError(f"{path} has {kinds[0]}, unlike {whose} with {kinds[1]}", hint)
         if other.names != self.names:
             differences = {"lacks": self.names - other.names, "also has": other.names - self.names}
-            how = " and ".join(f"{verb} {listed(sorted(own), 4)}" for verb, own in differences.items() if own)
+            how = " and ".join(
+                f"{verb} {listed(sorted(names), 4)}" for verb, names in differences.items() if names
+            )
             what = "channels" if self.dimensions == 1 else "body parts"
             raise DatasetError(f"{path} has other {what} than {whose}: it {how}", hint)
-        free, theirs = self.individuals, other.individuals
-        ours: dict[str, str] = {}
-        for individual in sorted(theirs, key=lambda individual: individual not in free):
-            fitting = [owner for owner, names in free.items() if names == theirs[individual]]
+        unassigned = self.individuals
+        in_file = other.individuals
+        assigned: dict[str, str] = {}
+        # Animals whose names this layout knows come first, so that they keep their places.
+        for individual in sorted(in_file, key=lambda individual: individual not in unassigned):
+            fitting = [owner for owner, names in unassigned.items() if names == in_file[individual]]
             if not fitting:
                 raise DatasetError(
-                    f"{path} has other individuals than {whose}: {listed(list(theirs), 4)}",
+                    f"{path} has other individuals than {whose}: {listed(in_file, 4)}",
                     "join the tracks of each animal in your tracker, and export them again",
                 )
-            ours[individual] = individual if individual in fitting else fitting[0]
-            del free[ours[individual]]
-        return [self.columns.index((ours[individual], name)) for individual, name in other.columns]
+            assigned[individual] = individual if individual in fitting else fitting[0]
+            del unassigned[assigned[individual]]
+        return [self.columns.index((assigned[individual], name)) for individual, name in other.columns]
 
     def arranged(self, signal: Signal, path: Path, whose: str) -> Signal:
-        """A file's samples in this layout, with confidences; arguments and errors as of :meth:`places_of`."""
+        """Return a file's samples in this layout, with confidences.
+
+        Args:
+            signal: the samples.
+            path: the file, for errors.
+            whose: what errors call this layout, such as "the model".
+
+        Raises:
+            DatasetError: the file has other body parts or channels, or more animals.
+        """
         places = self.places_of(Layout.of(signal), path, whose)
         values_NPD = np.full((len(signal.values_NPD), len(self.columns), self.dimensions), np.nan, np.float32)
         values_NPD[:, places] = signal.values_NPD
@@ -85,8 +105,8 @@ class Layout(NamedTuple):
 
 
 def usual_layout(layouts: Sequence[Layout]) -> Layout:
-    """The names that most files have, sorted, for as many animals as any of them has."""
-    usual, _ = Counter((each.names, each.dimensions) for each in layouts).most_common(1)[0]
-    alike = [each for each in layouts if (each.names, each.dimensions) == usual]
-    fullest = max(alike, key=lambda each: len(each.columns))
+    """Return a sorted layout with the names that most files have, for as many animals as any has."""
+    usual, _ = Counter((layout.names, layout.dimensions) for layout in layouts).most_common(1)[0]
+    alike = [layout for layout in layouts if (layout.names, layout.dimensions) == usual]
+    fullest = max(alike, key=lambda layout: len(layout.columns))
     return fullest._replace(columns=tuple(sorted(fullest.columns)))

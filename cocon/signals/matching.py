@@ -14,7 +14,7 @@ from cocon.text.words import listed, look_alike
 
 _VIDEO = "|".join(map(re.escape, (*VIDEO_SUFFIXES, *RARE_SUFFIXES)))
 _SUFFIX = re.compile(rf"({_VIDEO}|{'|'.join(map(re.escape, (*SUFFIXES, *EXPORTS)))})$", re.I)
-#: what trackers add to the name of a video, in the order in which it is taken away
+#: What trackers add to the name of a video, in the order in which it is removed.
 _ADDED = (
     re.compile(r"(?<=.)(DLC|DeepCut)_(?i:[a-z]*net|dekr|rtm|ctd|top|animal).*shuffle\d.*"),
     re.compile(r"(?<=.)((?<![_ -])(DLC|DeepCut)(_.*|$)|_?DLC_.*shuffle\d.*|_DLC_3D.*|_superanimal_.*)"),
@@ -29,19 +29,20 @@ _BY_PRODUCT = re.compile(
     r"|_(temporal_norm|pixel_error|pca_\w+_error|bbox)\.csv$"  # Lightning Pose
     r"|^(?i:readme|licen[cs]e|notes|log|metadata)\.\w+$|^layout\.(csv|xlsx)$"
 )
-#: words that say what a file holds, not of which recording
+#: Words that say what a file holds, and not to which recording it belongs.
 _CONTENT = (
     rf"{SENSORS}|tracks?|tracking|trajectories|poses?|keypoints|dlc|sleap|predictions"
     r"|kin(ematics)?|e[cem]g|data|[23]d"
 )
-#: beside the numbers of :func:`_spellings`: a name without the word that all recordings have
+#: Names are looked up by their rank among the :func:`_spellings`. This further rank is that of a name without
+#: the word that all recordings share.
 _BESIDE_VIEW = -1
 #: A form of a file that is newer by more than so many seconds was not written together with the other.
 _LATER_SECONDS = 60
 
 
 def recording_name(path: PurePath) -> str:
-    """The name of a file without what trackers add: ``a`` of ``aDLC_resnet50_miceMay1shuffle1_500.csv``."""
+    """Return a file's name without what trackers add: ``aDLC_resnet50_miceshuffle1_5.csv`` gives ``a``."""
     name = _SUFFIX.sub("", path.name)
     if name == "trajectories":  # idtracker.ai names the folder
         sessions = [part for part in path.parts if part.startswith("session_")]
@@ -53,7 +54,7 @@ def recording_name(path: PurePath) -> str:
 
 
 def is_overlay(video: PurePath) -> bool:
-    """Whether a video is a tracker's copy of a recording, with the points drawn in."""
+    """Return whether a video is a tracker's copy of a recording, with the points drawn in."""
     return bool(re.search(r"(DLC|DeepCut|superanimal)_.*_(labeled|full)(_\w+_adapt)?$", video.stem))
 
 
@@ -126,13 +127,13 @@ def match_files(
     strict: bool = True,
     legacy: bool = False,
 ) -> dict[str, Path]:
-    """The file of each recording that has one, by their names; folders decide between equal names.
+    """Return the file of each recording that has one. Names decide, and folders between equal names.
 
     Args:
-        recordings: such as ``day1/a.mp4``, ``a``, or the name of another tracker's or sensor's file.
-        folder: of the files. A single file belongs to a single recording whatever its name.
+        recordings: their names, such as ``day1/a.mp4``, ``a``, or that of another sensor's file.
+        folder: holds the files. A single file belongs to a single recording whatever its name.
         ignore: files that are something else, such as the table of events.
-        strict: every file has to belong to a recording.
+        strict: whether every file has to belong to a recording.
         legacy: see :func:`signal_files`.
 
     Raises:
@@ -141,29 +142,31 @@ def match_files(
     if folder.is_file() and len(recordings) == 1:
         return {recordings[0]: folder}
     root = folder.parent if folder.is_file() else folder
-    ignored, view = set(map(os.path.realpath, ignore)), root.resolve().name
-    known = defaultdict(list)
+    ignored = set(map(os.path.realpath, ignore))
+    view = root.resolve().name
+    by_spelling = defaultdict(list)
     for recording in dict.fromkeys(recordings):
         for key in enumerate(_spellings(PurePath(recording), view)):
-            known[key].append(recording)
+            by_spelling[key].append(recording)
     for recording, name in _without_common_word(recordings).items():
-        known[_BESIDE_VIEW, look_alike(name)].append(recording)
-    found: dict[str, Path] = {}
+        by_spelling[_BESIDE_VIEW, look_alike(name)].append(recording)
+    matched: dict[str, Path] = {}
     for path in signal_files(folder, legacy=legacy):
         if os.path.realpath(path) in ignored:
             continue
         keys = list(enumerate(_spellings(path.relative_to(root), view)))
         if view in path.name:  # wrist/wrist_a.csv belongs to ankle_a.csv
             keys.append((_BESIDE_VIEW, keys[-1][1]))
-        owners = next(filter(None, (_nearest(path, root, known.get(key, [])) for key in keys)), [])
+        candidates = (_nearest(path, root, by_spelling.get(key, [])) for key in keys)
+        owners = next(filter(None, candidates), [])  # The most exact spelling that has any decides.
         if len(owners) > 1:
             raise DatasetError(
                 f"{path} may belong to several recordings: {listed(owners, 3)}",
                 "give it the name and the folder that its recording has",
             )
-        if owners and found.setdefault(owners[0], path) != path:
+        if owners and matched.setdefault(owners[0], path) != path:
             raise DatasetError(
-                f"{found[owners[0]]} and {path} both belong to the recording '{owners[0]}'",
+                f"{matched[owners[0]]} and {path} both belong to the recording '{owners[0]}'",
                 "move one of them out of the folder",
             )
         if not owners and strict:
@@ -171,13 +174,14 @@ def match_files(
                 f"{path} belongs to no recording: these are {listed(recordings, 3)}",
                 "give it the name of its recording, or move it out of the folder",
             )
-    return {recording: found[recording] for recording in recordings if recording in found}
+    return {recording: matched[recording] for recording in recordings if recording in matched}
 
 
 def _spellings(path: PurePath, view: str) -> Iterator[str]:
-    """Ever less exact names of the recording of a file in a folder that is called ``view``."""
+    """Yield ever less exact names for the recording of a file, whose folder is called ``view``."""
     yield _SUFFIX.sub("", path.name)
-    yield (name := recording_name(path))
+    name = recording_name(path)
+    yield name
     yield look_alike(name)
     content = f"(?:{_CONTENT}|{re.escape(view)})"
     bare = re.sub(rf"^(?:{content}(?:[\s._-]+|$))+|(?:[\s._-]+{content})+$", "", name, flags=re.I)
@@ -185,22 +189,31 @@ def _spellings(path: PurePath, view: str) -> Iterator[str]:
 
 
 def _without_common_word(recordings: Sequence[str]) -> dict[str, str]:
-    """The name of each recording without the word with which all begin or end; empty if there is none."""
+    """Return each recording's name without the word with which all begin or end; nothing if there is none."""
     for pattern in (r"(?P<word>\D+?)[\s._-](?P<rest>.+)", r"(?P<rest>.+)[\s._-](?P<word>\D+)"):
-        found = {each: re.fullmatch(pattern, recording_name(PurePath(each))) for each in recordings}
-        if len(common := {match and match["word"] for match in found.values()}) == 1 and all(common):
-            return {recording: match["rest"] for recording, match in found.items() if match}
+        matches = {name: re.fullmatch(pattern, recording_name(PurePath(name))) for name in recordings}
+        words = {match["word"] for match in matches.values() if match}
+        if all(matches.values()) and len(words) == 1:
+            return {recording: match["rest"] for recording, match in matches.items() if match}
     return {}
 
 
 def _nearest(path: Path, root: Path, recordings: Sequence[str]) -> list[str]:
-    """Those that share the most folders with a file; day2/a.csv does not belong to day1/a.mp4."""
-    own = set(map(look_alike, path.relative_to(root).parent.parts))
-    shared = {}
+    """Return the recordings that share the most folders with a file, and are not in a conflicting one."""
+    file_folders = set(map(look_alike, path.relative_to(root).parent.parts))
+    closeness = {}
     for recording in recordings:
-        other = set(map(look_alike, PurePath(recording).parent.parts))
-        here, there = ({re.sub(r"\d+", "", part) for part in parts} for parts in (own - other, other - own))
-        is_elsewhere = here and there and (root / recording).parent.is_dir() and not os.path.isabs(recording)
-        if not (here & there or is_elsewhere):
-            shared[recording] = len(own & other), own == other
-    return [recording for recording in shared if shared[recording] == max(shared.values())]
+        folders = set(map(look_alike, PurePath(recording).parent.parts))
+        only_file = {re.sub(r"\d+", "", name) for name in file_folders - folders}
+        only_recording = {re.sub(r"\d+", "", name) for name in folders - file_folders}
+        if only_file & only_recording:  # day2/a.csv does not belong to day1/a.mp4.
+            continue
+        if (
+            only_file
+            and only_recording
+            and not os.path.isabs(recording)
+            and (root / recording).parent.is_dir()
+        ):
+            continue  # The recording has a folder of its own among the files.
+        closeness[recording] = len(file_folders & folders), file_folders == folders
+    return [recording for recording in closeness if closeness[recording] == max(closeness.values())]

@@ -1,4 +1,4 @@
-"""The files of a tracker or a sensor in the place of videos.
+"""Lets the files of a tracker or a sensor stand in the place of videos.
 
 Tables of events name their recordings and count in their frames. Whoever reads one asks this module, and
 need not know whether the recordings are videos.
@@ -52,8 +52,10 @@ def files_in(
 
 @contextlib.contextmanager
 def as_recordings(files: Iterable[SignalFile]) -> Iterator[None]:
-    """In this block, these files are recordings too."""
-    token = _files.set({**(_files.get() or {}), **{os.path.realpath(file.path): file for file in files}})
+    """Let these files count as recordings within the block."""
+    by_path = dict(_files.get() or {})
+    by_path.update((os.path.realpath(file.path), file) for file in files)
+    token = _files.set(by_path)
     try:
         yield
     finally:
@@ -61,25 +63,26 @@ def as_recordings(files: Iterable[SignalFile]) -> Iterator[None]:
 
 
 def signal_at(path: Path) -> SignalFile | None:
-    """The recording at a path; None if it is a video."""
-    return files.get(os.path.realpath(path)) if (files := _files.get()) else None
+    """Return the tracker's or sensor's file that is the recording at a path, or None if that is a video."""
+    files = _files.get()
+    return files.get(os.path.realpath(path)) if files else None
 
 
 def signals_below(folder: Path) -> list[Path]:
-    """The recordings of a folder that are no videos."""
+    """Return the recordings below a folder that are no videos."""
     return sorted(filter(signal_at, files_but_videos(folder))) if _files.get() else []
 
 
 def recording_id(name: PurePath, path: Path) -> str:
-    """The id of the recording at ``path``, from its ``name`` below the folder."""
+    """Return the id of the recording at ``path``, given its ``name`` below the folder of recordings."""
     return (name.parent / recording_name(path)).as_posix() if signal_at(path) else video_id(name, path)
 
 
 def duration(path: Path) -> float:
-    """When a recording ends, s; see :func:`cocon.video.duration`."""
+    """Return the second at which a recording ends; see :func:`cocon.video.duration`."""
     return file.extent.end if (file := signal_at(path)) else video.duration(path)
 
 
 def frame_times(path: Path) -> np.ndarray:
-    """When its frames or samples begin, and the last one ends; see :func:`cocon.video.frame_times`."""
+    """Return the seconds at which a recording's N frames or samples begin and the last ends, (N + 1,)."""
     return file.times() if (file := signal_at(path)) else video.frame_times(path)

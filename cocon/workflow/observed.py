@@ -24,7 +24,13 @@ OF_SIGNALS = "signals"
 
 
 def holds_signals(folder: Path, table: Path | None, views: GivenViews) -> bool:
-    """Whether a folder has tracks or channels in the place of videos."""
+    """Return whether a folder has tracks or channels in the place of videos.
+
+    Args:
+        folder: the folder of recordings.
+        table: the table of events, which may lie in it.
+        views: what the user has said about tracks and sensors.
+    """
     if not all(map(is_overlay, videos_below(folder))) or not (files := files_in(folder, None, table)):
         return False
     with contextlib.suppress(DatasetError):  # some text beside videos that are missing
@@ -33,14 +39,14 @@ def holds_signals(folder: Path, table: Path | None, views: GivenViews) -> bool:
 
 
 def name_of_view(folder: Path) -> str:
-    """Of the folder's own files: its name, if that can be a view's."""
+    """Return the name of the view that a folder's files make: the folder's name, if that is allowed."""
     with contextlib.suppress(ValueError):
         return check_name_of_view(re.sub(r"\W+", "_", os.path.basename(os.path.abspath(folder))))
     return OF_SIGNALS
 
 
 def extract_signals(project: Project, dataset: str, view: str) -> Job:
-    """The shard of a tracker or a sensor."""
+    """Return the job that stores one tracker or sensor, the ``view``, of a data set in a shard."""
     section = project.config.datasets[dataset]
     return project.job(
         project.paths.among_results(dataset, view, SHARD),
@@ -58,9 +64,15 @@ def extract_signals(project: Project, dataset: str, view: str) -> Job:
 
 
 def identity(project: Project, dataset: str, view: str, split: str = "") -> str:
-    """Identifies the files of a view and their clocks; with a split, of the recordings that it pretrains on.
+    """Return a fingerprint of the files of a view and their clocks.
 
     Their content counts, and not their time: trackers write all files again, and projects are copied.
+
+    Args:
+        project: the project.
+        dataset: the name of the data set.
+        view: the name of the tracks or the sensor.
+        split: if given, only the recordings that this split pretrains on count.
     """
     listed = _listed(project, dataset)
     files, layout = listed.observed[view]
@@ -76,12 +88,15 @@ def _file_identity(file: SignalFile) -> list[object]:
 
 
 def seen_training_views(project: Project, dataset: str) -> list[str]:
-    """The training views that the encoders have seen of groups which are held out for the metrics."""
+    """Return the training views of which the encoders have seen groups that the metrics hold out."""
     names = [name for name, view in project.config.observed_of(dataset).items() if view.training_only]
     if not names:
         return []
-    listed, section = _listed(project, dataset), project.config.datasets[dataset]
-    groups = {row.group for row in [row for row in listed.events if row.split == TEST] or listed.events}
+    listed = _listed(project, dataset)
+    section = project.config.datasets[dataset]
+    # Without a test split, each group is held out in turn.
+    held_out = [row for row in listed.events if row.split == TEST] or listed.events
+    groups = {row.group for row in held_out}
     seen = listed.pretrained_on(section.pretrained_on(section.first_split))
     seen &= {row.recording for row in listed.events if row.group in groups}
     return [name for name in names if seen & listed.observed[name].files.keys()]

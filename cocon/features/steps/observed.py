@@ -15,8 +15,8 @@ from cocon.shards.signals import SignalShard
 from cocon.signals.sampling import Parts
 from cocon.video import Span
 
-#: Of the parts of the measures. Places should count where the labels select them, and hardly in the
-#: principal components: at full weight they cost mice in 3D 0.7 points of frame accuracy.
+#: The weights of the static, dynamic and particular measures. Places should count where the labels select
+#: them, and hardly in the principal components: at full weight they cost mice in 3D 0.7 points of accuracy.
 _WEIGHTS = 1, 1, 0.2
 
 Layers = Sequence[np.ndarray]
@@ -24,13 +24,13 @@ Layers = Sequence[np.ndarray]
 
 
 def observed_features(view: str, parts: Parts, steps_N: np.ndarray, layers: Layers) -> np.ndarray:
-    """The features of some nearby time steps in order, float32 (N, D); NaN where the view is absent.
+    """Return the features of consecutive time steps, float32 (N, D); NaN where the view is absent.
 
     Args:
         view: its name, as ``tracks.static``.
         parts: the measures of the whole recording, which are continued by their last step.
         steps_N: the numbers of the steps.
-        layers: of the view's encoder.
+        layers: the weights of the view's encoder, each with its bias as the last row.
     """
     if not layers:
         return np.hstack([x_TC.take(steps_N, 0, mode="clip") for x_TC in parts], dtype=np.float32)
@@ -38,15 +38,15 @@ def observed_features(view: str, parts: Parts, steps_N: np.ndarray, layers: Laye
     near = Parts(*(x_TC.take(near_L, 0, mode="clip") for x_TC in parts))
     x_LC = encoder_input(near, view).astype(np.float32)
     for number, weight in enumerate(layers):
-        apart = 1 << number
-        x_LC = np.hstack([x_LC[: -2 * apart], x_LC[apart:-apart], x_LC[2 * apart :]])
+        dilation = 1 << number
+        x_LC = np.hstack([x_LC[: -2 * dilation], x_LC[dilation:-dilation], x_LC[2 * dilation :]])
         x_LC = (x_LC @ weight[:-1] + weight[-1]).clip(0)
     absent_N1 = np.isnan(parts.static[:, :1].take(steps_N, 0, mode="clip"))
     return np.where(absent_N1, np.nan, x_LC[steps_N - steps_N[0]])
 
 
 def times_of_steps(span: Span, step: float) -> np.ndarray:
-    """When the time steps of a span begin, of which there is at least one, and when it ends; (T + 1,), s."""
+    """Return the seconds at which the T >= 1 time steps of a span begin, and its end, (T + 1,)."""
     first, stop = (math.ceil(time / step - 0.01) for time in span)
     return np.append(step * np.arange(first, stop), span.end) if stop > first else np.array(span)
 
@@ -54,13 +54,26 @@ def times_of_steps(span: Span, step: float) -> np.ndarray:
 def stored_features(
     view: str, shard: SignalShard, chunks: Sequence[str], fit_on: Sequence[str], layers: Layers
 ) -> StepFeatures:
-    """The components of the chunks of stored recordings; those of ``fit_on`` give the axes."""
-    step, times, features = shard.measures.step, {}, {}
-    for recording, own in groupby(sorted(chunks, key=chunk_of), lambda chunk: chunk_of(chunk)[0]):
-        parts, last = shard.measures(shard.signal(recording)), shard.times(recording)[-1]
-        for chunk in own:
+    """Return the projected features of chunks of stored recordings.
+
+    Args:
+        view: its name, such as ``tracks.static``.
+        shard: holds the samples.
+        chunks: the ids of the chunks.
+        fit_on: the chunks on which the principal components are fitted.
+        layers: the weights of the view's encoder; none for the measures themselves.
+    """
+    step = shard.measures.step
+    times = {}
+    features = {}
+    for recording, recording_chunks in groupby(
+        sorted(chunks, key=chunk_of), lambda chunk: chunk_of(chunk)[0]
+    ):
+        parts = shard.measures(shard.signal(recording))
+        recording_end = shard.times(recording)[-1]
+        for chunk in recording_chunks:
             _, start, end = chunk_of(chunk)
-            times[chunk] = times_of_steps(Span(start, max(start, min(end, last))), step)
+            times[chunk] = times_of_steps(Span(start, max(start, min(end, recording_end))), step)
             steps_T = np.rint(times[chunk][:-1] / step).astype(int)
             features[chunk] = observed_features(view, parts, steps_T, layers).astype(np.float16)
 

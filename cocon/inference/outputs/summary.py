@@ -13,11 +13,12 @@ from cocon.inference.outputs.result import Result
 Row = dict[str, Any]
 _MEASURES = ("count", "total_duration", "mean_duration", "latency", "observed_duration", "share")
 _BIN = ("bin_start", "bin_end")
-#: s
+#: In seconds.
 _SHORTEST_BIN = 0.1
 #: A recording of ten minutes often has a few frames more. A rest below both, in bins and in seconds, joins
 #: the last bin.
-_REST_BINS, _REST_SECONDS = 0.05, 0.5
+_REST_BINS = 0.05
+_REST_SECONDS = 0.5
 
 
 def check_bins(bin_duration: float | None) -> None:
@@ -27,26 +28,27 @@ def check_bins(bin_duration: float | None) -> None:
 
 
 def fixed_columns(bin_duration: float | None) -> list[str]:
-    """The columns before those of the user's table and the warnings."""
+    """Return the columns that come before those of the user's table and the warnings."""
     return ["video", "label", *_MEASURES, *(_BIN if bin_duration else ())]
 
 
 def summary_of(results: Sequence[Result], bin_duration: float | None) -> tuple[list[str], list[Row]]:
-    """The columns and the rows; see :meth:`~cocon.inference.outputs.results.Results.summary`."""
+    """Return the columns and the rows of :meth:`~cocon.inference.outputs.results.Results.summary`."""
     check_bins(bin_duration)
-    fixed, own = fixed_columns(bin_duration), _own_columns(results)
+    fixed = fixed_columns(bin_duration)
+    user_columns = _own_columns(results)
     rows = [
         {column: row[column] for column in fixed}
-        | {name: result.cells.get(column, "") for column, name in own.items()}
+        | {name: result.cells.get(column, "") for column, name in user_columns.items()}
         | {"warnings": "; ".join(result.warnings)}
         for result in results
         for row in _measured(result, bin_duration)
     ]
-    return [*fixed, *own.values(), "warnings"], rows
+    return [*fixed, *user_columns.values(), "warnings"], rows
 
 
 def _own_columns(results: Sequence[Result]) -> dict[str, str]:
-    """The columns of the user's tables, each with a name that the summary does not have yet."""
+    """Map each column of the user's tables to a name that the summary does not have yet."""
     names = {column: column for result in results for column in result.cells}
     ours = {"video", "label", *_MEASURES, *_BIN, "warnings"}
     for column in names.keys() & ours:
@@ -56,14 +58,18 @@ def _own_columns(results: Sequence[Result]) -> dict[str, str]:
 
 
 def _measured(result: Result, bin_duration: float | None) -> Iterator[Row]:
+    """Yield the measures of one timeline, a row for each class and time bin."""
     if result.over_time is None:
         return
     begin, end = result.over_time.span
     bins_B2 = _bins(end - begin, bin_duration)
     # All time with frames has a segment, if only one of none of the classes.
-    observed_B = covered(merged(np.array([s[:2] for s in result.segments])) - begin, bins_B2)
+    observed_B = covered(merged(np.array([segment[:2] for segment in result.segments])) - begin, bins_B2)
     for label in result.over_time.classes:
-        bouts_E2 = np.reshape([s[:2] for s in result.segments if s.label == label], (-1, 2)) - begin
+        bouts_E2 = (
+            np.reshape([segment[:2] for segment in result.segments if segment.label == label], (-1, 2))
+            - begin
+        )
         total_B = covered(merged(bouts_E2), bins_B2)
         by_bin = np.split(bouts_E2, np.searchsorted(bouts_E2[:, 0], bins_B2[1:, 0] - 1e-6))
         for (start, stop), observed, total, begun_N2 in zip(
@@ -84,7 +90,7 @@ def _measured(result: Result, bin_duration: float | None) -> Iterator[Row]:
 
 
 def _bins(seconds: float, bin_duration: float | None) -> np.ndarray:
-    """Start and end of the bins of so many seconds, (B, 2); without a duration there is one."""
+    """Return the start and end of each bin in so many seconds, (B, 2). Without a duration there is one."""
     cuts_C = np.zeros(0)
     if bin_duration:
         cuts_C = np.arange(

@@ -30,13 +30,15 @@ class ObservedModel(NamedTuple):
     encoders: Mapping[str, Layers]
 
     def arrays(self) -> dict[str, np.ndarray]:
-        """All that :meth:`from_arrays` needs, by name."""
-        layers = {f"{view}/{n}": layer for view, own in self.encoders.items() for n, layer in enumerate(own)}
-        return {"measures": np.array(self.measures.model_dump_json()), **layers}
+        """Return the model as named arrays, which :meth:`from_arrays` reads."""
+        arrays = {"measures": np.array(self.measures.model_dump_json())}
+        for view, layers in self.encoders.items():
+            arrays |= {f"{view}/{index}": layer for index, layer in enumerate(layers)}
+        return arrays
 
     @classmethod
     def from_arrays(cls, arrays: Mapping[str, np.ndarray]) -> Self:
-        """The inverse of :meth:`arrays`."""
+        """Restore a model from the result of :meth:`arrays`."""
         encoders: dict[str, list[np.ndarray]] = {}
         for name in sorted(arrays.keys() - {"measures"}):
             encoders.setdefault(name.partition("/")[0], []).append(arrays[name])
@@ -47,8 +49,8 @@ class MeasuredRecording:
     """The observed views of one recording.
 
     Args:
-        models: of the trackers and sensors that a classifier reads, by name.
-        files: those that the recording has.
+        models: the model of each tracker or sensor that the classifier reads, by name.
+        files: the files that the recording has, by the same names.
 
     Raises:
         DatasetError: a file cannot be read, or has other body parts or channels than the model.
@@ -67,18 +69,21 @@ class MeasuredRecording:
                 self._parts[name] = measures(signal)
 
     def components(self, projections: Mapping[str, Projection], times_T: np.ndarray) -> dict[str, np.ndarray]:
-        """Of the observed ones among some views at these times (s), float16 (T, K); NaN where absent."""
-        found = {}
+        """Return the projected features of each observed view at T times, given in seconds.
+
+        They are float16 (T, K), and NaN where the view is absent. The video's views are skipped.
+        """
+        components = {}
         for view, projection in projections.items():
             if (name := shards_of(view)) in self._parts:
                 measures, encoders = self._models[name]
                 steps_T = np.rint(times_T / measures.step).astype(int)
-                found[view] = projection(
+                components[view] = projection(
                     observed_features(view, self._parts[name], steps_T, encoders.get(view, ()))
                 )
             elif name in self._models:
-                found[view] = np.full((len(times_T), projection.axes_DK.shape[1]), np.nan, np.float16)
-        return found
+                components[view] = np.full((len(times_T), projection.axes_DK.shape[1]), np.nan, np.float16)
+        return components
 
     def warnings(self, losses: Mapping[str, str]) -> Iterator[str]:
         """Yield reasons to doubt the timeline. ``losses`` says, by view, what the lack of that view costs."""

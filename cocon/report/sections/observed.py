@@ -12,34 +12,40 @@ from cocon.signals.body import length, sure_points
 from cocon.signals.sketch import Sketch
 from cocon.video import Footage, Span
 
-#: recordings that are drawn: on their videos, any of which may be the wrong one, and otherwise
-_ON_VIDEOS, _ALONE = 24, 6
+#: So many recordings are drawn on their videos, any of which may be the wrong one, and so many without.
+_ON_VIDEOS = 24
+_ALONE = 6
 _HEIGHT = 240
 
 
 def section(inputs: Inputs, missing: Missing) -> Values:
-    """Nothing for a data set without observed views."""
+    """Return the values of the section's template; none for a data set without observed views."""
     missing += inputs.missing["signals"]
     views = {name: _view(inputs, name, missing) for name in inputs.signals}
     return {"views": views} if views else {}
 
 
 def _view(inputs: Inputs, name: str, missing: Missing) -> Values:
-    shard, drawn = inputs.signals[name], []
-    layout, paths = shard.measures.layout, {range_of(v.id)[0]: v.location for v in inputs.videos.values()}
+    shard = inputs.signals[name]
+    layout = shard.measures.layout
+    paths = {range_of(video.id)[0]: video.location for video in inputs.videos.values()}
     frames = inputs.shards.get(PHOTOGRAPH) if layout.dimensions == 2 and shard.measures.in_pixels else None
+    drawn = []
     lost_RP = []
     for recording in pictures.spaced(list(shard.videos), _ON_VIDEOS if frames else _ALONE):
         with missing.on_failure(f"The view {name} of {recording} cannot be shown"):
-            sketch = Sketch(signal := shard.signal(recording))
+            signal = shard.signal(recording)
+            sketch = Sketch(signal)
             lost_RP.append(np.isnan(sure_points(signal, shard.measures.least_confidence)[..., 0]).mean(0))
             if frames:
                 picture, when = _on_video(sketch, frames, recording, Footage.of(paths[recording]))
             elif sketch.is_keypoints:
                 row = _telling_row(sketch)
-                picture, when = signal_pictures.on_its_way(sketch, row), sketch.times_N[row]
+                picture = signal_pictures.on_its_way(sketch, row)
+                when = sketch.times_N[row]
             else:
-                picture, when = signal_pictures.curves(sketch, range(len(sketch.times_N))), sketch.times_N[-1]
+                picture = signal_pictures.curves(sketch, range(len(sketch.times_N)))
+                when = sketch.times_N[-1]
             drawn.append((recording, picture, when, lost_RP[-1].mean()))
     return {
         "measures": shard.measures,
@@ -52,7 +58,7 @@ def _view(inputs: Inputs, name: str, missing: Missing) -> Values:
 
 
 def _telling_row(sketch: Sketch) -> int:
-    """A late sample in which the animals are seen well and move quickly, so that a wrong clock shows."""
+    """Return a late sample in which the animals are seen and move quickly, so that a wrong clock shows."""
     rows = np.array(pictures.spaced(range(len(sketch.times_N) // 2, len(sketch.times_N) * 9 // 10 + 1), 200))
     moved_RP = length(sketch.values_NPD[rows] - sketch.values_NPD[(rows - 3).clip(0)])
     speeds_R = np.median(np.nan_to_num(moved_RP), axis=1)
@@ -60,11 +66,12 @@ def _telling_row(sketch: Sketch) -> int:
 
 
 def _on_video(sketch: Sketch, frames: ShardSet, recording: str, footage: Footage) -> tuple[str, float]:
-    """The picture, and its time, s."""
+    """Return a frame of the video with the skeletons drawn in, and its time in seconds."""
     wanted = float(sketch.times_N[_telling_row(sketch)])
     video = range_id(recording, Span(max(0.0, wanted - 1), wanted + 1))
     times_F = frames.times(video)[:-1]
-    frame, stored = int(abs(times_F - wanted).argmin()), frames.videos[video]
+    frame = int(abs(times_F - wanted).argmin())
+    stored = frames.videos[video]
     points_P2 = sketch.values_NPD[abs(sketch.times_N - times_F[frame]).argmin()]
     if region := footage.region:
         points_P2 = points_P2 + sketch.origin(region) - region[:2]

@@ -1,1 +1,1 @@
-"""The files of trackers and sensors."""
+"""Readers for the file formats of trackers and sensors."""

@@ -26,7 +26,7 @@ _Blocks = Iterator[tuple[list[tuple[str, ...]], NDArray[Any]]]
 
 
 def read_hdf5(path: Path, options: ReadOptions = DEFAULT_OPTIONS) -> Signal:
-    """The signal in an HDF5 file.
+    """Return the signal in an HDF5 file.
 
     Raises:
         DatasetError: another program has written it, or it is damaged or too large.
@@ -37,13 +37,10 @@ def read_hdf5(path: Path, options: ReadOptions = DEFAULT_OPTIONS) -> Signal:
                 return _sleap(file)
             groups = [file[name] for name in file if isinstance(file.get(name, getlink=True), h5py.HardLink)]
             tables = [group for group in groups if "pandas_type" in group.attrs]
-            if len(tables) != 1:
-                what = (
-                    "has several tables"
-                    if tables
-                    else "is no file of DeepLabCut, nor an analysis file of SLEAP"
-                )
-                raise DatasetError(f"{path} {what}", _HINT)
+            if not tables:
+                raise DatasetError(f"{path} is no file of DeepLabCut, nor an analysis file of SLEAP", _HINT)
+            if len(tables) > 1:
+                raise DatasetError(f"{path} has several tables", _HINT)
             columns = _pandas(path, tables[0])
     except (
         OSError,
@@ -59,6 +56,7 @@ def read_hdf5(path: Path, options: ReadOptions = DEFAULT_OPTIONS) -> Signal:
 
 
 def _array(group: h5py.Group, name: str) -> NDArray[Any]:
+    """Read a dataset, unless it is too large or refers to another file."""
     if (
         isinstance(group.get(name, getlink=True), h5py.ExternalLink)
         or (data := group[name]).external
@@ -76,6 +74,8 @@ def _text(value: object) -> str:
 
 
 def _sleap(file: h5py.File) -> Signal:
+    """Return the tracks of an analysis file of SLEAP."""
+
     def ordered(name: str, *axes: str) -> NDArray[np.float32]:
         # sleap-io can store the axes in any order, and then names them.
         stored = file[name].attrs.get("dims", [a for a in ("track", "xy", "node", "frame") if a in axes])
@@ -99,34 +99,33 @@ def _sleap(file: h5py.File) -> Signal:
 
 
 def _pandas(path: Path, group: h5py.Group) -> Columns:
+    """Return the numeric columns of a data frame, in pandas' format "table" or "fixed"."""
     if "table" in group:
         rows = _array(group, "table")
-        index_N, kind, blocks = (
-            rows["index"],
-            group["table"].attrs.get("index_kind", ""),
-            _table_blocks(group, rows),
-        )
+        index_N = rows["index"]
+        index_kind = group["table"].attrs.get("index_kind", "")
+        blocks = _table_blocks(group, rows)
     elif "axis1" in group:
-        index_N, kind, blocks = (
-            _array(group, "axis1"),
-            group["axis1"].attrs.get("kind", ""),
-            _fixed_blocks(group),
-        )
+        index_N = _array(group, "axis1")
+        index_kind = group["axis1"].attrs.get("kind", "")
+        blocks = _fixed_blocks(group)
     else:
         raise ValueError("its rows are single pictures, not a video's frames")
     if not len(index_N):
         raise ValueError("it has no rows")
-    levels, arrays = [], [index_N.astype(np.float64)]
-    for block_levels, values in blocks:
+    headers = []
+    arrays = [index_N.astype(np.float64)]
+    for block_headers, values in blocks:
         if values.dtype.kind in "fiu":
-            levels += block_levels
-            arrays.append(values.reshape(len(index_N), len(block_levels)))
-            check_shape(path, len(index_N), len(levels))
-    names = ["_".join(each[-2:]) for each in levels]
-    if len(levels[0]) == 1:
-        return Columns(path, ["time" if "time" in _text(kind) else "", *names], np.column_stack(arrays))
-    # scorer, individuals if there are several, body parts, coordinates
-    individuals = [each[-3] if len(each) > 3 else "" for each in levels]
+            headers += block_headers
+            arrays.append(values.reshape(len(index_N), len(block_headers)))
+            check_shape(path, len(index_N), len(headers))
+    names = ["_".join(levels[-2:]) for levels in headers]
+    if len(headers[0]) == 1:
+        index_name = "time" if "time" in _text(index_kind) else ""
+        return Columns(path, [index_name, *names], np.column_stack(arrays))
+    # DeepLabCut's levels are the scorer, the individual if there are several, the body part and the axis.
+    individuals = [levels[-3] if len(levels) > 3 else "" for levels in headers]
     return Columns(path, ["frame", *names], np.column_stack(arrays), individuals=["", *individuals])
 
 
@@ -138,7 +137,7 @@ def _fixed_blocks(group: h5py.Group) -> _Blocks:
             for level in range(group.attrs.get(f"{items}_nlevels", 0))
         ] or [_array(group, items)]
         yield (
-            [tuple(map(_text, each)) for each in zip(*levels, strict=True)],
+            [tuple(map(_text, header)) for header in zip(*levels, strict=True)],
             _array(group, f"block{block}_values"),
         )
 
@@ -146,7 +145,8 @@ def _fixed_blocks(group: h5py.Group) -> _Blocks:
 def _table_blocks(group: h5py.Group, rows: NDArray[Any]) -> _Blocks:
     for block in (rows.dtype.names or ())[1:]:
         names = _OnlyData(io.BytesIO(group["table"].attrs[f"{block}_kind"]), encoding="utf-8").load()
-        yield [tuple(map(_text, each if isinstance(each, tuple) else [each])) for each in names], rows[block]
+        headers = [name if isinstance(name, tuple) else (name,) for name in names]
+        yield [tuple(map(_text, header)) for header in headers], rows[block]
 
 
 class _OnlyData(pickle.Unpickler):

@@ -12,7 +12,7 @@ _AXES = {"x", "y"}
 def column_names(
     rows: Sequence[Sequence[str]], width: int, filled: Collection[int]
 ) -> tuple[list[str], list[str]]:
-    """The name of each column and, under a header like DeepLabCut's, its individual.
+    """Return the name of each column and, under a header like DeepLabCut's, its individual.
 
     Args:
         rows: titles, names and units, in one row each or in several.
@@ -30,26 +30,32 @@ def column_names(
     # R gives no name, and no cell, to the column that numbers the rows.
     if rows and len(rows[-1]) == width - 1 > 1 and width - 1 in filled:
         padded[-1] = ["", *rows[-1]]
-    full = [
+    candidates = [
         number
         for number, row in enumerate(padded)
         if not any(rows[number][width:]) and _names_most(row, filled)
     ]
-    if not full:
+    if not candidates:
         return [""] * width, []
-    last = full[-2] if len(full) > 1 and _are_units(padded[full[-1]]) else full[-1]
-    names = padded[last]
-    if last and all([name.lower() for name in names].count(axis) > 1 for axis in _AXES):
-        names = _joined(padded[last - 1], names)
-    if last + 1 < len(padded) and _are_units(units := padded[last + 1]):
+    name_row = (
+        candidates[-2] if len(candidates) > 1 and _are_units(padded[candidates[-1]]) else candidates[-1]
+    )
+    names = padded[name_row]
+    lower_names = [name.lower() for name in names]
+    if name_row and all(
+        lower_names.count(axis) > 1 for axis in _AXES
+    ):  # The body parts stand one row higher.
+        names = _joined(padded[name_row - 1], names)
+    if name_row + 1 < len(padded) and _are_units(units := padded[name_row + 1]):
         names = [
-            f"{n} ({unit.strip('()[]')})" if unit.strip("-") else n
-            for n, unit in zip(names, units, strict=True)
+            f"{name} ({unit.strip('()[]')})" if unit.strip("-") else name
+            for name, unit in zip(names, units, strict=True)
         ]
     return ["" if name.startswith("Unnamed: ") else name for name in names], []
 
 
 def _names_most(row: Sequence[str], filled: Collection[int]) -> bool:
+    """Return whether a row has a name for most of the filled columns."""
     named = [bool(row[column]) for column in filled if column or len(filled) == 1]  # an index needs no name
     return sum(named) >= 0.75 * len(named)
 
@@ -59,7 +65,7 @@ def _are_units(row: Sequence[str]) -> bool:
 
 
 def _spread(row: Sequence[str]) -> list[str]:
-    """A name that stands once above several columns, for each of them."""
+    """Repeat a name that stands once above several columns in each of them."""
     spread = [""]
     for cell in row:
         spread.append(cell or spread[-1])
@@ -67,6 +73,7 @@ def _spread(row: Sequence[str]) -> list[str]:
 
 
 def _joined(parts: Sequence[str], axes: Sequence[str]) -> list[str]:
+    """Join a row of body parts and a row of axes into names such as ``nose_x``."""
     return [
         f"{part}_{axis}" if part and axis else axis for part, axis in zip(_spread(parts), axes, strict=True)
     ]

@@ -1,4 +1,4 @@
-"""How large a file may be: it is read whole."""
+"""Limits on the size of a file, whose numbers are all held in memory."""
 
 import math
 from pathlib import Path
@@ -6,7 +6,7 @@ from pathlib import Path
 from cocon.errors import DatasetError
 
 MOST_BYTES = 1_000_000_000
-#: a workbook is compressed, and openpyxl makes an object of every cell
+#: A workbook is compressed, and openpyxl makes an object of every cell.
 MOST_BYTES_OF_WORKBOOK = 50_000_000
 MOST_NUMBERS = 200_000_000
 
