@@ -9,7 +9,7 @@ from cocon.signals.signal import Signal
 from cocon.text.words import listed
 
 #: A point is named if it is missing in so much more of the time than in the worst ordinary training file.
-_MORE_OFTEN = 0.2
+_MORE_OFTEN = 0.25
 #: The share of the training's files that are ordinary. A few broken ones must not silence the warning.
 _ORDINARY = 0.9
 #: This is taken for usual in a model that has not kept its training's shares.
