@@ -65,15 +65,18 @@ class Kernel:
 
 def _scaled(contexts: Mapping[str, np.ndarray], scales: Mapping[str, np.ndarray]) -> np.ndarray:
     """Scale, flatten and concatenate the contexts of all views into (N, D)."""
-    parts = (contexts[view] * scales_P[:, None] for view, scales_P in scales.items())
-    return np.hstack([x_NPK.reshape(len(x_NPK), -1) for x_NPK in parts])
+    x_ND = np.hstack([contexts[view].reshape(len(contexts[view]), -1) for view in scales])
+    x_ND *= np.concatenate([scales_P.repeat(contexts[view].shape[2]) for view, scales_P in scales.items()])
+    return x_ND
 
 
 def _centres(x_ND: np.ndarray, weights_N: np.ndarray, initial_MD: np.ndarray) -> np.ndarray:
     """Return the centres after one step of weighted k-means, without those of empty clusters."""
     from scipy import sparse  # not at the top: a model that predicts needs no scipy
 
-    nearest_N = np.argmax(x_ND @ initial_MD.T - np.einsum("md,md->m", initial_MD, initial_MD) / 2, axis=1)
+    closeness_NM = x_ND @ initial_MD.T
+    closeness_NM -= np.einsum("md,md->m", initial_MD, initial_MD) / 2
+    nearest_N = closeness_NM.argmax(1)
     _, centre_N = np.unique(nearest_N, return_inverse=True)
     shares_N = (weights_N / np.bincount(centre_N, weights_N)[centre_N]).astype(np.float32)
     return np.asarray(sparse.csr_matrix((shares_N, (centre_N, np.arange(len(x_ND))))) @ x_ND)

@@ -163,7 +163,7 @@ class Track(NamedTuple):
         stop_T = (rows_T + steps // 2 + 1).clip(None, len(rows_T))
         components = {}
         for view, z_TK in self.components.items():
-            sums_LK = np.pad(z_TK.cumsum(0, float), ((1, 0), (0, 0)))
+            sums_LK = _running_sums(z_TK)
             means_TK = (sums_LK[stop_T] - sums_LK[first_T]) / (stop_T - first_T)[:, None]
             components[view] = np.hstack([z_TK, z_TK - means_TK], dtype=np.float16)
         return self._replace(components=components)
@@ -233,11 +233,12 @@ def context(z_TK: np.ndarray, rows: np.ndarray, windows: Windows = WINDOWS) -> n
     begin = rows[0] - windows.reach
     stop = rows[-1] + windows.reach + 1
     z_LK = z_TK[np.arange(begin, stop).clip(0, len(z_TK) - 1)].astype(float)
-    sums_LK, squares_LK = (np.pad(x_LK.cumsum(0), ((1, 0), (0, 0))) for x_LK in (z_LK, z_LK**2))
+    sums_LK = _running_sums(z_LK)
+    squares_LK = _running_sums(z_LK**2)
 
     def mean(length: int, shift: int = 0, cumulative_LK: np.ndarray = sums_LK) -> np.ndarray:
         first_B = rows - begin + shift - length // 2
-        return np.asarray(cumulative_LK[first_B + length] - cumulative_LK[first_B]) / length
+        return np.asarray(cumulative_LK.take(first_B + length, 0) - cumulative_LK.take(first_B, 0)) / length
 
     parts = [mean(length) for length in windows.means]
     parts += [mean(length, length // 2 + 1) - mean(length, -(length // 2) - 1) for length in windows.changes]
@@ -245,3 +246,10 @@ def context(z_TK: np.ndarray, rows: np.ndarray, windows: Windows = WINDOWS) -> n
         np.sqrt((mean(length, 0, squares_LK) - mean(length) ** 2).clip(0)) for length in windows.deviations
     ]
     return np.stack(parts, axis=1, dtype=np.float32)
+
+
+def _running_sums(z_TK: np.ndarray) -> np.ndarray:
+    """Return the sums of the first 0 to T rows, float64 (T + 1, K)."""
+    sums_LK = np.zeros((len(z_TK) + 1, z_TK.shape[1]))
+    np.cumsum(z_TK, axis=0, dtype=float, out=sums_LK[1:])
+    return sums_LK
