@@ -1,14 +1,16 @@
 """Chooses the excerpts of recordings in which marking the events would teach most.
 
 Typical excerpts together resemble as many moments of the recordings as possible (greedy facility location).
-Once there is a classifier, others are chosen where it is unsure of a class. Both kinds would give biased
-figures, so every fourth excerpt is drawn at random for the test, and is shown without a prediction.
+So they spread over the motifs, and those with several behaviours are preferred. Once there is a classifier,
+most are chosen where it is unsure of a class that seems to begin or end.
+
+Both kinds would bias figures, so every fourth excerpt is drawn at random for the test, and starts empty.
 """
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import cached_property
-from itertools import groupby, pairwise
+from itertools import cycle, groupby, pairwise
 from typing import NamedTuple
 
 import numpy as np
@@ -24,7 +26,7 @@ from cocon.datasets.own.untrimmed.chunks import CHUNK
 from cocon.datasets.own.untrimmed.events import Event
 from cocon.features.steps.components import StepFeatures, recordings_in
 from cocon.features.steps.tracks import Track
-from cocon.labelling.choice import RANDOM, SKIPPED, TEST_EVERY, TYPICAL
+from cocon.labelling.choice import RANDOM, SKIPPED, TEST_EVERY, TYPICAL, UNSURE
 from cocon.labelling.coverage import coverage, describe_moments
 from cocon.shards.ranges import range_of
 from cocon.video import Span
@@ -39,6 +41,12 @@ _TEST_SECONDS = 300
 _MOMENTS = 5
 #: Excerpts that compete in a round, and moments that they should resemble, at most.
 _POOL = 2000
+#: With a classifier, one chosen excerpt in so many is still typical, so that new classes can turn up.
+_TYPICAL_EVERY = 4
+#: An unsure excerpt is the most typical of so many in which its class is most in doubt.
+_SHORTLIST = 40
+#: A lower doubt is only rounding.
+_MIN_DOUBT = 1e-3
 #: An annotation that reaches less far into an excerpt leaves it unmarked, s.
 _ROUNDING = 0.002
 
@@ -138,9 +146,8 @@ class ExcerptChooser:
         reserved_W, drawn = self._draw_for_test(events, fresh_W)
         classifier = self._fit(events)
         scores = [classifier.scores(track) for track in self._tracks] if classifier else []
-        reasons = self._most_useful(
-            fresh_W & ~reserved_W, marked_W, scores, count - len(drawn[: count // TEST_EVERY])
-        )
+        training_count = count - min(len(drawn), count // TEST_EVERY)
+        reasons = self._most_useful(fresh_W & ~reserved_W, marked_W, scores, training_count)
         drawn = drawn[: count - len(reasons)]
         for number in np.flatnonzero(skipped_W & ~reserved_W)[: count - len(reasons) - len(drawn)]:
             reasons[number] = SKIPPED
@@ -148,9 +155,9 @@ class ExcerptChooser:
         excerpts = []
         for number, reason in reasons.items():
             window = self._windows[number]
-            predicted = (
-                _predict(window, classifier, scores[window.track], classes_in(events)) if classifier else None
-            )
+            predicted = None
+            if classifier:
+                predicted = _predict(window, classifier, scores[window.track], classes_in(events))
             excerpts.append(Excerpt(window.recording, window.span, reason, predicted))
         # They are spread among the others, so that a user who stops early has marked some of both.
         for place, number in enumerate(drawn, 1):
@@ -208,20 +215,51 @@ class ExcerptChooser:
         self, open_W: np.ndarray, marked_W: np.ndarray, scores: Sequence[TrackScores], count: int
     ) -> dict[int, str]:
         """Return the reason for each chosen window, by its number, the most useful first."""
+        if not open_W.any():
+            return {}
         random = np.random.RandomState(marked_W.sum())
         candidates_E = random.permutation(np.flatnonzero(open_W))[:_POOL]
         marked_K = random.permutation(np.flatnonzero(marked_W))[:_POOL]
         moments_RD = random.permutation(np.concatenate(self._moments))[:_POOL]
         coverage_ER = coverage(self._moments[candidates_E], moments_RD)
         covered_R = coverage(self._moments[marked_K], moments_RD).max(0, initial=0)
-        reasons: dict[int, str] = {}
-        while len(reasons) < min(count, len(candidates_E)):
-            gains_E = np.maximum(coverage_ER - covered_R, 0).sum(1)
-            gains_E[np.isin(candidates_E, list(reasons))] = -1
-            best = gains_E.argmax()
-            reasons[int(candidates_E[best])] = TYPICAL
+        _, recording_W = np.unique([window.recording for window in self._windows], return_inverse=True)
+        doubts = cycle(_doubts([self._windows[number] for number in candidates_E], scores) if scores else ())
+        taken_W = marked_W.copy()
+        reasons = {}
+        for turn in range(1, min(count, len(candidates_E)) + 1):
+            rows = np.flatnonzero(~taken_W[candidates_E])
+            # A recording counts less with each excerpt that it has given.
+            worth_E = (1 + np.bincount(recording_W, taken_W)[recording_W[candidates_E]]) ** -0.5
+            reason = TYPICAL
+            if scores and turn % _TYPICAL_EVERY:
+                doubt_E = next(doubts)
+                # A classifier that has seen only one class has no doubts.
+                if doubt_E[rows].max() > _MIN_DOUBT:
+                    rows = rows[np.argsort(-doubt_E[rows], kind="stable")[:_SHORTLIST]]
+                    worth_E *= doubt_E
+                    reason = UNSURE
+            gains = np.maximum(coverage_ER[rows] - covered_R, 0).sum(1)
+            best = rows[np.argmax(gains * worth_E[rows])]
+            reasons[int(candidates_E[best])] = reason
+            taken_W[candidates_E[best]] = True
             covered_R = np.maximum(covered_R, coverage_ER[best])
         return reasons
+
+
+def _doubts(windows: Sequence[_Window], scores: Sequence[TrackScores]) -> np.ndarray:
+    """Return how much each class is in doubt in each window, (C, E), from 0 to 1; the rarest class is first.
+
+    The doubt is high where a score is often near one half, and also changes within the window.
+    """
+    doubts = []
+    shares = []
+    for window in windows:
+        p_TC = scores[window.track].p_TC[window.steps]
+        hesitation_C = np.sqrt(np.square(4 * p_TC * (1 - p_TC)).mean(0))
+        doubts.append(hesitation_C * np.ptp(p_TC, axis=0))
+        shares.append(p_TC.mean(0))
+    return np.transpose(doubts)[np.argsort(np.mean(shares, 0))]
 
 
 def _predict(

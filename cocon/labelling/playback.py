@@ -189,6 +189,8 @@ def _skeletons(sketch: Sketch, frames: range) -> dict[str, Any]:
     return {
         "kind": "skeletons",
         "bones": sketch.bones,
+        # One name on each animal tells its front from its back.
+        "names": {int(points[0]): printable(sketch.names[points[0]]) for points in sketch.animals},
         "points": _as_levels((sketch.values_NPD[frames] - corner_2) / size_2),
         "arena": _as_levels(np.append(arena_corner_2 - corner_2, arena_size_2[0]) / size_2[0]),
     }

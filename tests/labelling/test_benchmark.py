@@ -7,6 +7,9 @@ from xml.etree import ElementTree
 import pytest
 
 from benchmarks.few_labels import CURVES, SUGGESTED, main
+from benchmarks.marked_minutes import Simulation, at_budgets
+from cocon.datasets.own.untrimmed.events import write_events
+from tests.evaluation.timelines.test_protocol import made_up
 from tests.labelling.conftest import TRUTH, Results
 
 
@@ -24,3 +27,19 @@ def test_it_prints_and_draws_the_curves(
     main([str(results.folder), "--labels", "10", "--seeds", "1", "--folds"])
     ((count, top1),) = json.loads(capsys.readouterr().out.splitlines()[-1])["all"].items()
     assert (int(count), top1) == (45, 100), "three quarters of the 60 training videos"
+
+
+def test_for_recordings_it_counts_marked_seconds_of_the_training_groups(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("logging.disable", lambda level: None)
+    rows, features = made_up("abc", seconds=80)
+    simulation = Simulation(rows, features, 0)
+    (marked,) = at_budgets(simulation.suggested(), [40])
+    assert len({(event.recording, event.start // 4) for event in marked}) == 10
+    assert not {event.recording for event in marked} & set(simulation.tested.offsets)
+    write_events(tmp_path / "events.csv", rows)
+    features["flow"].write(tmp_path / "instants/flow.npz")
+    main([str(tmp_path), "--labels", "60", "--seeds", "1"])
+    figures = json.loads(capsys.readouterr().out.splitlines()[-1])
+    assert figures["suggested excerpts"]["60"] > 0.85 > figures["one class per excerpt"]["60"]

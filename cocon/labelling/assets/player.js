@@ -62,6 +62,7 @@ class SignalPlayer {
     this.element.height = height * devicePixelRatio;
     const pen = this.element.getContext("2d");
     pen.scale(devicePixelRatio, devicePixelRatio);
+    pen.font = "12px system-ui, sans-serif";
     if (this.media.kind === "curves") {
       this.drawCurves(pen, frame, width, height);
       return;
@@ -75,7 +76,7 @@ class SignalPlayer {
 
   // Draw a square of the scene with a side of so many pixels; the dots have this radius.
   drawSkeletons(pen, frame, side, [left, top, size], radius) {
-    const { points, bones, colours } = this.media;
+    const { points, bones, colours, names } = this.media;
     const pixels = points[frame].map(([x, y]) => (x === null ? null : [((x - left) * side) / size, ((y - top) * side) / size]));
     const border = new Path2D(`M0 0H${side}V${side}H0Z`);
     pen.save();
@@ -93,6 +94,7 @@ class SignalPlayer {
       pen.beginPath();
       pen.arc(...pixel, radius, 0, 2 * Math.PI);
       pen.fill();
+      pen.fillText(names[point] ?? "", pixel[0] + 2 * radius, pixel[1] - radius);
     });
     pen.restore();
   }
@@ -101,7 +103,6 @@ class SignalPlayer {
   drawCurves(pen, frame, width, height) {
     const { names, extremes, colours } = this.media;
     const laneHeight = height / names.length;
-    pen.font = "12px system-ui, sans-serif";
     pen.fillStyle = "#fff";
     names.forEach((name, channel) => {
       pen.strokeStyle = colours[channel];
