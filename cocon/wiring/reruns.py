@@ -40,6 +40,7 @@ class Reruns:
         self._records = project.records
         self._job_functions: dict[object, Callable[[Any], Job]] = {}
         self._records_at_start: dict[Any, dict[str, Any]] = {}
+        self._files_forced_by_user: set[str] = set()
         self._said: set[str] = set()
         self._datasets_with_named_files: set[str] = set()
         self._wants_to_ignore_settings = False
@@ -58,6 +59,8 @@ class Reruns:
         self._records.repeats_edited_code = RerunTrigger.CODE in triggers
         triggers -= {RerunTrigger.PARAMS, RerunTrigger.INPUT}  # the records stand in for these two
         planning.set_rerun_triggers(self._workflow, {RerunTrigger.MTIME, *triggers})
+        # Later, Snakemake adds the incomplete files of an interrupted run, whose work must be continued.
+        self._files_forced_by_user = set(internal(self._workflow.dag, "forcefiles"))
         planning.list_changes_by(self._workflow.dag, self._has_changed)
         for dataset in self._project.config.datasets:
             if self.is_forced(["index_for_pretraining"], [self._project.paths.training_videos(dataset)]):
@@ -145,7 +148,7 @@ class Reruns:
             )
 
     def before_jobs(self) -> None:
-        """Note that forced jobs and all jobs after them are pending, and back up finished trainings."""
+        """Mark forced jobs and their successors as pending, drop their caches, and back up trainings."""
         dag = self._workflow.dag
         nodes = [node for node in dag.needrun_jobs() if node not in self._records_at_start]
         # Nothing but the command line repeats these, so the next command would not know of them.
@@ -158,6 +161,10 @@ class Reruns:
             self._records_at_start[node] = read(self._records.path(job.results[0]))
             if job.is_training:
                 backups.back_up(self._records, job, [Path(file) for file in node.output])
+            is_forced = node.rule in dag.forcerules or self._files_forced_by_user.intersection(node.output)
+            if is_forced or self._records.edited_code(job):
+                for cache in job.caches:
+                    cache.unlink(missing_ok=True)
 
     def after_jobs(self) -> None:
         """Put back the trainings that were not replaced, and keep unfinished jobs planned."""

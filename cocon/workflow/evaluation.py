@@ -5,6 +5,7 @@ The arguments of these functions are the wildcards of their rules, which :mod:`c
 
 import os
 from dataclasses import replace
+from pathlib import Path
 from typing import Any
 
 from cocon.config import merged
@@ -39,6 +40,7 @@ def features(project: Project, dataset: str, run: str, pretraining: str, view: s
     recipe = project.config.recipe_of(dataset)
     mirror = mirror_settings(recipe, [view])
     pooling = {"clip": {"pooling": recipe.clip.pooling}}
+    cache = _kept_features(project, dataset, run, pretraining, view)
     manifest, videos = _videos_with_features(project, dataset)
     inputs = {**_frames(project, dataset, run, pretraining, view, ANY), "manifest": manifest}
     encoding = project.job(
@@ -47,7 +49,7 @@ def features(project: Project, dataset: str, run: str, pretraining: str, view: s
         inputs,
         merged({"version": STAGES["features"], **mirror}, _clips(config, dataset, view), pooling, videos),
         manifest=manifest,
-        reuse=_kept_features(project, dataset, run, pretraining, view),
+        reuse=cache,
         checkpoint=inputs["encoder"],
         settings={"clip": changed_keys(recipe.clip), **mirror},
         device=config.device,
@@ -56,7 +58,7 @@ def features(project: Project, dataset: str, run: str, pretraining: str, view: s
         amp=job.amp,
         shard_count=config.shard_count(dataset),
     )
-    return replace(encoding, code=network_code())
+    return replace(encoding, code=network_code(), caches=[Path(cache)] if cache else [])
 
 
 def _frozen_features(project: Project, dataset: str, run: str, pretraining: str, view: str) -> Job:
@@ -65,8 +67,9 @@ def _frozen_features(project: Project, dataset: str, run: str, pretraining: str,
     recipe = project.config.recipe_of(dataset)
     mirror = mirror_settings(recipe, [view])
     windows = chosen_keys(recipe.clip, {"blocks", "frames_per_block", "stride"})
+    cache = _kept_features(project, dataset, run, pretraining, view)
     manifest, videos = _videos_with_features(project, dataset)
-    return project.job(
+    job = project.job(
         project.paths.features(dataset, run, pretraining, view),
         f"features of {dataset}",
         {"manifest": manifest, "shards": project.paths.shards_read(dataset, [view])},
@@ -78,11 +81,12 @@ def _frozen_features(project: Project, dataset: str, run: str, pretraining: str,
         }
         | videos,
         manifest=manifest,
-        reuse=_kept_features(project, dataset, run, pretraining, view),
+        reuse=cache,
         pretraining=pretraining,
         settings={"clip": changed_keys(recipe.clip), **mirror},
         shard_count=config.shard_count(dataset),
     )
+    return replace(job, caches=[Path(cache)] if cache else [])
 
 
 def _kept_features(project: Project, dataset: str, run: str, pretraining: str, view: str) -> str:

@@ -6,8 +6,10 @@ The arguments of these functions are the wildcards of their rules, which :mod:`c
 import os
 import shlex
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from functools import lru_cache
 from importlib.util import find_spec
+from pathlib import Path
 from typing import Any
 
 from cocon.config import merged
@@ -22,6 +24,7 @@ from cocon.files.hub import check_available, model_files
 from cocon.registry.backends import backend_named
 from cocon.registry.published_models import PUBLISHED, published_model
 from cocon.registry.views import VIEWS, view_named
+from cocon.shards.writer import previous_shard
 from cocon.versions import STAGES, extraction_version
 from cocon.workflow.backend_choice import configfile_option, uses_conda
 from cocon.workflow.jobs import Job, as_json, changed_keys, chosen_keys, cli_options
@@ -233,7 +236,7 @@ def extract(project: Project, dataset: str, shard: str, view: str = "") -> Job:
     if view and view_named(view).is_pretrained:
         inputs["model"] = [project.paths.download(dataset, view)]
     paths = [project.paths.among_results(dataset, name, shard) for name in views]
-    return project.job(
+    job = project.job(
         paths,
         f"{' and '.join(views)} of {dataset}",
         inputs,
@@ -241,6 +244,7 @@ def extract(project: Project, dataset: str, shard: str, view: str = "") -> Job:
         lambda: merged(*map(said_by_shard, paths)),
         **options,
     )
+    return replace(job, caches=[previous_shard(Path(path)) for path in paths])
 
 
 @lru_cache

@@ -64,6 +64,7 @@ class Job:
         spare_inputs: returns the kinds of inputs to leave out, because newer ones must not repeat the job.
         code: the version of the source code whose edits would change the results.
         is_training: whether finished results are so costly that they are kept until new ones are complete.
+        caches: files from which the job takes over its former work, unless it is forced.
     """
 
     results: tuple[str, ...]
@@ -76,6 +77,7 @@ class Job:
     spare_inputs: Callable[[IsForced], Collection[str]] = field(default=_no_spare_inputs, compare=False)
     code: CodeVersion = field(default_factory=dict)
     is_training: bool = False
+    caches: Sequence[Path] = ()
 
     @property
     def dataset(self) -> str:

@@ -171,6 +171,11 @@ def test_forcing_is_exact_after_a_test_video_was_removed(project: Trained) -> No
     assert project.files() == before
 
 
+def test_a_forced_extraction_does_not_copy_the_former_shard(project: Trained) -> None:
+    project.run("results/mine/shards/rgb/00000.h5", "--force")
+    assert "[20/20]" in (project.folder / "results/mine/logs/extract/rgb_00000.log").read_text()
+
+
 def test_a_dry_run_of_a_copy_leaves_the_times_alone(project: Trained) -> None:
     later = project.made_at("features") / 1e9 + 1e5
     for number, path in enumerate(sorted(project.folder.rglob("*"))):  # shards end up newer than encoders
