@@ -84,9 +84,8 @@ def prepare_gpus(project: Project, found: Survey, work: Sequence[GpuWork], log: 
                 can_train = False
             if verdict.taken:
                 busy_cards.add(kind)
-    for kind in sorted(
-        busy_cards
-    ):  # no error: the other program may end, or be a run whose lease jobs wait for
+    # This is no error: the other program may end, or be another run, for which the jobs wait.
+    for kind in sorted(busy_cards):
         log.warning(
             f"the GPU {kind} is full or busy now, and a job fails if it still is at its start; "
             "`nvidia-smi` lists the programs that use it"
@@ -119,9 +118,8 @@ def _needs(project: Project, dataset: str, work: Sequence[GpuWork], card: Card) 
         videos = project.lists.videos(dataset)
         split = job.wildcards.get("split", "")
         labelled = sum(bool(video.label) and video.splits.get(split) == TRAIN for video in videos)
-        view_footprints = [
-            footprints[view] for view in trained if view in footprints
-        ]  # observed views need little
+        # Tracks and sensors have no footprint, since they need little memory.
+        view_footprints = [footprints[view] for view in trained if view in footprints]
         need = need_of(
             recipe, section, view_footprints, bf16=card.has_bf16, labelled=labelled, jobs=project.config.jobs
         )

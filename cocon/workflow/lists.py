@@ -352,13 +352,10 @@ def table_of(
         if (key := tuple(video.splits.items())) not in text_by_roles:
             role_by_split = video.splits if not split else {split: role_in(video, split)}
             all_roles_count = labels or not split
-            text_by_roles[key] = str(
-                sorted(
-                    (name, role)
-                    for name, role in role_by_split.items()
-                    if role == TRAIN or (role and all_roles_count)
-                )
-            )
+            counted = [(name, role) for name, role in role_by_split.items() if role]
+            if not all_roles_count:
+                counted = [(name, role) for name, role in counted if role == TRAIN]
+            text_by_roles[key] = str(sorted(counted))
         return text_by_roles[key]
 
     ids, videos = _by_id(videos)

@@ -78,7 +78,8 @@ def summary(project: Project, dataset: str) -> Job:
     if reason := why_no_accuracy(project.config.datasets[dataset], project.lists.videos(dataset)):
         reads_steps = project.config.recipe_of(dataset).evaluation.reads_steps
         cells = [cell for cell in cells if reads_steps(cell.protocol) and events.evaluated(project, dataset)]
-        options = options if cells else {"no_accuracy": reason}
+        if not cells:
+            options = {"no_accuracy": reason}
     options["metrics"] = [project.paths.metrics(dataset, *cell) for cell in cells]
     audited = _audited(project, dataset)
     job = _summary(project, project.paths.summary(dataset), dataset, cells, audit=audited, **options)
