@@ -96,7 +96,8 @@ def run(args: argparse.Namespace) -> None:
         for path, result in read_results(args.metrics or ()).items()
     ]
     setting = parse_settings(args.setting, Setting) if args.setting else None
-    seen, notes = parse_settings(args.seen, Seen).root, notes_on(results, args.encoders)
+    seen = parse_settings(args.seen, Seen).root
+    notes = notes_on(results, args.encoders)
     if args.given_encoders:
         notes.append("The encoders were trained elsewhere, and may have seen the test videos.")
     summary = Summary(results, seen, notes, setting, len(audit.label_issues), args.no_accuracy or "")

@@ -27,42 +27,52 @@ from cocon.workflow.observed import seen_training_views
 from cocon.workflow.project import Project
 from cocon.workflow.time_step import frame_of
 
-#: a smaller share of the recordings is stored only because of ``max_hours``
+#: If less than this share of the recordings is stored, ``max_hours`` has limited them.
 _WHOLE = 0.99
-#: of the job that fits the model and its five folds, where there are so many cores
+#: The threads of the job that fits the model and its five folds, if the machine has so many cores.
 THREADS = 3
 
 
 def views_of_steps(config: Config, dataset: str) -> dict[str, str]:
-    """The names of the features of time steps, with their views; none unless the recordings are untrimmed."""
+    """Return the view behind each file of step features, by the file's name; nothing for clips."""
     if not is_untrimmed(config.datasets[dataset]):
         return {}
     recipe = config.recipe_of(dataset)
     views = joined_views(config, dataset, recipe.evaluation.delivered)
-    of_motion = recipe.evaluation.motion and "mask" in views and recipe.extraction.mask.backend == "motion"
-    views += [SILHOUETTE] * (recipe.clip.follows == "mask" or of_motion)
-    views += [SPARSE_SILHOUETTE] * (recipe.clip.follows == "mask" and recipe.evaluation.time_step <= STEP / 2)
+    has_motion_mask = "mask" in views and recipe.extraction.mask.backend == "motion"
+    follows_mask = recipe.clip.follows == "mask"
+    if follows_mask or (recipe.evaluation.motion and has_motion_mask):
+        views.append(SILHOUETTE)
+    if follows_mask and recipe.evaluation.time_step <= STEP / 2:
+        views.append(SPARSE_SILHOUETTE)
     views += [name for name in (MOTION, DIFFERENCES) if recipe.evaluation.motion and shards_of(name) in views]
     whole = former_whole_views(config, dataset, views)
     return {view: view for view in (*views, *config.observed_views_of(dataset))} | whole
 
 
 def instants(project: Project, dataset: str, view: str, encoders: str = "") -> Job:
-    """The features of all time steps in a view; they depend on no label. See :meth:`Paths.instants`."""
-    config, paths, recipe = project.config, project.paths, project.config.recipe_of(dataset)
-    pretraining, split = recipe.evaluation.delivered, project.lists.splits(dataset)[0]
-    source, run = (
-        views_of_steps(config, dataset).get(view, view),
-        paths.run_for(dataset, pretraining, split),
-    )
+    """Return the job that computes the features of all time steps in one view; no label affects them.
+
+    Args:
+        project: the configuration and the paths.
+        dataset: the name of the data set.
+        view: a key of :func:`views_of_steps`.
+        encoders: ``<run><pretraining>/`` for other encoders than those of the model.
+    """
+    config = project.config
+    paths = project.paths
+    recipe = project.config.recipe_of(dataset)
+    pretraining = recipe.evaluation.delivered
+    split = project.lists.splits(dataset)[0]
+    source = views_of_steps(config, dataset).get(view, view)
+    run = paths.run_for(dataset, pretraining, split)
     if encoders:
         pretraining = PurePath(encoders).name
         run = encoders.removesuffix(f"{pretraining}/")
-    trained, mirror = [source] * view_named(source).is_encoded, mirror_settings(recipe, [source])
-    cropped, step = (
-        [shards_of(source)] if source in (MOTION, DIFFERENCES) else trained,
-        {"time_step": recipe.evaluation.time_step},
-    )
+    trained = [source] if view_named(source).is_encoded else []
+    mirror = mirror_settings(recipe, [source])
+    cropped = [shards_of(source)] if source in (MOTION, DIFFERENCES) else trained
+    step = {"time_step": recipe.evaluation.time_step}
     files = paths.encoders(config.trained_on(dataset), run, pretraining, trained)
     table = paths.training_videos(dataset, project.table_suffix(dataset, split))
     return project.job(
@@ -87,24 +97,30 @@ def instants(project: Project, dataset: str, view: str, encoders: str = "") -> J
 def segmentation(
     project: Project, dataset: str, run: str, pretraining: str, view: str, protocol: str, split: str
 ) -> Job:
-    """The metrics of a view or an ensemble by the features of its time steps.
+    """Return the job that probes the step features of a view or an ensemble.
+
+    The arguments after ``project`` are the wildcards of the rule.
 
     Raises:
         ConfigError: the data set is one of clips.
     """
-    config, paths, evaluation = project.config, project.paths, project.config.recipe_of(dataset).evaluation
+    config = project.config
+    paths = project.paths
+    evaluation = project.config.recipe_of(dataset).evaluation
     if not is_untrimmed(config.datasets[dataset]):
         raise ConfigError(
             f"the protocol {protocol} needs recordings and a table of events, and {dataset} has clips",
             "choose another recipe, or other evaluation.protocols",
         )
-    of_model = (
+    model_encoders = (
         paths.run_for(dataset, evaluation.delivered, project.lists.splits(dataset)[0]),
         evaluation.delivered,
     )
-    encoders = "" if (run, pretraining) == of_model else f"{run}{pretraining}/"
+    encoders = "" if (run, pretraining) == model_encoders else f"{run}{pretraining}/"
     views = joined_views(config, dataset, pretraining, view, protocol) if view in ENSEMBLES else [view]
-    files = {name: paths.instants(dataset, name, encoders * view_named(name).is_encoded) for name in views}
+    files = {
+        name: paths.instants(dataset, name, encoders if view_named(name).is_encoded else "") for name in views
+    }
     return project.job(
         paths.metrics(dataset, run, pretraining, view, protocol, split),
         f"{protocol} of {dataset}",
@@ -120,9 +136,9 @@ def segmentation(
 
 
 def index_events(project: Project, dataset: str) -> Job:
-    """The annotated time, with the background; a second opinion is a change of the table like any other."""
+    """Return the job that writes the annotated time. A second observer's changes repeat it too."""
     listed = project.lists.listing(dataset).untrimmed
-    opinions = [each.content for each in listed.second_opinions] if listed else []
+    opinions = [opinion.content for opinion in listed.second_opinions] if listed else []
     table = project.lists.events(dataset) + (fingerprint(opinions) if opinions else "")
     return project.job(
         project.paths.event_table(dataset),
@@ -135,8 +151,9 @@ def index_events(project: Project, dataset: str) -> Job:
 
 
 def events(project: Project, dataset: str) -> Job:
-    """The classifiers of timelines, and their accuracy."""
-    config, paths = project.config, project.paths
+    """Return the job that fits the classifiers of timelines and measures their accuracy."""
+    config = project.config
+    paths = project.paths
     listed = project.lists.listing(dataset).untrimmed
     # Second observers are compared, and points are matched by the frame rate of their own recording.
     reads_table = listed and (listed.second_opinions or any(row.start == row.end for row in listed.events))
@@ -156,5 +173,5 @@ def events(project: Project, dataset: str) -> Job:
 
 
 def evaluated(project: Project, dataset: str) -> list[str]:
-    """The result of :func:`events`, as an input of other jobs; none for a data set without events."""
+    """Return the result of :func:`events` as an input of other jobs; nothing without events."""
     return [project.paths.events(dataset)] if project.lists.listing(dataset).has_events else []

@@ -14,37 +14,55 @@ from cocon.workflow.project import Project
 
 
 def model(project: Project, dataset: str) -> Job:
-    """The ensemble of the chosen pretraining, with the encoders that the first split is evaluated with."""
-    config, paths, recipe = project.config, project.paths, project.config.recipe_of(dataset)
-    evaluation, split = recipe.evaluation, project.lists.splits(dataset)[0]
-    pretraining, trained = evaluation.delivered, config.encoded_views_of(dataset)
-    run, views = paths.run_for(dataset, pretraining, split), joined_views(config, dataset, pretraining)
+    """Return the job that writes the model, from the encoders that the first split is evaluated with."""
+    config = project.config
+    paths = project.paths
+    recipe = project.config.recipe_of(dataset)
+    evaluation = recipe.evaluation
+    split = project.lists.splits(dataset)[0]
+    pretraining = evaluation.delivered
+    trained = config.encoded_views_of(dataset)
+    run = paths.run_for(dataset, pretraining, split)
+    views = joined_views(config, dataset, pretraining)
     videos = project.lists.videos(dataset)
     roles = {role for video in videos if video.label for role in video.splits.values()}
-    stored, manifest = TRAIN in roles or features_of_all(config, dataset), paths.manifest(dataset)
-    timelines, untrimmed = events.evaluated(project, dataset), is_untrimmed(config.datasets[dataset])
+    uses_stored_features = TRAIN in roles or features_of_all(config, dataset)
+    manifest = paths.manifest(dataset)
+    timelines = events.evaluated(project, dataset)
+    untrimmed = is_untrimmed(config.datasets[dataset])
     sample = {}
     if untrimmed and not (evaluation.of_clips and has_classes(videos)):
         # There is no classifier of clips, and a few parts of the recordings standardise the similarity.
         sample = {"sample": 32}
-        stored, manifest = False, paths.training_videos(dataset, project.table_suffix(dataset, split))
-    features = {view: paths.features(dataset, run, pretraining, view) for view in views if stored}
+        uses_stored_features = False
+        manifest = paths.training_videos(dataset, project.table_suffix(dataset, split))
+    features = {
+        view: paths.features(dataset, run, pretraining, view) for view in views if uses_stored_features
+    }
     summary = [paths.summary(dataset)] if timelines or has_report(config.datasets[dataset], videos) else []
     probes = []
-    if timelines and sample:  # it states the accuracies of its own encoders, and need not wait for the others
-        summary, probes = [], own_probes(project, dataset)
+    if timelines and sample:
+        # The card states only the accuracies of the model's own encoders, so it need not wait for the others.
+        summary = []
+        probes = own_probes(project, dataset)
     fusion = {
         "ensemble": {view: weight for view, weight in evaluation.ensemble.items() if view in views},
         "ensemble_views": evaluation.ensemble_views,
         **classifier_keys(config, dataset, of_model=True),
     }
-    keys = changed_keys(config.datasets[dataset])
-    table = {key: keys[key] for key in ("columns", "unmarked") if untrimmed and key in keys}
+    dataset_keys = changed_keys(config.datasets[dataset])
     mirror = mirror_settings(recipe, views)
     protocols = {name: evaluation.section(name) for name in ("linear", "retrieval")}
+    settings = {"clip": changed_keys(recipe.clip), **fusion, **mirror, **sample}
+    settings |= {name: changed_keys(section) for name, section in protocols.items()}
+    table_keys = {key: dataset_keys[key] for key in ("columns", "unmarked") if key in dataset_keys}
+    if untrimmed and table_keys:
+        settings["table"] = table_keys
+    if "observed" in dataset_keys:
+        settings["observed"] = dataset_keys["observed"]
     motifs = motif_files(project, dataset)
     # When the labels are taken away again, no input is newer, and yet the motifs become the classes.
-    kind_of_classes = {"classes": "motifs" if motifs else "labels"} if "motifs" in keys else {}
+    kind_of_classes = {"classes": "motifs" if motifs else "labels"} if "motifs" in dataset_keys else {}
     return project.job(
         f"{paths.dataset(dataset)}/model",
         f"model of {dataset}",
@@ -74,18 +92,16 @@ def model(project: Project, dataset: str) -> Job:
         metrics=probes,
         events=timelines,
         motifs=motifs,
-        settings={"clip": changed_keys(recipe.clip), **fusion, **mirror, **sample}
-        | ({"table": table} if table else {})
-        | ({"observed": keys["observed"]} if "observed" in keys else {})
-        | {name: changed_keys(section) for name, section in protocols.items()},
+        settings=settings,
         device=config.device,
         shard_count=config.shard_count(dataset),
     )
 
 
 def own_probes(project: Project, dataset: str) -> list[str]:
-    """The metrics of the time steps of the model's own encoders."""
-    paths, evaluation = project.paths, project.config.recipe_of(dataset).evaluation
+    """Return the metrics files of the probes on the time steps of the model's own encoders."""
+    paths = project.paths
+    evaluation = project.config.recipe_of(dataset).evaluation
     return [
         paths.metrics(dataset, *cell)
         for cell in cells_of(paths, dataset, project.lists.splits(dataset)[:1])
@@ -94,22 +110,16 @@ def own_probes(project: Project, dataset: str) -> list[str]:
 
 
 def target(project: Project, dataset: str) -> list[str]:
-    """What ``model_<dataset>`` is for; where any table is taken, also the features for its labels."""
-    config, paths = project.config, project.paths
+    """Return the files of the target ``model_<dataset>``, including all that `cocon suggest` reads."""
+    config = project.config
+    paths = project.paths
     check_training(project, dataset, [config.recipe_of(dataset).evaluation.delivered])
-    splits = project.lists.splits(dataset)[:1] if uses_unlabelled(config.datasets[dataset]) else ()
-    instants = [paths.instants(dataset, view) for view in events.views_of_steps(config, dataset)]
-    for_labels = (
-        [*instants, paths.event_table(dataset), paths.manifest(dataset)]
-        if instants
-        else features_read(paths, dataset, splits)
-    )
-    timelines = events.evaluated(project, dataset)
-    summary = [paths.summary(dataset)] if timelines else []
-    return [
-        f"{paths.dataset(dataset)}/model",
-        *for_labels,
-        *timelines,
-        *summary,
-        *motif_files(project, dataset),
-    ]
+    files = [f"{paths.dataset(dataset)}/model"]
+    if views := events.views_of_steps(config, dataset):
+        files += [paths.instants(dataset, view) for view in views]
+        files += [paths.event_table(dataset), paths.manifest(dataset), *motif_files(project, dataset)]
+    elif uses_unlabelled(config.datasets[dataset]):
+        files += features_read(paths, dataset, project.lists.splits(dataset)[:1])
+    if timelines := events.evaluated(project, dataset):
+        files += [*timelines, paths.summary(dataset)]
+    return files
