@@ -8,6 +8,7 @@ import torch
 
 from cocon.training.devices import World
 from cocon.training.state import RunState
+from cocon.training.step import in_groups
 from cocon.training.switches import Switches
 from tests.training.small import silent_context
 from tests.training.test_host_waits import NETWORK, TRAINED, finetuning, losses, pretraining
@@ -28,6 +29,12 @@ def test_no_step_of_pretraining_synchronises(context: Any, preset: str, amp: str
     _no_wait(pretraining(context("cuda"), preset, 4, amp=amp, clip_gradient=1.0))
 
 
+@pytest.mark.parametrize("amp", ["auto", "fp16"])
+def test_no_step_with_gradient_caching_synchronises(context: Any, amp: str) -> None:
+    stage = {"batch_size": 2, "global_batch_size": 4}
+    _no_wait(pretraining(context("cuda"), "cocon", 2, amp=amp, stage2=stage))
+
+
 @pytest.mark.parametrize("optimiser", ["adam", "sgd"])
 def test_no_step_of_fine_tuning_synchronises(context: Any, optimiser: str) -> None:
     trainer = finetuning(context("cuda"), 8, optimiser=optimiser, jitter=0.5, clip_gradient=1.0)
@@ -36,12 +43,12 @@ def test_no_step_of_fine_tuning_synchronises(context: Any, optimiser: str) -> No
 
 def _no_wait(trainer: Any) -> None:
     trainer.model.train()
-    loaded = iter(trainer.loader)
-    values = [trainer.train_step([next(loaded)]) for _ in range(2)]
-    batch = next(loaded)
+    loaded = in_groups(trainer.loader, trainer.batches_per_loss)
+    values = [trainer.train_step(next(loaded)) for _ in range(2)]
+    batches = next(loaded)
     torch.cuda.set_sync_debug_mode("error")
     try:
-        values.append(trainer.train_step([batch]))
+        values.append(trainer.train_step(batches))
     finally:
         torch.cuda.set_sync_debug_mode("default")
     assert all(torch.tensor(step.read()["loss"]).isfinite() for step in values)
