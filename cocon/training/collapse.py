@@ -19,7 +19,7 @@ from cocon.registry.pretrainings import PRESETS, TERMS
 from cocon.training.log import Row
 from cocon.training.probe import encoded
 
-_VIDEOS = 64  # that are compared, at most
+_VIDEOS = 64  # the largest number of videos that are compared
 _NEAR_CHANCE = 0.9  # share of a term's value at chance
 _ALIKE = 0.95  # mean cosine
 
@@ -63,13 +63,14 @@ def terms_at_chance(
 
 
 def likeness(networks: Mapping[str, ViewNetwork], clips: ClipDataset, batch_size: int, amp: str) -> Row:
-    """By view, the mean cosine of clips of different videos."""
+    """Return, for each view, the mean cosine between clips of different videos."""
     videos = sorted_by_hash(clips.video_ids, "alike")[:_VIDEOS]
     places = {video: place * clips.per_video for place, video in enumerate(clips.video_ids)}
     numbers = [places[video] for video in videos]
     row: Row = {}
     for view, (_, h_ND) in encoded(networks, clips, batch_size, amp, numbers).items():
-        count, unit_ND = len(videos), F.normalize(h_ND.double(), dim=1)
+        count = len(videos)
+        unit_ND = F.normalize(h_ND.double(), dim=1)
         pairs = count * (count - 1)
         row[f"alike/{view}"] = (unit_ND.sum(0).square().sum().item() - count) / pairs if pairs else 0.0
     return row
@@ -81,19 +82,19 @@ def without_collapse_figures(row: Row) -> Row:
 
 
 def findings(preset: str, row: Row) -> list[str]:
-    """What the last row of a log says against the encoders, and what to try; nothing if all is well."""
-    found = []
+    """Return warnings about the encoders from the last row of a log, with advice; none if all is well."""
+    warnings = []
     for term in PRESETS[preset].terms:
-        places = [key.removeprefix("chance/") for key in row if key.startswith(f"chance/{term}/")]
-        if places:
-            value, chance = (mean(row[f"{prefix}{place}"] for place in places) for prefix in ("", "chance/"))
+        names = [key.removeprefix("chance/") for key in row if key.startswith(f"chance/{term}/")]
+        if names:
+            value, chance = (mean(row[f"{prefix}{name}"] for name in names) for prefix in ("", "chance/"))
             if value > _NEAR_CHANCE * chance:
-                found.append(f"{TERMS[term].title} ends at {value:.2f}, where chance is {chance:.2f}")
+                warnings.append(f"{TERMS[term].title} ends at {value:.2f}, where chance is {chance:.2f}")
     alike = {key.removeprefix("alike/"): value for key, value in row.items() if key.startswith("alike/")}
     if same := [f"{view} {cosine:.2f}" for view, cosine in alike.items() if cosine > _ALIKE]:
-        found.append(f"different videos look alike (mean cosine: {', '.join(same)})")
-    if found:
+        warnings.append(f"different videos look alike (mean cosine: {', '.join(same)})")
+    if warnings:
         weighted = any("cooperation" in TERMS[term].weight for term in PRESETS[preset].terms)
         first = "a lower pretraining.loss.cooperation, " if weighted else ""
-        found.append(f"try {first}more steps, or without views that show little")
-    return found
+        warnings.append(f"try {first}more steps, or without views that show little")
+    return warnings

@@ -80,7 +80,7 @@ class Loop(Optimisation[BatchT]):
     CPU) to one that was never interrupted.
 
     Args:
-        context: of the run.
+        context: the device, seed, checkpoints and logs of the run.
         module: what is trained, in place; on the device of the context.
         clips: the training clips; keys are (epoch, number).
         settings: how the loop runs.
@@ -92,7 +92,7 @@ class Loop(Optimisation[BatchT]):
         workers: processes that load batches; 0: this one.
         per_video: clips of a video in a batch.
         runs: keeps videos of the same recording together; None: their order is entirely random.
-        stage: of a pretraining, for hints; empty: this is a fine-tuning.
+        stage: the stage of a pretraining, for hints; empty for fine-tuning.
         keep_best: also keep the module with the lowest :meth:`selection_metric`, on a tie the first or the
             last; None: do not.
     """
@@ -115,7 +115,8 @@ class Loop(Optimisation[BatchT]):
         stage: str = "",
         keep_best: Literal["first", "last"] | None = None,
     ) -> None:
-        world, videos = context.world, len(clips)  # type: ignore[arg-type]
+        world = context.world
+        videos = len(clips)  # type: ignore[arg-type]
         clips_per_loss = batch_size * batches_per_loss
         steps = steps_per_epoch(videos, clips_per_loss, accumulate=accumulate, size=world.size)
         super().__init__(
@@ -131,9 +132,13 @@ class Loop(Optimisation[BatchT]):
         )
         self._job = f"jobs.pretrain_{stage}" if stage else "jobs.finetune"
         self._batch_key = ".".join(filter(None, [section, stage, "batch_size"]))
-        self.epochs, self.batch_size = schedule.epochs, batch_size
-        self.state, self.reporter, self.loggers = context.state, context.reporter, context.loggers
-        self.keep_best, self.best_metric = keep_best, math.inf
+        self.epochs = schedule.epochs
+        self.batch_size = batch_size
+        self.state = context.state
+        self.reporter = context.reporter
+        self.loggers = context.loggers
+        self.keep_best = keep_best
+        self.best_metric = math.inf
         self._unwritten_best: dict[str, Any] | None = None
         self.order = EpochBatches(
             videos,
@@ -156,19 +161,19 @@ class Loop(Optimisation[BatchT]):
         self._unread: tuple[StepValues, Row, Row] | None = None
 
     def probe(self) -> Row:
-        """Measurements before the first step; if not empty, they become a row of epoch 0."""
+        """Return measurements before the first step; if there are any, they become a row of epoch 0."""
         return {}
 
     def evaluate(self) -> Row:
-        """Measurements after an epoch; the plateau schedule uses ``validation/loss``."""
+        """Return measurements after an epoch; the plateau schedule uses ``validation/loss``."""
         return {}
 
     def selection_metric(self, row: Row) -> float | None:
-        """The value to minimise for the best epoch; None: not measured after this one."""
+        """Return the value that the best epoch minimises, or None if this epoch has not measured it."""
         return row.get("validation/loss")
 
     def threads(self) -> contextlib.AbstractContextManager[None]:
-        """How the threads of a CPU are used during :meth:`fit`; here as torch uses them."""
+        """Return the context that divides a CPU's threads during :meth:`fit`; by default, torch does."""
         return contextlib.nullcontext()
 
     # ---------------------------------------------------------------------------------- the loop
@@ -216,8 +221,10 @@ class Loop(Optimisation[BatchT]):
 
     def _train_epoch(self, stop: list[Signals]) -> None:
         self.model.train()
-        self.order.epoch, self.order.first = self.epoch, self.step * self.accumulate
-        began, vote = perf_counter(), PendingCopy(torch.zeros(2))
+        self.order.epoch = self.epoch
+        self.order.first = self.step * self.accumulate
+        began = perf_counter()
+        previous_vote = PendingCopy(torch.zeros(2))
         for batches in self.reporter.steps(
             self._batches_of_steps(), self.epoch, self.epochs, self.step, self.steps
         ):
@@ -226,20 +233,23 @@ class Loop(Optimisation[BatchT]):
             self.step += 1
             rate = self.optimiser.param_groups[0]["lr"]
             self._read_step()  # the previous one, while a GPU computes this one
-            data, compute = loaded - began, perf_counter() - loaded
+            data = loaded - began
+            compute = perf_counter() - loaded
             self.seconds["data"] += data
             self.seconds["compute"] += compute
             times = {"learning_rate": rate, "data_seconds": data, "compute_seconds": compute}
             self._unread = values, {"step": self._global_step()}, times
-            asked = self.world.vote(bool(stop), self._due_within_epoch())
+            vote = self.world.vote(bool(stop), self._due_within_epoch())
             if self.world.size > 1:  # the answers of the others are read a step later
-                asked, vote = vote, asked
-            self._act(asked, stop)
+                self._act(previous_vote, stop)
+                previous_vote = vote
+            else:
+                self._act(vote, stop)
             began = perf_counter()
         began = perf_counter()
         self._read_step()
         self.seconds["compute"] += perf_counter() - began
-        self._act(vote, stop)
+        self._act(previous_vote, stop)
 
     def _act(self, vote: PendingCopy, stop: list[Signals]) -> None:
         """Stop or write a checkpoint; all processes do the same."""
@@ -250,9 +260,10 @@ class Loop(Optimisation[BatchT]):
             self._save()
 
     def _read_step(self) -> None:
-        """Add the values of the last step, if not done yet."""
+        """Add the values of the last step to the sums and the logs, unless that has been done."""
         if self._unread is not None:
-            (values, place, times), self._unread = self._unread, None
+            values, place, times = self._unread
+            self._unread = None
             means = values.read()
             for name, value in means.items():
                 self.sums[name] += value
@@ -297,12 +308,13 @@ class Loop(Optimisation[BatchT]):
                 f"{timing['data_share']:.0%} of the epoch was spent waiting for data; more "
                 f"{self._job}.workers or cache_megabytes help, if there are cores and memory for them"
             )
-        self.epoch, self.step = self.epoch + 1, 0
+        self.epoch = self.epoch + 1
+        self.step = 0
         self.sums.clear()
         self.seconds = {"data": 0.0, "compute": 0.0}
 
     def _note_if_best(self, metric: float) -> None:
-        """Copy the weights; they are written with the next checkpoint, so the files on disk always match."""
+        """Copy the weights if they are the best so far. The next checkpoint writes them, so both match."""
         if metric < self.best_metric or (self.keep_best == "last" and metric == self.best_metric):
             self.best_metric = metric
             if self.keep_best and self.world.leads:
@@ -331,18 +343,18 @@ class Loop(Optimisation[BatchT]):
     # --------------------------------------------------------------------------------- the state
 
     def _due_within_epoch(self) -> bool:
-        """Whether ``checkpoint_minutes`` have passed."""
+        """Return whether ``checkpoint_minutes`` have passed since the last checkpoint."""
         minutes = self.settings.checkpoint_minutes
         return bool(minutes) and perf_counter() - self._saved_at > 60 * minutes
 
     def _due_after_epoch(self) -> bool:
-        """Whether to write a checkpoint now; always after the last epoch, for later steps of the caller."""
+        """Return whether to write a checkpoint now; after the last epoch, there always is one."""
         on_time = self.epoch % self.settings.checkpoint_every == 0
         return self.epoch == self.epochs or (on_time and perf_counter() - self._saved_at >= _APART)
 
     @contextlib.contextmanager
     def _saved_if_out_of_memory(self) -> Iterator[None]:
-        """Keep the finished steps; not with several processes, whose others would wait for this one."""
+        """Save the finished steps if the GPU runs out of memory, unless other processes would wait."""
         try:
             yield
         except RuntimeError as error:
@@ -376,7 +388,7 @@ class Loop(Optimisation[BatchT]):
         }
 
     def _newest(self) -> Path | None:
-        """The checkpoint to resume from; if there is none, unfinished runs with other settings are reported.
+        """Return the checkpoint to resume from; without one, report unfinished runs with other settings.
 
         Raises:
             CheckpointError: in all processes, when there are checkpoints, but none is usable.
@@ -406,9 +418,11 @@ class Loop(Optimisation[BatchT]):
             self.load_optimiser(stored["optimiser"])
             self.scaler.load_state_dict(stored["scaler"])
             self.schedule.load_state_dict(stored["schedule"])
-            self.epoch, self.step = stored["epoch"], stored["step"]
+            self.epoch = stored["epoch"]
+            self.step = stored["step"]
             self.sums.update(stored["sums"])
-            self.seconds, self.rows = self.seconds | stored["seconds"], stored["rows"]
+            self.seconds = self.seconds | stored["seconds"]
+            self.rows = stored["rows"]
             self.best_metric = stored["best"]
             theirs = Switches(**stored.get("switches", asdict(self.switches)))
         if (self.epoch, self.step) > (self.epochs, 0):

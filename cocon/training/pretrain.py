@@ -77,7 +77,7 @@ class PretrainJob:
     Attributes:
         manifest: the table of videos.
         shards: folder with one folder of shards per view.
-        split: whose training videos are used.
+        split: the split whose training videos are used.
         views: the views that are trained, together.
         stage: ``stage1`` (from scratch, L_cpc only) or ``stage2`` (from the encoders of ``init``).
         preset: terms of the loss.
@@ -118,7 +118,7 @@ class PretrainJob:
         return stages.stage1 if self.stage == "stage1" else stages.stage2
 
     def length(self, videos: int, processes: int) -> tuple[int, int]:
-        """Epochs, and steps of the optimiser in each, with so many training videos.
+        """Return the number of epochs and of steps in each, for this number of training videos.
 
         Raises:
             DatasetError: the videos do not fill a batch.
@@ -144,7 +144,8 @@ class PretrainJob:
             raise ConfigError("stage1 starts from scratch", "leave --init out, or use --stage stage2")
         if self.stage == "stage2" and self.init is None:
             raise ConfigError("stage2 needs encoders to start from", "give the folder of stage 1 as --init")
-        clips, batch = PRESETS[preset].clips, self.stage_settings.batch_size
+        clips = PRESETS[preset].clips
+        batch = self.stage_settings.batch_size
         if batch % clips:
             raise ConfigError(
                 f"'{preset}' compares {clips} clips of each video, which do not fill a batch of {batch}",
@@ -172,7 +173,8 @@ def pretrain(job: PretrainJob, world: World) -> None:
     """
     job.check()
     job = replace(job, views=canonical_order(job.views))  # so that the order of --views changes nothing
-    settings, stage = job.settings.pretraining, job.stage_settings
+    settings = job.settings.pretraining
+    stage = job.stage_settings
     reporter = Reporter(f"{job.pretraining} {'+'.join(job.views)}", silent=not world.leads)
 
     videos = read_manifest(job.manifest)
@@ -219,7 +221,8 @@ def pretrain(job: PretrainJob, world: World) -> None:
         code=training_code(job.stage),
     )
     run = Run(reporter.name, state.key, job.log, state.rows, state.description) if world.leads else None
-    per_video, cache_bytes = PRESETS[job.preset].clips, settings.cache_megabytes * 2**20
+    per_video = PRESETS[job.preset].clips
+    cache_bytes = settings.cache_megabytes * 2**20
     loss = CoConLoss(settings.loss, job.preset, queue)
     observed = _observed(signals, selection, settings.augmentation.time_shift, bool(loss.of_measures))
     clips = partial(
@@ -263,7 +266,9 @@ def _extendable_sections(job: PretrainJob) -> list[str]:
 
 def _write(job: PretrainJob, trainer: Trainer, start: dict[str, Any], extraction: dict[str, Any]) -> None:
     """Write the encoders, with metadata on their start and their view's extraction, and the log."""
-    settings, data, last = job.settings.pretraining, trainer.state.description["data"], trainer.rows[-1]
+    settings = job.settings.pretraining
+    data = trainer.state.description["data"]
+    last = trainer.rows[-1]
     extra = start | {
         "epoch": trainer.epochs,
         "epochs": trainer.epochs,
@@ -278,8 +283,8 @@ def _write(job: PretrainJob, trainer: Trainer, start: dict[str, Any], extraction
         check_weights(f"the encoder of the view {view}", network.state_dict())
     for view, network in trainer.networks.items():
         path = job.output / f"{view}.safetensors"
-        own = {"data_fingerprint": data[view]["content"], "extraction": extraction[view]}
-        save_encoder(path, network, view, job.settings.clip, job.pretraining, **extra, **own)
+        view_metadata = {"data_fingerprint": data[view]["content"], "extraction": extraction[view]}
+        save_encoder(path, network, view, job.settings.clip, job.pretraining, **extra, **view_metadata)
     last["findings"] = findings(job.preset, last)
     for finding in last["findings"]:
         trainer.reporter.warn(finding)
@@ -287,7 +292,7 @@ def _write(job: PretrainJob, trainer: Trainer, start: dict[str, Any], extraction
 
 
 def hardware(device: torch.device, processes: int, switches: Switches) -> str:
-    """The hardware of a training: kind of device, number of processes, and precision if not plain float32."""
+    """Describe the device, the number of processes and, unless it is plain float32, the precision."""
     if device.type == "cuda":
         name = torch.cuda.get_device_name(device)
     else:
@@ -297,29 +302,31 @@ def hardware(device: torch.device, processes: int, switches: Switches) -> str:
 
 
 def _networks(job: PretrainJob) -> tuple[dict[str, ViewNetwork], dict[str, Any]]:
-    """The initial networks, and the metadata to store with them after training."""
+    """Return the initial networks, and the metadata to store with them after training."""
     if job.init is None:
         return {view: initial_network(view, job.settings.network, job.seed) for view in job.views}, {}
     loaded = {
         view: load_network(job.init / f"{view}.safetensors", view=view, network=job.settings.network)
         for view in job.views
     }
-    told = {info.extra.get(key) for _, info in loaded.values() for key in ("chosen_by", "start_chosen_by")}
-    start = {"start_chosen_by": CHOSEN_BY["probe"]} if CHOSEN_BY["probe"] in told else {}
+    criteria = {
+        info.extra.get(key) for _, info in loaded.values() for key in ("chosen_by", "start_chosen_by")
+    }
+    start = {"start_chosen_by": CHOSEN_BY["probe"]} if CHOSEN_BY["probe"] in criteria else {}
     return {view: network for view, (network, _) in loaded.items()}, start
 
 
 def _observed(
     signals: dict[str, SignalShard], selection: Selection, shift: int, with_targets: bool
 ) -> list[ObservedClips]:
-    """The measures of each tracker or sensor, from the shards by view."""
+    """Return a source of clips for each tracker or sensor, given the shards by view."""
     ids = [*selection.train, *selection.validation]
     sources = (list(views) for _, views in groupby(signals, shards_of))
     return [ObservedClips(signals[views[0]], views, ids, shift, with_targets) for views in sources]
 
 
 def _content(shard: SignalShard, selection: Selection) -> dict[str, str]:
-    """Identifies what is read of an observed view."""
+    """Return a fingerprint of the tracks or sensor data that the training reads."""
     rows = {
         video: shard.videos.get(range_of(video)[0]) for video in (*selection.train, *selection.validation)
     }
@@ -347,7 +354,7 @@ def _description(
     choosing: BestEpochVideos | None,
     world: World,
 ) -> dict[str, Any]:
-    """Everything that the result depends on; ``run`` names its purpose."""
+    """Return everything that the result depends on; the entry ``run`` names its purpose."""
     settings = pretraining_settings(job.settings, job.stage, job.preset, job.views, world.size)
     ids = [*selection.train, *selection.validation]
     tables = {view: shard_set.videos for view, shard_set in shards.items()}

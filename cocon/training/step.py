@@ -35,13 +35,13 @@ class StepValues:
     with non-finite weights, but this step is read before anything is written, so none of it is kept.
 
     Attributes:
-        names: of the values.
+        names: the name of each value.
         means: the values, equal in all processes, so that all stop or none.
         video_ids: the videos of this process in the step.
         world: all processes.
         scaled: whether the loss is scaled: a non-finite gradient then skips the step and lowers the scale.
         place: epoch and step, for the message.
-        section: of the settings, for the hint.
+        section: the name of the settings, for the hint.
     """
 
     names: Sequence[str]
@@ -54,7 +54,7 @@ class StepValues:
     section: str
 
     def read(self) -> dict[str, float]:
-        """The values by name; with a scaled loss the gradient norm of a skipped step is 0.
+        """Return the values by name. With a scaled loss, the gradient norm of a skipped step is 0.
 
         All processes must call this at the same point.
 
@@ -137,9 +137,14 @@ class Optimisation(ABC, Generic[BatchT]):
         accumulate: int,
         batches_per_loss: int = 1,
     ) -> None:
-        self.module, self.world, self.seed = module, world, seed
-        self.settings, self.section, self.schedule = settings, section, schedule
-        self.steps, self.accumulate = steps, accumulate
+        self.module = module
+        self.world = world
+        self.seed = seed
+        self.settings = settings
+        self.section = section
+        self.schedule = schedule
+        self.steps = steps
+        self.accumulate = accumulate
         self.epoch = self.step = 0
         self.updating = False
         self.batches_per_loss = batches_per_loss
@@ -174,7 +179,7 @@ class Optimisation(ABC, Generic[BatchT]):
 
     @abstractmethod
     def loss_of(self, batch: BatchT, number: int) -> dict[str, Tensor]:
-        """The loss of a batch, named ``loss``, with gradient, and other scalars without.
+        """Return the loss of a batch as ``loss``, with its gradient, and other scalars without.
 
         Args:
             batch: a batch of the data set, on the CPU.
@@ -195,7 +200,7 @@ class Optimisation(ABC, Generic[BatchT]):
         return values
 
     def make_optimiser(self) -> torch.optim.Optimizer:
-        """Adam for all parameters.
+        """Return Adam for all trained parameters.
 
         A group's optional entry ``factor`` multiplies the scheduled learning rate.
         """
@@ -218,10 +223,10 @@ class Optimisation(ABC, Generic[BatchT]):
                     moments[name] = torch.empty_like(weight).copy_(moment)
 
     def train_step(self, batches: list[BatchT]) -> StepValues:
-        """One step of the optimiser; on a GPU it may still be running on return.
+        """Take one step of the optimiser; on a GPU it may still be running on return.
 
         Args:
-            batches: those of this process to average over.
+            batches: this process's batches of the step.
 
         Returns:
             Loss, other scalars and norm of the gradient, to be read when the next step is under way.
@@ -232,11 +237,11 @@ class Optimisation(ABC, Generic[BatchT]):
         names: list[str] = []
         values: list[Tensor] = []
         losses = len(batches) // self.batches_per_loss
-        for place, together in enumerate(in_groups(batches, self.batches_per_loss)):
-            with self.switches.stepping(), self._communication(place == losses - 1):
-                found = self.backward(together, self.step * self.accumulate + place, losses)
-            names = [*found]
-            values.append(torch.stack([value.detach() for value in found.values()]))
+        for index, together in enumerate(in_groups(batches, self.batches_per_loss)):
+            with self.switches.stepping(), self._communication(index == losses - 1):
+                scalars = self.backward(together, self.step * self.accumulate + index, losses)
+            names = [*scalars]
+            values.append(torch.stack([value.detach() for value in scalars.values()]))
         if self.batches_per_loss > 1:
             self.world.average_gradients(self.parameters)
         self.scaler.unscale_(self.optimiser)
@@ -261,14 +266,14 @@ class Optimisation(ABC, Generic[BatchT]):
         return result
 
     def _communication(self, last: bool) -> contextlib.AbstractContextManager[None]:
-        """DDP averages the gradients of the processes once per step, in the backward of the last batch."""
+        """Return a context in which DDP exchanges gradients only for the last batch of a step."""
         if isinstance(self.model, DistributedDataParallel) and not last:
             no_sync: contextlib.AbstractContextManager[None] = self.model.no_sync()
             return no_sync
         return contextlib.nullcontext()
 
     def autocast(self) -> torch.autocast:
-        """The mixed precision of the training."""
+        """Return the context of the training's mixed precision."""
         return autocast(self.world.device, self.switches.amp)
 
     def seeded(self, network: str, augmentation: str, *batch: int) -> torch.Generator:

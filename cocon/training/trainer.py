@@ -66,7 +66,7 @@ class ViewNetworks(nn.Module):
         self.side_by_side = side_by_side
 
     def forward(self, inputs: dict[str, Tensor]) -> dict[str, tuple[Tensor, Tensor]]:
-        """Per view from x_BNCKHW to (z_BNDSS, p_BPDSS)."""
+        """Return the features z_BNDSS and the predictions p_BPDSS of each view's input x_BNCKHW."""
         networks = {view: cast(ViewNetwork, self.by_view[module_name(view)]) for view in inputs}
         if not self.side_by_side:
             return {view: networks[view](x, self.predicted_blocks) for view, x in inputs.items()}
@@ -82,13 +82,13 @@ class Trainer(Loop[Clips]):
     """Trains the networks of one or several views; the loop itself is :class:`Loop`.
 
     Args:
-        context: of the run.
+        context: the device, seed, checkpoints and logs of the run.
         networks: the networks by view; they are trained in place.
         train: training clips.
         validation: clips for the validation loss; None: none.
         stage: batch size and learning rate.
-        epochs: length.
-        settings: everything else.
+        epochs: the number of epochs.
+        settings: the section ``pretraining``.
         loss: what is minimised; both sets of clips must have as many per video as it needs.
         probed: videos that are measured on before the first epoch and every ``probe_every`` epochs.
         choosing: videos that choose the best epoch; None: the validation loss does.
@@ -111,7 +111,10 @@ class Trainer(Loop[Clips]):
         stage_name: str = "stage2",
     ) -> None:
         world = context.world
-        self.networks, self.pretraining, self.clip, self.train = networks, settings, train.clip, train
+        self.networks = networks
+        self.pretraining = settings
+        self.clip = train.clip
+        self.train = train
         batch_bytes = stage.batch_size * clip_bytes(self.clip, networks)
         workers = number_of_workers(settings.workers, world.device, batch_bytes)
         contrasted_clips = stage.contrasted_clips(world.size)
@@ -132,7 +135,7 @@ class Trainer(Loop[Clips]):
                 network.aggregator.requires_grad_(False)
                 network.predictor.requires_grad_(False)
         # The accuracy of a probe takes few values, so ties occur; then the later epoch wins.
-        of_equal: Literal["first", "last"] = "first" if choosing is None else "last"
+        on_a_tie: Literal["first", "last"] = "first" if choosing is None else "last"
         steps = steps_per_epoch(len(train), contrasted_clips, accumulate=stage.accumulate)
         runs = None
         if loss.recordings_per_batch:
@@ -160,30 +163,32 @@ class Trainer(Loop[Clips]):
             per_video=train.per_video,
             runs=runs,
             stage=stage_name,
-            keep_best=of_equal if settings.result == "best" else None,
+            keep_best=on_a_tie if settings.result == "best" else None,
         )
-        self.loss, self.validation = loss, validation
+        self.loss = loss
+        self.validation = validation
         self.augment = Augmenter(settings.augmentation, self.clip)
-        self.probed, self.choosing = probed, choosing
-        # presets from random networks train for both stages' epochs; in the first, no terms between views
+        self.probed = probed
+        self.choosing = choosing
+        # CoCLR trains for the epochs of both stages, and mines positives only in those of the second.
         self.mines_from = settings.stage1.whole_epochs(self.steps)
         self.chooses_every = settings.best_every or math.ceil(epochs / _CHOICES)
 
     def make_optimiser(self) -> torch.optim.Optimizer:
-        """The one that ``pretraining.optimiser`` names."""
+        """Return the optimiser that ``pretraining.optimiser`` names."""
         if self.pretraining.optimiser == "adam":
             return super().make_optimiser()
         decay = self.settings.weight_decay, self.pretraining.decoupled_weight_decay
         return Muon(self.parameters, self.schedule.learning_rate, *decay)
 
     def threads(self) -> contextlib.AbstractContextManager[None]:
-        """A thread per view, where the encoders can run side by side."""
+        """Return a context that gives each view a thread, where the encoders can run side by side."""
         side = max(crop_size(self.clip, view) for view in self.networks)
         parts = len(self.networks) if self.side_by_side else 1
         return divided_threads(self.world.device, self.batch_size * self.clip.frames * side**2, parts)
 
     def loss_of(self, batch: Clips, number: int) -> dict[str, Tensor]:
-        """Loss and terms of a batch of clips, augmented on the device."""
+        """Augment a batch of clips on the device, and return its loss and the terms of it."""
         inputs = self._augmented(batch, number, self.world.rank)
         return self.compute_loss(inputs | self._targets([batch]), batch.video_id)
 
@@ -245,7 +250,7 @@ class Trainer(Loop[Clips]):
         return {"loss": terms.total, **terms.terms}
 
     def evaluate(self) -> Row:
-        """Validation loss, where videos are held out, and the probes in their epochs."""
+        """Return the validation loss, if videos are held out, and the probes that are due in this epoch."""
         row: Row = {}
         if self.validation:
             row |= {f"validation/{name}": value for name, value in self.validate(self.validation).items()}
@@ -275,30 +280,31 @@ class Trainer(Loop[Clips]):
         ]
 
     def selection_metric(self, row: Row) -> float | None:
-        """The validation loss, or the error rate of the selecting probe."""
+        """Return the validation loss, or the error rate of the probe that chooses the best epoch."""
         if self.choosing is None:
             return super().selection_metric(row)
         accuracy = row.get(f"{GROUP_KNN}/mean")
         return None if accuracy is None else 1 - accuracy
 
     def probe(self) -> Row:
-        """The curves of the probe, if there is one; in the leading process."""
+        """Return the measurements of the online probe, if there is one; only the leading process does."""
         if self.probed is None or not self.world.leads:
             return {}
         return curves(self.probed, self._features(self.probed.labels))
 
     def _features(self, video_ids: Iterable[str]) -> Features:
-        """Of the middle clip of each video."""
+        """Return the features of the middle clip of each video."""
         clips = ClipDataset(self.train.shards, list(video_ids), self.clip, None, observed=self.train.observed)
         return encoded(self.networks, clips, self.batch_size, self.switches.amp)
 
     @torch.no_grad()
     def validate(self, clips: ClipDataset) -> dict[str, float]:
-        """Mean loss and terms on held-out clips: networks in evaluation mode, no augmentation.
+        """Return the mean loss and terms of held-out clips, in evaluation mode and without augmentation.
 
         All processes use the statistics of batch norm of the leading one, which are those that are stored.
         """
-        world, found = self.world, []
+        world = self.world
+        batch_values = []
         world.share(self.module.buffers())
         self.model.eval()
         # With fewer videos than batches, every process evaluates all of them in one batch.
@@ -312,8 +318,8 @@ class Trainer(Loop[Clips]):
             videos = [video for batch in batches for video in batch.video_id]
             with alone() if too_few else contextlib.nullcontext():
                 values = self._loss_of_outputs(outputs, videos, self._targets(batches))
-            found.append(torch.stack(list(values.values())).double())
-        means = world.mean(reduce(torch.add, found) / len(found))
+            batch_values.append(torch.stack(list(values.values())).double())
+        means = world.mean(reduce(torch.add, batch_values) / len(batch_values))
         return dict(zip(values, means.tolist(), strict=True))
 
     def _validation_batches(self, clips: ClipDataset, positions: range) -> list[list[Key]]:
