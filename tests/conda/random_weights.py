@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 import torch
 
-from cocon.files.assets import cache_folder
+from cocon.files.assets import cache_folder, cache_lock
 from cocon.files.weights import WEIGHTS, Weights
 from view_extractors.networks import checkpoints, detectron2, openmmlab
 
@@ -32,8 +32,9 @@ def use(patch: pytest.MonkeyPatch) -> None:
 
     def load(network: torch.nn.Module, name: str) -> None:
         path = cache_folder() / "weights" / WEIGHTS[name].filename
-        if not path.exists() or not path.stat().st_size:
-            write(network, path)
+        with cache_lock(path.name):  # jobs run side by side
+            if not path.exists() or not path.stat().st_size:
+                write(network, path)
         patch.setitem(WEIGHTS, name, Weights(path.as_uri(), sha256=""))
         checkpoints.load_published(network, name)
 
