@@ -49,7 +49,7 @@ class Machine:
         if any(backend_choice.uses_conda(config, dataset) for dataset in datasets):
             enable_conda(self._workflow)
         if self.uses_conda and self.gpus.of_job() and not self.gpus.here:
-            # On a login node without a GPU, conda would install Detectron2's build for CPUs.
+            # On a login node without a GPU, conda would install torch and Detectron2 without CUDA.
             os.environ.setdefault("CONDA_OVERRIDE_CUDA", _CLUSTER_CUDA)
 
     def count_gpus(self, *, ask_torch: bool) -> None:

@@ -128,11 +128,17 @@ def _extract(references: Sequence[Reference], options: argparse.Namespace) -> li
         if options.batch_size:
             command += ["--batch-size", str(options.batch_size)]
         try:
-            status = subprocess.run(command, env=environment_for_others(folder)).returncode
+            # The packages' warnings would bury the verdict, so they are shown only after a failure.
+            process = subprocess.run(command, env=environment_for_others(folder), capture_output=True)
         except OSError as error:
             raise CoConError(f"{options.python} cannot be started: {error.strerror}") from error
-        if status:
+        messages = process.stderr.decode(errors="replace")
+        if status := process.returncode:
+            sys.stderr.write(messages)
             raise CoConError(f"the backend of {options.view} failed with exit status {status}, see above")
+        for line in messages.splitlines(keepends=True):
+            if line.startswith("warning: ") and "the CPU" in line:  # its environment cannot use the GPU
+                sys.stderr.write(line)
         shard = Shard(folder / "shard.h5")
         if options.view == "pose":
             return [shard.keypoints(name, [0])[0] for name in names]
