@@ -1,6 +1,7 @@
 """List how an experiment on UCF101 or HMDB51 differs from the nearest setting of the paper.
 
 The paper's recipes are repeated here, because users edit ``config/paper.yaml``; a test keeps the two equal.
+Where the paper states no value, the schema's default stands for it.
 """
 
 import json
