@@ -71,9 +71,8 @@ class Machine:
         survey = find_gpus()
         backends_have_own_torch = self.uses_conda or self._project.config.interpreters
         if not survey.cards and self.gpus.here and backends_have_own_torch:
-            logger.warning(
-                survey.warning
-            )  # theirs may work where ours does not, so each job tries for itself
+            # Their torch may work where ours does not, so each job tries for itself.
+            logger.warning(survey.warning)
             return
         self._survey = survey
         self.gpus.here = len(survey.cards) * int(os.environ.get("SLURM_JOB_NUM_NODES", "1"))
