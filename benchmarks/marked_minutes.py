@@ -46,7 +46,7 @@ class Simulation:
             raise SystemExit("the table must have events of three groups or recordings")
         tested_groups = set(groups[number % 3 :: 3])
         self.features = features
-        self.random = np.random.default_rng(number)
+        self.seed = number
         self.tracks = recordings_in(features)
         self.training = [event for event in events if event.group not in tested_groups]
         self.tested = Annotated.of(
@@ -85,7 +85,7 @@ class Simulation:
     def drawn(self) -> Iterator[Answer]:
         """Yield the answers to excerpts in random order."""
         excerpts = [(recording, span) for recording in self.truth for span in self._spans(recording)]
-        for index in self.random.permutation(len(excerpts)):
+        for index in np.random.default_rng(self.seed).permutation(len(excerpts)):
             yield self.answer(*excerpts[index])
 
     def one_class_each(self) -> Iterator[Answer]:
@@ -99,7 +99,7 @@ class Simulation:
 
     def continuous(self) -> Iterator[Answer]:
         """Yield three random recordings side by side from their beginnings, and then the next three."""
-        recordings = self.random.permutation(sorted(self.truth)).tolist()
+        recordings = np.random.default_rng(self.seed).permutation(sorted(self.truth)).tolist()
         for first in range(0, len(recordings), 3):
             three = recordings[first : first + 3]
             for spans in zip_longest(*map(self._spans, three)):

@@ -35,7 +35,7 @@ _CONTEXT = 0.25
 #: Frames per second that can be marked; a faster recording is thinned out.
 _MAX_RATE = 120
 #: Largest height of the video, px.
-_HEIGHT = 400
+_HEIGHT = 360
 #: A subject whose box covers less than this share of the picture is also shown enlarged.
 _SMALL_SUBJECT = 0.2
 #: Keypoints and curves are sent as whole numbers, with so many levels across the drawing.
@@ -186,14 +186,21 @@ def _skeletons(sketch: Sketch, frames: range) -> dict[str, Any]:
     """Return the keypoints in a square around the animals, and the square of the whole arena."""
     corner_2, size_2 = sketch.box(1, frames)
     arena_corner_2, arena_size_2 = sketch.box(1)
+    tips = [int(animal[_outermost(sketch.values_NPD[frames][:, animal])]) for animal in sketch.animals]
     return {
         "kind": "skeletons",
         "bones": sketch.bones,
         # One name on each animal tells its front from its back.
-        "names": {int(points[0]): printable(sketch.names[points[0]]) for points in sketch.animals},
+        "names": {tip: printable(sketch.names[tip]) for tip in tips},
         "points": _as_levels((sketch.values_NPD[frames] - corner_2) / size_2),
         "arena": _as_levels(np.append(arena_corner_2 - corner_2, arena_size_2[0]) / size_2[0]),
     }
+
+
+def _outermost(points_FP2: np.ndarray) -> int:
+    """Return the point that is furthest from the others, such as a nose or the tip of a tail."""
+    distances_FPP = np.linalg.norm(points_FP2[:, :, None] - points_FP2[:, None], axis=3)
+    return int(np.nansum(distances_FPP, axis=(0, 2)).argmax())
 
 
 def _curves(sketch: Sketch, samples: range, stride: int) -> dict[str, Any]:

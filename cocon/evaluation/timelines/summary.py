@@ -63,7 +63,9 @@ def caveat(evaluation: Evaluation) -> str:
             f"Test rows share {counted(shared, 'recording')} with training rows, so they were pretrained on "
             "and show known scenes. New recordings may score lower."
         )
-    if evaluation.unknown_gaps:
+    # Excerpts cut events off even where their background is marked.
+    has_background = evaluation.background.frame_accuracy > 0
+    if evaluation.unknown_gaps and not (evaluation.excerpts and has_background):
         reasons.append(
             "Most events border on unknown time. What is found there is not scored, so events may come out "
             "too long unnoticed: annotate some background."
