@@ -33,7 +33,7 @@ def held_out_in_words(evaluation: Evaluation) -> str:
 
 
 def caveat(evaluation: Evaluation) -> str:
-    """Return why the metrics may flatter; empty for whole test recordings that share nothing with training."""
+    """Return why the metrics may flatter; empty for whole test recordings that training has not seen."""
     reasons = []
     if evaluation.held_out != "test" and evaluation.excerpts:
         reasons.append(
