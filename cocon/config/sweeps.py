@@ -37,16 +37,20 @@ def variant_label(changes: Changes) -> str:
     words = []
     for key, value in changes.items():
         short_key = ".".join(key.split(".")[-2:])
-        text = value if isinstance(value, str) else json.dumps(value, separators=(",", ":"))
-        words.append(f"{short_key}={text}")
+        words.append(f"{short_key}={_as_text(value)}")
     return " ".join(words)
+
+
+def _as_text(value: Any) -> str:
+    """Return a value without quotes, since numbers from a file are text until a recipe validates them."""
+    return json.dumps(value, separators=(",", ":"), ensure_ascii=False).replace('"', "")
 
 
 def variant_name(dataset: str, changes: Changes) -> str:
     """Return the name of a variant, which is also its folder. No user's data set has a ``+`` in its name."""
     if not changes:
         return dataset
-    ordered = dict(sorted(changes.items()))
+    ordered = {key: _as_text(changes[key]) for key in sorted(changes)}
     readable = re.sub(r"[^A-Za-z0-9_.]+", "-", variant_label(ordered))[:_NAME_LENGTH].strip("-")
     return f"{dataset}+{readable}_{fingerprint(ordered)[:6]}"
 
