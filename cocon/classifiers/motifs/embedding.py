@@ -1,4 +1,8 @@
-"""Describes each time step by a short vector, in which similar behaviour lies close together."""
+"""Describes each time step by a short vector, in which similar behaviour lies close together.
+
+The vector holds the directions along which each view predicts the other views a moment later: a multiset
+canonical correlation with a time lag. What only one view shows, or what passes at once, is mostly noise.
+"""
 
 from collections.abc import Sequence
 
@@ -6,9 +10,20 @@ import numpy as np
 
 from cocon.classifiers.motifs.pieces import Piece
 from cocon.features.steps.sources import filled, has_views
-from cocon.features.steps.tracks import WINDOWS, context
+from cocon.features.steps.tracks import WINDOWS, Windows, context
 from cocon.registry.views import SPARSE_SILHOUETTE
 
+#: The context of a step is the mean over 1, 5 and 13 steps. The classifier's changes and deviations are left
+#: out, because they make motifs of the transitions between behaviours.
+_WINDOWS = Windows(means=(1, 5, 13), changes=(), deviations=())
+#: The length of the vectors, and the time steps by which the predicted views are later.
+_DIMENSIONS = 16
+_LAG = 3
+#: This share of a view's mean variance is added before whitening, so that faint noise stays faint.
+_RIDGE = 0.2
+#: Views also agree on who is recorded. So this share of each recording's mean is subtracted while the
+#: directions are chosen. The vectors themselves keep the mean, which may be the effect of a treatment.
+_CENTRING = 0.7
 #: Principal components of a view's features, and of their context in time.
 _FEATURE_COMPONENTS = 24
 _CONTEXT_COMPONENTS = 32
@@ -18,10 +33,39 @@ _STEPS_FOR_AXES = 6000
 _NEARLY_ALWAYS = 0.9
 
 
-def embed_steps(pieces: Sequence[Piece]) -> np.ndarray:
-    """Return a vector of length 1 for each of the N time steps of the pieces, float32 (N, D)."""
-    x_ND = np.hstack([_describe_view(pieces, view) for view in _complete_views(pieces)])
-    return np.asarray(x_ND / np.linalg.norm(x_ND, axis=1, keepdims=True).clip(1e-6))
+def describe_steps(pieces: Sequence[Piece]) -> list[np.ndarray]:
+    """Return for each view the principal components of the context of the pieces' N time steps, (N, D)."""
+    return [_describe_view(pieces, view) for view in _complete_views(pieces)]
+
+
+def embed_steps(views: Sequence[np.ndarray], pieces: Sequence[Piece]) -> np.ndarray:
+    """Return a vector of length 1 for each time step, float32 (N, D), from :func:`describe_steps`."""
+    z_NC = np.hstack([_whitened(x_ND) for x_ND in views])
+    covariance_CC = _lagged_covariance(z_NC, pieces)
+    if len(views) > 1:  # a single view can only predict itself
+        view_C = np.repeat(np.arange(len(views)), [z_ND.shape[1] for z_ND in views])
+        covariance_CC[view_C[:, None] == view_C] = 0
+    agreement_C, directions_CC = np.linalg.eigh(covariance_CC)
+    x_ND = z_NC @ (directions_CC * agreement_C.clip(0))[:, -_DIMENSIONS:]
+    return np.asarray(x_ND / np.linalg.norm(x_ND, axis=1, keepdims=True).clip(1e-3))
+
+
+def _whitened(x_ND: np.ndarray) -> np.ndarray:
+    """Scale principal components to a variance of nearly 1, except for the faint ones."""
+    variances_D = x_ND.var(0)
+    return np.asarray(x_ND / np.sqrt(variances_D + _RIDGE * variances_D.mean()).clip(1e-3))
+
+
+def _lagged_covariance(z_NC: np.ndarray, pieces: Sequence[Piece]) -> np.ndarray:
+    """Return the symmetric covariance between each step and the one ``_LAG`` steps later, (C, C)."""
+    _, recording_P = np.unique([piece.recording for piece in pieces], return_inverse=True)
+    recording_N = np.repeat(recording_P, [len(piece.rows) for piece in pieces])
+    covariance_CC = np.zeros((z_NC.shape[1], z_NC.shape[1]), np.float32)
+    for recording in np.unique(recording_P):
+        z_TC = z_NC[recording_N == recording]
+        z_TC -= _CENTRING * z_TC.mean(0)
+        covariance_CC += z_TC[:-_LAG].T @ z_TC[_LAG:]  # the few pairs across two pieces do no harm
+    return np.asarray((covariance_CC + covariance_CC.T) / (2 * len(z_NC)))
 
 
 def _complete_views(pieces: Sequence[Piece]) -> list[str]:
@@ -35,19 +79,18 @@ def _complete_views(pieces: Sequence[Piece]) -> list[str]:
 
 
 def _describe_view(pieces: Sequence[Piece], view: str) -> np.ndarray:
-    """Return the principal components of each step's context in one view, (N, D), of total variance 1."""
+    """Return the principal components of each step's context in one view, (N, D)."""
     surroundings = [_with_surroundings(piece, view) for piece in pieces]
     axes_FK = _principal_axes(np.concatenate(surroundings), _FEATURE_COMPONENTS)
     contexts = []
     for features_LF in surroundings:
         own_rows = np.arange(WINDOWS.reach, len(features_LF) - WINDOWS.reach)
-        contexts.append(context(features_LF @ axes_FK, own_rows))
+        contexts.append(context(features_LF @ axes_FK, own_rows, _WINDOWS))
     context_NPK = np.concatenate(contexts)
     context_NPK -= context_NPK.mean(0)
     context_NPK /= np.sqrt(context_NPK.var(0).sum(1, keepdims=True)).clip(1e-3)
     context_NC = context_NPK.reshape(len(context_NPK), -1)
-    x_ND = context_NC @ _principal_axes(context_NC, _CONTEXT_COMPONENTS)
-    return np.asarray(x_ND / np.sqrt(x_ND.var(0).sum()).clip(1e-3))
+    return np.asarray(context_NC @ _principal_axes(context_NC, _CONTEXT_COMPONENTS))
 
 
 def _with_surroundings(piece: Piece, view: str) -> np.ndarray:

@@ -11,7 +11,7 @@ from pathlib import Path
 import numpy as np
 
 from cocon.classifiers.motifs.clustering import centres_of_clusters, cluster_steps
-from cocon.classifiers.motifs.embedding import embed_steps
+from cocon.classifiers.motifs.embedding import describe_steps, embed_steps
 from cocon.classifiers.motifs.pieces import Piece, sample_pieces
 from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.classifier import StepClassifier
@@ -54,8 +54,8 @@ def find_motifs(
         raise DatasetError("no recording has a time step to find motifs in", "check the files of the folder")
     pieces, empty_pieces = sample_pieces(recordings, seed)
     lengths = [len(piece.rows) for piece in pieces]
-    x_ND = embed_steps(pieces)
-    clusters_N = cluster_steps(x_ND, lengths, count, seed)
+    views = describe_steps(pieces)
+    clusters_N = cluster_steps(embed_steps(views, pieces), lengths, count, seed)
     names = [f"motif_{number + 1:02d}" for number in range(clusters_N.max() + 1)]
 
     rows: list[Event] = []
@@ -68,7 +68,8 @@ def find_motifs(
 
     recorded = {name: [_span(track) for track in tracks] for name, tracks in recordings.items()}
     seconds = {name: float(np.diff(spans).sum()) for name, spans in recorded.items()}
-    alike = _alike(names, centres_of_clusters(x_ND, clusters_N))
+    # The embedding is whitened, which makes all motifs look equally far apart.
+    alike = _alike(names, centres_of_clusters(np.hstack(views), clusters_N))
     motifs = []
     for name, bouts in _predict_bouts(recordings, classifier, names).items():
         durations = [bout.end - bout.start for bout in bouts]

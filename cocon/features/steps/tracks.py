@@ -37,7 +37,7 @@ class Windows(NamedTuple):
     @property
     def reach(self) -> int:
         """The number of steps to either side that the context depends on."""
-        return max(max(self.means) // 2, *self.changes, max(self.deviations) // 2)
+        return max(max(self.means) // 2, *self.changes, max(self.deviations, default=0) // 2)
 
 
 #: These span 0.2 to 6 seconds at the default time step.
