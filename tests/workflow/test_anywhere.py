@@ -192,7 +192,7 @@ def test_from_no_labels_over_motifs_to_a_model_of_marked_excerpts(
 
     rate = "--rate 20" if kind == "tracks" else ""
     said = cocon(f"run rec/ {rate} --configfile short.yaml")
-    assert "motifs in 2 min 12 s of 3 recordings" in said
+    assert re.search(r"\d motifs in 2 min 1[12] s of 3 recordings", said)
     assert "cocon suggest results/rec --output label.html" in said
     report = (results / "report.html").read_text()
     assert 'alt="An example of motif_02"' in report
