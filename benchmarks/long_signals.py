@@ -10,6 +10,7 @@ two CPU times, which is at most 10 if the time grows linearly.
 import argparse
 import json
 import os
+import subprocess
 import sys
 import tempfile
 from datetime import datetime, timedelta
@@ -53,7 +54,8 @@ def measure(results: Path, hours: float) -> dict[str, float]:
         write_long_file(path, shard.signal(next(iter(shard.videos))), hours)
         command = [sys.executable, "-m", "cocon", "predict", path, "--model", results, "--timeline", "-q"]
         command += ["--threads", "1", "--output", f"{folder}/events.csv", "--summary", f"{folder}/bouts.csv"]
-        _, status, usage = os.wait4(os.posix_spawn(sys.executable, command, os.environ), 0)
+        with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process:
+            _, status, usage = os.wait4(process.pid, 0)  # This gives the peak memory of that process alone.
         if status:
             raise SystemExit("the prediction has failed")
         peak_bytes = usage.ru_maxrss * (1 if sys.platform == "darwin" else 1024)

@@ -59,11 +59,15 @@ def convert_clock_times(
     if FRAMES in times.units:
         return
     dated: list[_DatedRow] = []
+    has_stopwatch_times = False
     for recording, rows in recordings.items():
         file = signal_at(context.names.folder / recording)
         if file and not file.options.legacy:
             _subtract_counter(rows, times, file, export)
+            has_stopwatch_times |= any(_is_stopwatch_time(cells[times.start]) for _, cells in rows)
             dated += filter(None, (_dated_row(where, cells, times, file) for where, cells in rows))
+    if has_stopwatch_times:
+        dated = [row for row in dated if not is_time(row.cells[times.start])]
     if not dated or not _are_clock_times(dated, times, context, export):
         return
 
@@ -93,7 +97,7 @@ def _are_clock_times(dated: list[_DatedRow], times: RangeColumns, context: Conte
     if context.columns.unit in UNITS:
         return False
     if not all(row.fits_as_elapsed for row in dated):
-        return any(row.spans for row in dated) or not any(row.fits_as_elapsed for row in dated)
+        return sum(bool(row.spans) for row in dated) >= sum(row.fits_as_elapsed for row in dated)
     example = f"{dated[0].where}: '{dated[0].cells[times.start]}'"
     if all(len(row.spans) == 1 for row in dated):
         if any(abs(row.spans[0][0] - parse_time(row.cells[times.start])) > 1e-3 for row in dated):
@@ -168,6 +172,11 @@ def _moment(cell: str) -> Moment | None:
         if FIRST_UNIX_TIME < parse_time(cell, unit) < LAST_UNIX_TIME:
             return Moment.from_unix(parse_time(cell, unit))
     return None
+
+
+def _is_stopwatch_time(cell: str) -> bool:
+    """Return whether a cell such as ``45:10`` can only be an elapsed time."""
+    return ":" in cell and is_time(cell) and not parse_moment(cell)
 
 
 def _subtract_counter(rows: Sequence[Row], times: RangeColumns, file: SignalFile, export: Export) -> None:

@@ -106,7 +106,7 @@ class SignalFile:
             if not self.rate:
                 raise DatasetError(
                     f"{self.path} has no column of times, and no rate is given",
-                    "say how many rows it has per second: --rate 30",
+                    "say how many rows it has per second: --rate 30; or name its times: --read-as COLUMN=ms",
                 )
             times_M = np.arange(self.outline.samples + 1) / self.rate
         return times_M if self.offset is None else times_M - times_M[0] + self.offset

@@ -29,6 +29,7 @@ def read(tmp_path: Path):
         ("frame_cam1", np.arange(200) // 4, True),
         ("pkt", np.arange(200) % 64, True),
         ("rtc", 5000 + 40 * np.arange(200), True),
+        ("host", 1.7e12 + 40 * np.arange(200) + 7 * (np.arange(200) % 3), True),
         ("steps", np.arange(200) // 13, False),
         ("sample_temperature", np.cos(np.arange(200) / 9), False),
     ],

@@ -1,6 +1,7 @@
 """From tracks and sensors to timelines: in the place of videos, beside them, and only in training."""
 
 import contextlib
+import csv
 import json
 import os
 import re
@@ -108,6 +109,20 @@ def test_new_files_need_neither_torch_nor_the_order_of_columns_and_animals() -> 
         line.split(",")[1:3] for line in Path("found.csv").read_text().splitlines() if ",shake," in line
     ]
     np.testing.assert_allclose(np.array(shakes, float), [[12, 15], [95, 98]], atol=0.9)
+
+
+@pytest.mark.usefixtures("project")
+def test_a_prediction_names_a_lost_point_and_obeys_roles_and_offsets() -> None:
+    write_tracks("new/a.csv", [12])
+    header, *rows = Path("new/a.csv").read_text().splitlines()
+    rows = [f"{50 * number},,,{row.split(',', 2)[2]}" for number, row in enumerate(rows)]
+    Path("new/a.csv").write_text("\n".join([f"stamp,{header}", *rows]))
+    Path("new/layout.csv").write_text("video,tracks_offset\na,-20")
+    options = "--timeline --read-as stamp=ms --rate 5 --summary bouts.csv"
+    assert main(f"predict new --model results/tracks {options}".split()) == 0
+    (row,) = csv.DictReader(Path("bouts.csv").read_text().splitlines())
+    assert float(row["observed_duration"]) == pytest.approx(40)
+    assert "'ear' of 'rat1' is missing or unsure 100 % of the time" in row["warnings"]
 
 
 @pytest.mark.usefixtures("project")

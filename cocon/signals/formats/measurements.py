@@ -7,6 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cocon.errors import DatasetError
+from cocon.signals.dates import FIRST_UNIX_TIME
 from cocon.signals.formats.clock import counts_rows
 from cocon.signals.formats.columns import Columns, words
 
@@ -92,7 +93,7 @@ def _is_counter(columns: Columns, column: int) -> bool:
     # A counter falls only when it overflows.
     if len(steps) < _FEWEST_ROWS or len(rises) <= 10 * np.sum(steps < 0):
         return False
-    if _COUNTER.search(name):
+    if _COUNTER.search(name) or np.nanmin(numbers_N) > FIRST_UNIX_TIME:
         return True
     return bool(np.mean(np.isclose(steps, np.median(rises), rtol=0.05)) > 0.9)
 

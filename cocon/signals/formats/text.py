@@ -21,6 +21,8 @@ from cocon.text.tables import read_lines
 
 #: So many cells are parsed at once, which keeps them in the processor's cache.
 _CELLS_PER_BLOCK = 10_000
+#: Larger numbers may be dates or counters, whose last digits single precision would lose.
+_LARGEST_SINGLE = 1 << 24
 #: A longer text waits in a temporary file.
 _BYTES_IN_MEMORY = 1 << 25
 #: Any of these sets of columns makes a table one of events. The last ones are those of BORIS.
@@ -110,6 +112,9 @@ def _fill(columns: Columns, lines: Lines, rows: range, dialect: Dialect) -> Colu
                 n: row for n, row in numbered.items() if row[:2] not in ("# ", "//") and row not in header
             }
             numbers_BC, block_texts = _parse_any_rows(columns.path, numbered, dialect, texts, stray_words)
+        if not line_numbers:
+            too_large = np.flatnonzero((np.abs(numbers_BC) > _LARGEST_SINGLE).any(0)).tolist()
+            exact |= {column: np.empty(len(rows)) for column in too_large}
         filled = slice(len(line_numbers), len(line_numbers) + len(numbered))
         line_numbers.extend(numbered)
         with np.errstate(over="ignore"):  # Some programs write the largest number for a missing one.

@@ -10,9 +10,10 @@ import pytest
 from benchmarks.arena import Arena
 from cocon.annotations import NONE
 from cocon.config.schema import FolderDataset
+from cocon.datasets.given_views import GivenViews
 from cocon.datasets.own.untrimmed.listing import list_untrimmed
 from cocon.datasets.own.untrimmed.observed_review import describe_view, doubts_about_view
-from cocon.errors import DatasetError
+from cocon.errors import ConfigError, DatasetError
 from cocon.signals.matching import signal_files
 from cocon.signals.measures import Measures
 from cocon.workflow.compat.signals import misreading_notice
@@ -156,9 +157,24 @@ def test_an_event_without_one_place_is_refused(cells: str, sentence: str) -> Non
         events(dataset())
 
 
+def test_one_time_that_no_clock_shows_makes_all_of_them_elapsed() -> None:
+    write_sensor("acc", range(0, 9000, 30))
+    write("events.csv", "video,start,end,label", "a,22:10,22:20,walk", "a,45:00,45:10,walk")
+    assert events(dataset()) == [(1330, 1340, "walk"), (2700, 2710, "walk")]
+
+
+def test_the_roles_of_the_command_line_are_merged_into_the_settings() -> None:
+    earlier = dataset(main={"read_as": {"x": "ignore", "time": "ms"}}).observed
+    assert GivenViews(roles={"x": "auto", "time": "s"}).on_top_of(earlier)["acc"]["read_as"] == {"time": "s"}
+    with pytest.raises(ConfigError, match="time=sec is not understood"):
+        GivenViews(roles={"time": "sec"})
+
+
 def test_events_before_the_first_sample_get_a_warning_whose_advice_works() -> None:
     write_sensor("acc", range(25, 85), str)
     assert "line 2: this event lies before the first sample of acc/a.csv, at 25 s" in review(dataset())
+    write("acc/layout.csv", "video,offset", "a,0")
+    assert "column 'offset' is not read" in review(dataset())
     write("acc/layout.csv", "video,acc_offset", "a,0")
     assert events(dataset()) == [(1, 2, "walk")]
     assert "first sample" not in review(dataset())

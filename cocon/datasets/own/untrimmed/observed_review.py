@@ -12,6 +12,7 @@ from cocon.datasets.own.layout import LAYOUTS
 from cocon.datasets.own.readings import annotations_of
 from cocon.datasets.own.untrimmed.listing import Untrimmed
 from cocon.datasets.own.untrimmed.observed import with_own_files
+from cocon.datasets.own.untrimmed.offsets import Offsets
 from cocon.errors import DatasetError
 from cocon.shards.ranges import chunk_of
 from cocon.signals.alignment import offset_hint
@@ -90,6 +91,8 @@ def doubts_about_view(view: str, settings: FolderDataset, listing: Untrimmed) ->
     warnings = [f"{listed(paths, 2, quoted=False)}: {doubt}" for doubt, paths in paths_by_doubt.items()]
     if view == settings.in_place_of_videos and any(file.extent.start for file in listing.signal_files):
         warnings += _events_before_samples(view, settings)
+    for column in Offsets(settings.videos).unread_columns(settings.observed):
+        warnings.append(f"the layout's column '{column}' is not read; that of {view} is called {view}_offset")
     return warnings
 
 
@@ -200,5 +203,5 @@ def _events_before_samples(view: str, settings: FolderDataset) -> list[str]:
     return [
         f"{event.origin}: this event lies before the first sample of {file.path}, at "
         f"{file.extent.start:g} s, and is lost ({len(early):,} in all); if events count from that sample, "
-        f"{offset_hint(view)}: it is 0"
+        f"give each recording a 0 in {settings.videos / 'layout.csv'}, under video,{view}_offset"
     ]

@@ -1,7 +1,7 @@
 """Reads from a table of videos when the files of a tracker or a sensor begin."""
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from pathlib import Path, PurePosixPath
 
 from cocon.annotations.columns import Row, known_names, rows_of, usual_column
@@ -57,6 +57,12 @@ class Offsets:
                 if not cells.get("id") and offset_in(cells, view, where) is not None:
                     raise DatasetError(f"{where}: {self._folder} has no such recording", "correct its name")
 
+    def unread_columns(self, views: Collection[str]) -> list[str]:
+        """Return the columns that seem to be offsets, but name none of the views and no edge of a region."""
+        columns = {column for rows in self._rows.values() for _, cells in rows for column in cells}
+        offsets = sorted(column for column in columns if "offset" in column.lower())
+        return [column for column in offsets if not any(_match(column, name) for name in (*views, "x", "y"))]
+
     def _recording_key(self, recording: Path) -> str:
         file = Footage.of(recording).files[0]
         return _key(str(file.relative_to(self._folder) if file.is_relative_to(self._folder) else file))
@@ -73,9 +79,8 @@ def offset_in(cells: Mapping[str, str], view: str, where: str) -> float | None:
     Raises:
         DatasetError: the cell is no time.
     """
-    name = re.sub(r"[\W_]", "", view.lower())
     for column, cell in cells.items():
-        match = re.fullmatch(f"(?:{name}offset|offset{name})(s|ms|)", re.sub(r"[\W_]", "", column.lower()))
+        match = _match(column, view)
         if not (match and cell):
             continue
         unsigned = cell.lstrip("-\u2212")
@@ -88,6 +93,12 @@ def offset_in(cells: Mapping[str, str], view: str, where: str) -> float | None:
             ) from None
         return seconds if unsigned == cell else -seconds
     return None
+
+
+def _match(column: str, view: str) -> re.Match[str] | None:
+    """Match a column such as ``acc_offset`` or ``Offset acc (ms)``. The only group is its unit."""
+    name = re.sub(r"[\W_]", "", view.lower())
+    return re.fullmatch(f"(?:{name}offset|offset{name})(s|ms|)", re.sub(r"[\W_]", "", column.lower()))
 
 
 def _key(name: str) -> str:
