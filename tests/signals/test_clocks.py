@@ -88,9 +88,10 @@ def test_a_guessed_unit_is_marked_and_can_be_overruled(read, cells, roles, secon
     [
         ("time", ["1715853600000", "1715853600040"]),
         ("time", ["45428.416666667", "45428.416678"]),
+        ("Date;Time", ["45428;10:00:00", "45429;10:00:00"]),
         ("time;elapsed (s)", ["2024-05-16 10:00:02;2", "2024-05-16 10:00:03;3"]),
     ],
-    ids=["Unix", "Excel", "beside elapsed times"],
+    ids=["Unix", "Excel", "Excel's day", "beside elapsed times"],
 )
 def test_the_date_of_second_zero_is_kept(read, header: str, cells: list[str]) -> None:
     origin = read(header, cells).details.time_column.origin

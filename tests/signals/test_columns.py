@@ -79,6 +79,11 @@ def test_a_row_per_arena_gives_an_animal_per_arena(read, clock: str, column: str
     assert signal.values_NPD[..., 0].tolist() == [[10, 20], [11, 21], [12, 22]]
 
 
+def test_a_row_of_sums_is_no_animal(read) -> None:
+    signal = read("track,frame,x,y", ["a,0,1,2", "b,0,3,4", "a,1,1,2", "b,1,3,4", "Total,2,8,12"])
+    assert signal.individuals == ("a", "b")
+
+
 def test_the_rows_of_two_devices_are_not_mixed(read) -> None:
     table = "time,device,acc", [f"{time},{device},0.5" for time in range(3) for device in ("hip", "arm")]
     with pytest.raises(DatasetError, match="--read-as device=sensor"):

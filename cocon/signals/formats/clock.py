@@ -11,7 +11,7 @@ from cocon.errors import DatasetError
 from cocon.signals.dates import DAY, FIRST_UNIX_TIME, HOUR, LAST_UNIX_TIME, UNIX_UNITS, Moment, with_colons
 from cocon.signals.formats.columns import Columns, split_unit, words
 from cocon.signals.formats.legacy_times import legacy_seconds
-from cocon.signals.formats.written_times import read_written_times
+from cocon.signals.formats.written_times import numeric_date, read_written_times
 from cocon.signals.signal import TimeColumn
 
 #: By the length of a unit in seconds: its name, and its spellings in a header.
@@ -117,7 +117,7 @@ def _has_only_dates(columns: Columns, column: int) -> bool:
     """Return whether a column changes at most once a day, as 20240516 or ``2024-05-16 00:00:00`` do."""
     if column in columns.texts:
         return all(cell.endswith("00:00:00") for cell in columns.texts[column])
-    return words(columns.names[column]) == "date" and 2e7 < columns.numbers(column)[0] < 2.1e7
+    return words(columns.names[column]) == "date" and bool(numeric_date(columns.numbers(column)[0]))
 
 
 def _read_times(columns: Columns, column: int) -> tuple[NDArray[np.float64], TimeColumn]:

@@ -1,5 +1,6 @@
 """Reads a table of numbers from lines of text, as instruments and people save them."""
 
+import re
 from array import array
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
@@ -33,6 +34,8 @@ _COLUMNS_OF_EVENTS = (
     {"observation id", "behavior"},
     {"media file path", "behavior"},
 )
+#: Matches a spreadsheet's row of sums, which looks like any other where the first column holds text.
+_TOTAL = re.compile(r'"?(total|sum|mean|average)\b', re.IGNORECASE)
 _HINT = "it needs a row of numbers per sample, under names such as time,nose_x,nose_y or time,acc_x"
 
 _Block = tuple[NDArray[np.float64], dict[int, list[str]]]
@@ -70,6 +73,8 @@ def parse_columns(path: Path, text: Iterable[str], options: ReadOptions) -> Colu
         _refuse_events(path, names, options)
         if not any(names) and _numbers_the_columns(lines.between(rows[0], rows[0] + 2), dialect):
             rows = rows[1:]
+        if len(rows) > 1 and _TOTAL.match(lines[rows[-1]]) and not options.legacy:
+            rows = rows[:-1]
         numbers_NC = np.empty((len(rows), dialect.width), np.float32, order="F")
         columns = Columns(path, names, numbers_NC, individuals=individuals, options=options)
         return _fill(columns, lines, rows, dialect)

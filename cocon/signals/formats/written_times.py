@@ -3,6 +3,7 @@
 import contextlib
 import re
 from collections.abc import Sequence
+from functools import lru_cache
 from itertools import repeat
 from typing import NamedTuple
 
@@ -90,9 +91,17 @@ def date_column(columns: Columns, time_column: int) -> int | None:
             may_be_date = is_named or abs(column - time_column) == 1
             if may_be_date and not (time and time.seconds) and parse_date(date):
                 return column
-        elif is_named and parse_date(f"{columns.numbers(column)[0]:.0f}"):
+        elif is_named and parse_date(numeric_date(columns.numbers(column)[0])):
             return column
     return None
+
+
+@lru_cache(maxsize=16)
+def numeric_date(number: float) -> str:
+    """Return the date that a whole number such as 20240516 or Excel's 45428 stands for, or ""."""
+    if 36_000 < number < 73_000 and number % 1 == 0:
+        return str(np.datetime64("1899-12-30") + int(number))
+    return f"{number:.0f}" if 2e7 < number < 2.1e7 else ""
 
 
 def _date_cells(columns: Columns, time_column: int) -> list[str] | None:
@@ -100,7 +109,7 @@ def _date_cells(columns: Columns, time_column: int) -> list[str] | None:
     column = date_column(columns, time_column)
     if column is None:
         return None
-    cells = columns.texts.get(column) or [f"{number:.0f}" for number in columns.numbers(column)]
+    cells = columns.texts.get(column) or list(map(numeric_date, columns.numbers(column)))
     date_in = {cell: split_date(cell)[0] for cell in set(cells) if cell.lower() not in _NO_TIME}
     date = next(date_in[cell] for cell in cells if cell in date_in)
     dates = []
