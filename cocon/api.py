@@ -183,7 +183,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             ['jump']
         """
         p_NC = self.predict_proba(videos)
-        labels_N = self.classes_[p_NC.argmax(1)]
+        labels_N: np.ndarray = self.classes_[p_NC.argmax(1)]
         unreadable_N = np.isnan(p_NC[:, 0])
         if unreadable_N.any():
             return np.where(unreadable_N, np.array(None), labels_N.astype(object))

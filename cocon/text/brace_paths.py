@@ -19,11 +19,10 @@ def packed(paths: Iterable[str]) -> list[str]:
     patterns = [tuple(path.split("/")) for path in paths]
     for position in reversed(range(max(map(len, patterns), default=0))):
         # Patterns that differ only in the name at this position become one.
-        names_by_context = defaultdict(list)
+        names_by_context: dict[tuple[tuple[str, ...], tuple[str, ...], int], list[str]] = defaultdict(list)
         for parts in patterns:
-            names_by_context[parts[:position], parts[position + 1 :], len(parts)] += parts[
-                position : position + 1
-            ]
+            context = (parts[:position], parts[position + 1 :], len(parts))
+            names_by_context[context] += parts[position : position + 1]
         patterns = []
         for (before, after, _), names in names_by_context.items():
             middle = [one_of(names)] if len(names) > 1 else names

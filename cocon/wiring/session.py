@@ -219,10 +219,19 @@ class Session:
         return bool(self.workflow.touch or asked.until or asked.omit_from)
 
 
+class _FillInArguments(logging.Handler):
+    """Formats each message on its way to Snakemake's logger, which would print ``%s`` as it is."""
+
+    def emit(self, record: logging.LogRecord) -> None:
+        record.msg = record.getMessage()
+        record.args = ()
+
+
 def _forward_messages() -> None:
     """Send our log messages to Snakemake's logger, unless ``cocon run`` shows them already."""
     messages = logging.getLogger("cocon")
     if not messages.handlers:
+        messages.addHandler(_FillInArguments())
         messages.parent = logger
         messages.propagate = True
         messages.setLevel(logging.INFO)

@@ -17,7 +17,7 @@ def pending_checks(project: Project, dataset: str) -> dict[str, str]:
     config = project.config
     if not config.jobs.extract.check_backends:
         return {}
-    markers = {}
+    markers: dict[str, str] = {}
     for view in ("mask", "pose"):
         backend = backend_named(view, backend_of(config.recipe_of(dataset), view))
         if view not in config.views_of(dataset) or not backend.environment:

@@ -106,6 +106,8 @@ def test_a_recipe_may_gain_lose_and_change_keys(recipe: str, monkeypatch: pytest
         "clip.blocks": (6, 7),
         "clip.stride": (2, 3),
         "clip.frames_per_block": (5, 1),
+        "pretraining.stage1.global_batch_size": (None, 64),
+        "pretraining.stage2.global_batch_size": (None, 64),
     }
 
 
