@@ -43,6 +43,7 @@ SHOWN_BY = {
     "cocon/datasets/video_table.py": "predict embed",
     "cocon/training/": "pretrain",
     "view_extractors/": "view-extractors",
+    "view_extractors/scoring/check.py": "run",
 }
 OPTION = re.compile(r"(?<![\w(-])--[a-z][a-z-]*[a-z](?![\w{-])")
 #: a command with its arguments, up to the end of its quotation or line

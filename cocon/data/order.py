@@ -12,6 +12,11 @@ import numpy as np
 from cocon.shards.ranges import range_of
 
 
+def recording_names(video_ids: Sequence[str]) -> list[str]:
+    """Return the recording that each video is a range of; a whole video is its own recording."""
+    return [range_of(video)[0] for video in video_ids]
+
+
 @dataclass(frozen=True)
 class RecordingRuns:
     """Arranges videos in runs whose members are ranges of the same recording.
@@ -29,7 +34,7 @@ class RecordingRuns:
 
         Where a recording ends within a run, another one fills it. Videos that do not fill a run come last.
         """
-        names, recording_V = np.unique([range_of(video)[0] for video in self.video_ids], return_inverse=True)
+        names, recording_V = np.unique(recording_names(self.video_ids), return_inverse=True)
         rank_V = generator.permutation(len(names))[recording_V]
         whole_runs = len(shuffled_V) // self.length
         in_runs, left_over = np.split(shuffled_V, [whole_runs * self.length])

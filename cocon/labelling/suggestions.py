@@ -99,7 +99,7 @@ def _suggest_excerpts(results: Path, count: int, output: Path | None, shards: Pa
     if not excerpts:
         raise DatasetError(
             "all that is trained on has a label, so there is nothing to suggest",
-            "run `cocon run` with more recordings or, if unmarked time was not watched, --unmarked unknown",
+            "add recordings; or, if unmarked time was not watched, run `cocon run FOLDER --unmarked unknown`",
         )
     if output and _is_table(output):
         recordings.table(excerpts).write(output)

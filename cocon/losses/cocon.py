@@ -25,7 +25,6 @@ from cocon.machine.distributed import gather_together
 from cocon.machine.host_to_device import constant, sent
 from cocon.registry.pretrainings import CLIPS, MEASURES, PAIRS, PREDICTIONS, PRESETS, TERMS
 from cocon.registry.views import VIEWS
-from cocon.shards.ranges import range_of
 
 #: the inputs of the terms by kind and view, as ``("instances", "rgb")``; the view is empty if all share one
 _Inputs = dict[tuple[str, str], Tensor]
@@ -98,19 +97,20 @@ class CoConLoss:
         keep: bool = True,
         present: Mapping[str, Sequence[bool]] | None = None,
         measures: Mapping[str, Tensor] | None = None,
+        recordings: Sequence[str] = (),
     ) -> LossTerms:
         """Return the loss of one batch, without autocast: in float32 or better (TF32 on a GPU, by default).
 
         Args:
             outputs: for each view z (B, N, D, S, S) and p (B, P, D, S, S) as from ``ViewNetwork``; the
                 last P blocks of z are the targets of p. B and N are common to all views.
-            videos: the ids of the B clips' videos, for presets with several clips of a video and for
-                ``recordings_per_batch``.
+            videos: the ids of the B clips' videos, for presets with several clips of a video.
             mining: whether L_coclr mines positives from the other views.
             keep: whether the clips join the queue.
             present: which of the B clips have a view, if not all need to. The terms of a pair of views are
                 computed on the clips that have both, and are 0 without any.
             measures: the targets (B, N, C) of L_measures, for the views that have any.
+            recordings: the names of the B clips' recordings, for ``recordings_per_batch``.
 
         Raises:
             ValueError: if there is no view, shapes do not match, or a term needs another clip of the same
@@ -125,7 +125,9 @@ class CoConLoss:
         device = outputs[views[0]][0].device
         with torch.autocast(device.type, enabled=False):
             local = self._feature_inputs(outputs)
-            local |= self._clip_inputs(outputs[views[0]][0], videos, present or {}, measures or {})
+            local |= self._clip_inputs(
+                outputs[views[0]][0], videos, recordings, present or {}, measures or {}
+            )
             # Each process compares its own predictions, but everything else is of all processes.
             gathered = gather_together({key: x for key, x in local.items() if key[0] != "predictions"})
             blocks = outputs[views[0]][0].shape[1]
@@ -155,6 +157,7 @@ class CoConLoss:
         self,
         z_BNDSS: Tensor,
         videos: Sequence[str],
+        recordings: Sequence[str],
         present: Mapping[str, Sequence[bool]],
         measures: Mapping[str, Tensor],
     ) -> _Inputs:
@@ -165,8 +168,7 @@ class CoConLoss:
             if len(videos) != clips or min(Counter(videos).values()) < 2:
                 raise ValueError("this loss needs the videos of all clips, and two clips or more of each")
             inputs["videos", ""] = _hashed(videos)
-        if self.recordings_per_batch and videos:
-            recordings = [range_of(video)[0] for video in videos]
+        if self.recordings_per_batch and recordings:
             inputs["recordings", ""] = _hashed(recordings).repeat_interleave(blocks)
         for view, has_B in present.items():
             inputs["present", view] = torch.tensor(has_B, dtype=torch.int64).repeat_interleave(blocks)

@@ -118,6 +118,24 @@ def report(logger: logging.Logger, text: str) -> None:
         _write(text)
 
 
+def forward_to(parent: logging.Logger) -> None:
+    """Send our messages to the logger of another program, unless a command of ours shows them already."""
+    logger = logging.getLogger("cocon")
+    if not logger.handlers:
+        logger.addHandler(_FillInArguments())
+        logger.parent = parent
+        logger.propagate = True
+        logger.setLevel(logging.INFO)
+
+
+class _FillInArguments(logging.Handler):
+    """Formats each message on its way to Snakemake's logger, which would print ``%s`` as it is."""
+
+    def emit(self, record: logging.LogRecord) -> None:
+        record.msg = record.getMessage()
+        record.args = ()
+
+
 class _Handler(logging.Handler):
     """Writes messages to standard error. Warnings get a prefix, and debug messages a time and a module."""
 

@@ -12,6 +12,7 @@ import torch
 import torch.nn.functional as F
 
 from cocon.data.clips import ClipDataset, crop_size
+from cocon.data.order import recording_names
 from cocon.data.training_videos import sorted_by_hash
 from cocon.losses.cocon import CoConLoss
 from cocon.models.network import ViewNetwork
@@ -56,7 +57,10 @@ def terms_at_chance(
         for view in networks:
             loss.queue.of(view).fill_(loss.queue.of(view).shape[1] ** -0.5)
     unrelated = [str(number // clips.per_video) for number in range(batch_size)]
-    results = [loss(outputs, videos, keep=False).terms for videos in batches or [unrelated]]
+    results = [
+        loss(outputs, videos, keep=False, recordings=recording_names(videos)).terms
+        for videos in batches or [unrelated]
+    ]
     names = [name for name in results[0] if name.partition("/")[0] in TERMS]
     values = {name: mean(terms[name].item() for terms in results) for name in names}
     return {f"chance/{name}": value for name, value in values.items() if value > 1e-3}

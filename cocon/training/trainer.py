@@ -16,7 +16,7 @@ from cocon.data.augmentation import Augmenter, to_network_input
 from cocon.data.clips import ClipDataset, Clips, Key, crop_size
 from cocon.data.loader import Loader, clip_bytes, fixed_batches, number_of_workers, steps_per_epoch
 from cocon.data.observed import targets_key
-from cocon.data.order import RecordingRuns
+from cocon.data.order import RecordingRuns, recording_names
 from cocon.data.training_videos import BestEpochVideos
 from cocon.losses.clip_vectors import ClipQueue, module_name
 from cocon.losses.cocon import CoConLoss
@@ -245,7 +245,13 @@ class Trainer(Loop[Clips]):
         present = self.train.present(videos) if any(view_named(view).is_observed for view in outputs) else {}
         measures = {view: targets[targets_key(view)] for view in outputs if targets_key(view) in targets}
         terms = self.loss(
-            outputs, videos, mining=mining, keep=self.model.training, present=present, measures=measures
+            outputs,
+            videos,
+            mining=mining,
+            keep=self.model.training,
+            present=present,
+            measures=measures,
+            recordings=recording_names(videos),
         )
         return {"loss": terms.total, **terms.terms}
 

@@ -1,6 +1,5 @@
 """One invocation of Snakemake: what happens before its planning, before its first job, and at its end."""
 
-import logging
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -18,6 +17,7 @@ from cocon.machine.host import put_commands_on_path
 from cocon.machine.preloader import preload_jobs
 from cocon.machine.slurm import cancel_orphans, keep_configuration
 from cocon.machine.storage import keep_bucket, why_no_room
+from cocon.text import messages
 from cocon.text.terminal import printable
 from cocon.wiring import checked
 from cocon.wiring.downloads import Downloads
@@ -62,7 +62,7 @@ class Session:
         PlainErrors(lambda: [rule.name for rule in workflow.rules]).install()
         if workflow.is_main_process:
             check_folder(Path(".snakemake/iocache"))  # in another user's folder, Snakemake gives a traceback
-            _forward_messages()
+            messages.forward_to(logger)
 
         self.config, self.default_datasets = read_settings(workflow, document)
         self.project = Project(self.config, look=workflow.is_main_process)
@@ -217,21 +217,3 @@ class Session:
         """Whether an option leaves out some of the jobs that the targets need."""
         asked = self.workflow.dag_settings
         return bool(self.workflow.touch or asked.until or asked.omit_from)
-
-
-class _FillInArguments(logging.Handler):
-    """Formats each message on its way to Snakemake's logger, which would print ``%s`` as it is."""
-
-    def emit(self, record: logging.LogRecord) -> None:
-        record.msg = record.getMessage()
-        record.args = ()
-
-
-def _forward_messages() -> None:
-    """Send our log messages to Snakemake's logger, unless ``cocon run`` shows them already."""
-    messages = logging.getLogger("cocon")
-    if not messages.handlers:
-        messages.addHandler(_FillInArguments())
-        messages.parent = logger
-        messages.propagate = True
-        messages.setLevel(logging.INFO)

@@ -13,8 +13,8 @@ Z = torch.randn(2, 6, 3, 8, 1, 1, generator=torch.Generator().manual_seed(0))
 
 def total(loss: Loss, recordings: str, rows: list[int], preset: str = "cmc", **options: object) -> float:
     outputs = {view: (z[rows], z[rows, :1]) for view, z in zip(("rgb", "flow"), Z, strict=True)}
-    videos = [f"{recordings[row]}@{row}.000-{row + 1}.000" for row in rows]
-    return CoConLoss(loss, preset)(outputs, videos, **options).total.item()
+    names = [recordings[row] for row in rows]
+    return CoConLoss(loss, preset)(outputs, recordings=names, **options).total.item()
 
 
 @pytest.mark.parametrize(

@@ -232,6 +232,7 @@ WRITES_ERRORS = {
     "cocon/commands/run_progress.py",
     "cocon/machine/exit_status.py",
     "cocon/text/messages.py",
+    "view_extractors/scoring/check.py",
 }
 
 

@@ -134,11 +134,12 @@ def _extract(references: Sequence[Reference], options: argparse.Namespace) -> li
             raise CoConError(f"{options.python} cannot be started: {error.strerror}") from error
         messages = process.stderr.decode(errors="replace")
         if status := process.returncode:
-            sys.stderr.write(messages)
+            for line in messages.splitlines():
+                say(line, file=sys.stderr)
             raise CoConError(f"the backend of {options.view} failed with exit status {status}, see above")
-        for line in messages.splitlines(keepends=True):
+        for line in messages.splitlines():
             if line.startswith("warning: ") and "the CPU" in line:  # its environment cannot use the GPU
-                sys.stderr.write(line)
+                say(line, file=sys.stderr)
         shard = Shard(folder / "shard.h5")
         if options.view == "pose":
             return [shard.keypoints(name, [0])[0] for name in names]
