@@ -114,7 +114,8 @@ def test_what_predicts_nothing_trains_as_long_as_both_stages(unit: str) -> None:
     keys = {"stage1": {unit: 70, "batch_size": 3}, "stage2": {unit: 50}}
     assert pretraining(preset="cmc", **keys) == {"stage1": {unit: 70}, "stage2": {unit: 50}}
     assert pretraining(preset="cocon", **keys) == {"stage2": {unit: 50}}
-    assert pretraining(stage="stage1", preset="cpc", views=["rgb"], **keys) == {"stage1": keys["stage1"]}
+    stage1 = keys["stage1"] | {"global_batch_size": None}
+    assert pretraining(stage="stage1", preset="cpc", views=["rgb"], **keys) == {"stage1": stage1}
 
 
 @pytest.mark.parametrize(
@@ -132,7 +133,8 @@ def test_views_read_their_own_augmentation(views: list[str], keys: dict[str, Any
 
 
 def test_normalisation_over_processes_counts_where_there_are_several() -> None:
-    recipe, several = {"pretraining": {"sync_batch_norm": True}}, {"pretrain_stage1": {"nodes": 2, "gpus": 2}}
+    recipe = {"pretraining": {"sync_batch_norm": True, "stage1": {"global_batch_size": None}}}
+    several = {"pretrain_stage1": {"nodes": 2, "gpus": 2}}
     projects = (Project(config_with(recipe, datasets={"demo": DEMO}, jobs=jobs)) for jobs in ({}, several))
     alone, together = (encoders.pretrain_stage1(project, "demo", "", "rgb").depends for project in projects)
     assert ("sync_batch_norm" in alone["pretraining"], alone["processes"]) == (False, 1)
