@@ -56,6 +56,8 @@ _INDIRECT = {
 }
 #: commands whose modules are imported while the job before them runs, so that no core waits for that
 _FOLLOWED_BY = {"events": ["segmentation", "model", "report"]}
+#: the file descriptor of standard input, which becomes readable when the workflow ends
+_STDIN = 0
 #: the folder of this process's server, once it has one
 _started: list[Path] = []
 
@@ -152,18 +154,19 @@ def serve(prepare: Callable[[Sequence[str]], Sequence[str] | None], expected: Se
             expected commands.
         expected: commands of ``cocon`` whose modules are imported while no request waits.
     """
-    status = [1]
+    status = [1]  # a list, so that a job can set the exit status that _leave reads later
     atexit.register(_leave, status)  # before any library's, so that it runs after them
     listener = socket.socket(fileno=int(sys.argv[-1]))
     folder = os.path.dirname(listener.getsockname())
     ahead = deque(expected)
-    while 0 not in _wait(listener, ahead):
+    while _STDIN not in _wait(listener, ahead):
         with listener.accept()[0] as client:
             size, files, *_ = socket.recv_fds(client, 8, 250)
             with contextlib.suppress(EOFError):  # the client was killed
                 request = marshal.loads(client.recv(int.from_bytes(size), socket.MSG_WAITALL))
+                command = request[0]  # the rest are the further arguments of _run
                 with contextlib.suppress(Exception):  # the job meets the same error, and reports it
-                    ahead.extend(prepare(request[0]) or ())
+                    ahead.extend(prepare(command) or ())
                 if len(os.listdir("/proc/self/task")) > 1:  # a library has started a thread: no more forks
                     break
                 gc.freeze()  # or a job's garbage collection would copy every page
@@ -173,7 +176,7 @@ def serve(prepare: Callable[[Sequence[str]], Sequence[str] | None], expected: Se
                     _supervise(client, files)
                     status[0] = _run(files, *request)
                     if status[0] == 0 and os.path.isfile("/proc/self/fd/2"):
-                        _log_usage(" ".join(request[0][:2]))
+                        _log_usage(" ".join(command[:2]))
                     sys.exit()  # waits for its threads, and ends in _leave
         for file in files:
             os.close(file)
@@ -191,7 +194,7 @@ def serve(prepare: Callable[[Sequence[str]], Sequence[str] | None], expected: Se
 
 def _wait(listener: socket.socket, expected: deque[str]) -> list[int]:
     """Import for expected commands until standard input or the socket can be read; returns which."""
-    while not (ready := select.select([0, listener.fileno()], [], [], 0 if expected else None)[0]):
+    while not (ready := select.select([_STDIN, listener.fileno()], [], [], 0 if expected else None)[0]):
         with contextlib.suppress(Exception):  # the job meets the same error, and reports it
             import_command(["cocon", expected.popleft()])
     return ready
@@ -245,7 +248,11 @@ def _run(
     numbers: list[int],
     ignored: list[int],
 ) -> int:
-    """Take the client's files, environment and folder, and run the module; returns the exit status."""
+    """Take the client's files, environment and folder, and run the module; returns the exit status.
+
+    ``files`` are the received descriptors, and ``numbers`` their numbers in the client. ``ignored`` lists the
+    signals that the client ignores.
+    """
     for signal_number in preloader_client.SIGNALS:
         default = signal.default_int_handler if signal_number == signal.SIGINT else signal.SIG_DFL
         signal.signal(signal_number, signal.SIG_IGN if signal_number in ignored else default)

@@ -85,20 +85,21 @@ class Reporter:
     def epoch(self, row: Row, epochs: int) -> None:
         """Print the line of a finished epoch, or of the measurements before the first."""
         parts = [f"epoch {row['epoch']}/{epochs}"]
-        parts += [
-            f"{name} {row[key]:.3f}"
-            for name, key in (("loss", "loss"), ("validation", "validation/loss"))
-            if key in row
-        ]
-        for name, title in (("linear", "linear"), ("knn", "knn"), (GROUP_KNN, "knn of other groups")):
-            if accuracies := [
-                f"{key.split('/')[1]} {row[key]:.0%}" for key in row if key.startswith(f"{name}/")
-            ]:
+        for title, key in (("loss", "loss"), ("validation", "validation/loss")):
+            if key in row:
+                parts.append(f"{title} {row[key]:.3f}")
+        for metric, title in (("linear", "linear"), ("knn", "knn"), (GROUP_KNN, "knn of other groups")):
+            if accuracies := _percent_by_view(row, metric):
                 parts.append(f"{title} {' '.join(accuracies)}")
-        parts += [f"{key.split('/')[1]} {row[key]:.0%}" for key in row if key.startswith("accuracy/")]
+        parts += _percent_by_view(row, "accuracy")
         if "data_seconds" in row:
             parts.append(f"data {row['data_seconds']:.1f} s, compute {row['compute_seconds']:.1f} s")
         self.say(", ".join(parts))
+
+
+def _percent_by_view(row: Row, metric: str) -> list[str]:
+    """Return a text such as ``rgb 42%`` for each key ``<metric>/<view>`` of a row."""
+    return [f"{key.split('/')[1]} {row[key]:.0%}" for key in row if key.startswith(f"{metric}/")]
 
 
 def write_log(path: Path, rows: list[Row]) -> None:
