@@ -167,6 +167,9 @@ def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
         (folder / name / "day1.csv").write_text(
             "\n".join(["nose_x,nose_y" if name == "tracks" else "a,b", *rows])
         )
+    (folder / "wrist").mkdir()
+    samples = (f"{row / 50},{row % 7}.5,{'walk' if row < 500 else 'sit'}" for row in range(1000))
+    (folder / "wrist" / "day1.csv").write_text("\n".join(["time,a,label", *samples]))
     (folder / "annotations").mkdir()
     (folder / "annotations" / "day1.vtt").write_text("WEBVTT\n\n00:01.000 --> 00:02.000\ngroom\n")
     (folder / "events.csv").write_text("video,start,end,label\nday1.mp4,1,2,groom\n")

@@ -42,6 +42,7 @@ OTHERS = {
     "pydantic_core",
     "snakemake_interface_common",
     "snakemake_interface_logger_plugins",
+    "snakemake_interface_storage_plugins",
     "triton",
     "detectron2",
     "mmengine",

@@ -169,7 +169,7 @@ def run(args: argparse.Namespace) -> None:
         unmarked=args.unmarked,
         columns=columns_of(args),
         views=views_of(args),
-        motifs=args.motifs,
+        motifs=getattr(args, "motifs", None),
         new_defaults=args.new_defaults,
     )
     config = _with_settings_of_targets(snakemake, options, choices)

@@ -130,9 +130,12 @@ def pretraining_settings(
     settings = learning.pretraining
     idle = {*RUNNING, *settings.idle, "stage1", "stage2", "loss", "augmentation"}
     global_batch = getattr(settings, stage).global_batch_on(processes)
-    if processes == 1 and not global_batch:
+    if processes == 1:
         idle |= {"sync_batch_norm"}
     document = values_of(settings, idle)
+    if global_batch and processes == 1:
+        # No number of processes is recorded, so only this tells the result from a synchronised one.
+        document["sync_batch_norm"] = False
     document[stage] = values_of(getattr(settings, stage), getattr(settings, stage).idle)
     document[stage]["global_batch_size"] = global_batch
     if stage == "stage2" and preset in WITHOUT_STAGE1:
@@ -155,7 +158,8 @@ def process_settings(settings: Pretraining, stage: str, processes: int) -> Docum
         stage: ``stage1`` or ``stage2``.
         processes: the number of processes that train together.
     """
-    if getattr(settings, stage).global_batch_on(processes) and not settings.sync_batch_norm:
+    shares_batch_norm = settings.sync_batch_norm and processes > 1
+    if getattr(settings, stage).global_batch_on(processes) and not shares_batch_norm:
         return {}
     return {"processes": processes}
 

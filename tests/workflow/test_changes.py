@@ -170,6 +170,8 @@ def of_pretraining(path: str) -> dict[str, int]:
         return NOTHING
     if head.startswith("best_"):  # the result is the last epoch
         return NOTHING
+    if path in ("loss.recordings_per_batch", "loss.measures"):  # of cmc
+        return NOTHING
     if path in ("loss.queue", "loss.nearest", "loss.earned"):  # of coclr, of cmc_sync
         return NOTHING
     if head == "stage2" or (head == "loss" and key != "temperature"):

@@ -141,6 +141,13 @@ def test_normalisation_over_processes_counts_where_there_are_several() -> None:
     assert (together["pretraining"]["sync_batch_norm"], together["processes"]) == (True, 4)
 
 
+@pytest.mark.parametrize("processes", [1, 4])
+def test_a_global_batch_records_whether_batch_norm_was_really_shared(processes: int) -> None:
+    recipe = Recipe.model_validate({"pretraining": {"sync_batch_norm": True}})
+    recorded = pretraining_settings(recipe, "stage1", "cpc", ["rgb"], processes)
+    assert recorded["pretraining"]["sync_batch_norm"] == (processes > 1)
+
+
 def test_a_table_by_view_counts_as_if_all_views_were_named() -> None:
     part, whole = (
         Recipe.model_validate({"clip": {"crop": crop}, "evaluation": {"ensemble": weights}})
