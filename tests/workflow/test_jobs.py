@@ -144,7 +144,7 @@ def test_normalisation_over_processes_counts_where_there_are_several() -> None:
 @pytest.mark.parametrize("processes", [1, 4])
 def test_a_global_batch_records_whether_batch_norm_was_really_shared(processes: int) -> None:
     recipe = Recipe.model_validate({"pretraining": {"sync_batch_norm": True}})
-    recorded = pretraining_settings(recipe, "stage1", "cpc", ["rgb"], processes)
+    recorded = keys_read.pretraining_settings(recipe, "stage1", "cpc", ["rgb"], processes)
     assert recorded["pretraining"]["sync_batch_norm"] == (processes > 1)
 
 
