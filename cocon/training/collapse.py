@@ -90,7 +90,7 @@ def findings(preset: str, row: Row) -> list[str]:
     warnings = []
     for term in PRESETS[preset].terms:
         names = [key.removeprefix("chance/") for key in row if key.startswith(f"chance/{term}/")]
-        if names:
+        if names and not _all_predict_their_measures(row):
             value, chance = (mean(row[f"{prefix}{name}"] for name in names) for prefix in ("", "chance/"))
             if value > _NEAR_CHANCE * chance:
                 warnings.append(f"{TERMS[term].title} ends at {value:.2f}, where chance is {chance:.2f}")
@@ -102,3 +102,12 @@ def findings(preset: str, row: Row) -> list[str]:
         first = "a lower pretraining.loss.cooperation, " if weighted else ""
         warnings.append(f"try {first}more steps, or without views that show little")
     return warnings
+
+
+def _all_predict_their_measures(row: Row) -> bool:
+    """Return whether L_measures, which is 1 at chance, shows that the encoder of every view has learned.
+
+    A contrast near chance is then no fault: within a recording of one steady activity, all moments are alike.
+    """
+    views = [key.removeprefix("alike/") for key in row if key.startswith("alike/")]
+    return bool(views) and all(row.get(f"measures/{view}", 1) < _NEAR_CHANCE for view in views)

@@ -63,3 +63,10 @@ def test_a_training_that_teaches_nothing_says_so(together: Job, caplog: pytest.L
     assert -1 <= last["alike/rgb"] <= 1
     assert last["findings"] == findings("cmc", last) != []
     assert all(finding in caplog.text for finding in last["findings"])
+
+
+def test_contrast_near_chance_is_no_fault_if_every_view_predicts_its_measures() -> None:
+    row = {"cmc/a-b": 2.92, "chance/cmc/a-b": 3.11, "alike/a": 0.3, "alike/b": 0.2, "measures/a": 0.2}
+    assert findings("cmc", row | {"measures/b": 0.2}) == []
+    for unlearned in (row, row | {"measures/b": 1.0}):
+        assert findings("cmc", unlearned)[0] == "L_cmc ends at 2.92, where chance is 3.11"
