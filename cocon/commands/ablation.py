@@ -24,16 +24,16 @@ from cocon.text.terminal import say
 class _Variant(Section):
     """The label of one variant of a sweep, and the patterns of its files."""
 
-    label: str
-    metrics: tuple[str, ...] = Field(min_length=1)
-    relations: tuple[str, ...] = ()
-    neighbours: tuple[str, ...] = ()
+    label: str = Field(description="the swept keys and their values, as the table shows them")
+    metrics: tuple[str, ...] = Field(min_length=1, description="patterns of the files of metrics")
+    relations: tuple[str, ...] = Field((), description="patterns of the files of relations")
+    neighbours: tuple[str, ...] = Field((), description="patterns of the files of neighbours")
 
 
 class _Sweep(Section):
     """The value of ``--sweep``."""
 
-    variants: tuple[_Variant, ...] = Field(min_length=1)
+    variants: tuple[_Variant, ...] = Field(min_length=1, description="the others are compared with the first")
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -12,6 +12,7 @@ from cocon.config.schema import Section
 
 #: sections that commands take, and that they write into files
 ELSEWHERE = (
+    "cocon.commands.ablation",
     "cocon.training.pretrain",
     "cocon.evaluation.settings",
     "cocon.evaluation.paper",

@@ -19,4 +19,5 @@ logger.addHandler(Unformatted())
 messages.forward_to(logger)
 logging.getLogger("cocon.signals").warning("%s lacks %d %%", "a.csv", 5)
 """
-    assert subprocess.check_output(warm.python("-c", code), text=True) == "a.csv lacks 5 %\n"
+    done = subprocess.run(warm.python("-c", code), capture_output=True, text=True, check=True)
+    assert done.stdout == "a.csv lacks 5 %\n"
