@@ -23,6 +23,7 @@ def conda(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Work in an empty folder, with nothing on the path but a stand-in for conda."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.setattr("cocon.workflow.backend_choice.find_spec", lambda package: None)
     program = tmp_path / "conda"
     program.write_text("#!/bin/sh\necho conda 25.1.0\n")
     program.chmod(0o755)

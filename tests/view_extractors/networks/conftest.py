@@ -51,3 +51,13 @@ def forget(monkeypatch) -> Callable[..., None]:
             monkeypatch.setitem(sys.modules, package, None)
 
     return forget
+
+
+@pytest.fixture(autouse=True)
+def forget_stand_ins(tmp_path):
+    """Unload the packages that a test has written itself, which later tests would take for installed."""
+    before = set(sys.modules)
+    yield
+    for name in set(sys.modules) - before:
+        if str(tmp_path) in str(getattr(sys.modules[name], "__spec__", "")):
+            del sys.modules[name]
