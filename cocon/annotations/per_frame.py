@@ -38,7 +38,7 @@ _SUBSET = "_FEATURE_SUBSET"
 _PREDICTED = "_predictions.csv"
 #: A column with more cells that are not 0 or 1 holds measurements.
 _MOST_MISTAKES = 3
-#: After so many rows, the columns of measurements are no longer read.
+#: The columns of measurements are read only in this many rows at the top.
 _PROBED_ROWS = 50
 #: A table with more columns is not searched for names of behaviours in its cells.
 _FEW_COLUMNS = 30

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 _PYTORCH = "https://download.pytorch.org/models"
 _OPENMMLAB = "https://download.openmmlab.com"
-#: OpenMMLab's certificate and domain have lapsed before, so plain HTTP and its former host are tried too.
+#: Plain HTTP and a second host are tried too, in case OpenMMLab's certificate or domain lapses.
 _OPENMMLAB_MIRRORS = ("http://download.openmmlab.com", "https://openmmlab.oss-accelerate.aliyuncs.com")
 _RTMPOSE = f"{_OPENMMLAB}/mmpose/v1/projects/rtmposev1"
 _BODY7 = "simcc-body7_pt-body7_420e-256x192"
