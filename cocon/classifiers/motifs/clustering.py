@@ -22,19 +22,30 @@ def cluster_steps(x_ND: np.ndarray, lengths: Sequence[int], count: int, seed: in
         count: the number of clusters. There are fewer if some are nowhere worth a change.
         seed: the seed of the first centres.
     """
-    from sklearn.cluster import KMeans
-    from sklearn.exceptions import ConvergenceWarning
-
-    sample_MD = x_ND[:: 1 + len(x_ND) // _STEPS_FOR_START]
-    with warnings.catch_warnings(action="ignore", category=ConvergenceWarning):  # of identical steps
-        start = KMeans(min(count, len(sample_MD)), n_init=3, random_state=seed).fit(sample_MD)
-    centres_KD = start.cluster_centers_
+    centres_KD, _ = k_means(x_ND, count, seed)
     for _ in range(_ROUNDS):
         scores_NK = x_ND @ centres_KD.T - np.square(centres_KD).sum(1) / 2
         clusters_N = smoothest_paths(scores_NK, lengths, _CHANGE_COST)
         centres_KD = centres_of_clusters(x_ND, clusters_N)
     by_size_K = np.argsort(-np.bincount(clusters_N), kind="stable")
     return np.asarray(np.argsort(by_size_K)[clusters_N])
+
+
+def k_means(x_ND: np.ndarray, count: int, seed: int) -> tuple[np.ndarray, float]:
+    """Cluster a sample of the rows; return the centres (K, D) and the mean squared distance to them.
+
+    Args:
+        x_ND: the vectors of the time steps.
+        count: the number of clusters, K, unless there are fewer rows.
+        seed: the seed of the first centres.
+    """
+    from sklearn.cluster import KMeans
+    from sklearn.exceptions import ConvergenceWarning
+
+    sample_MD = x_ND[:: 1 + len(x_ND) // _STEPS_FOR_START]
+    with warnings.catch_warnings(action="ignore", category=ConvergenceWarning):  # of identical steps
+        fitted = KMeans(min(count, len(sample_MD)), n_init=3, random_state=seed).fit(sample_MD)
+    return fitted.cluster_centers_, fitted.inertia_ / len(sample_MD)
 
 
 def centres_of_clusters(x_ND: np.ndarray, clusters_N: np.ndarray) -> np.ndarray:

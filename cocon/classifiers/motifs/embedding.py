@@ -2,23 +2,32 @@
 
 The vector holds the directions along which each view predicts the other views a moment later: a multiset
 canonical correlation with a time lag. What only one view shows, or what passes at once, is mostly noise.
+Where that shows no distinct states, but the recordings repeat a routine, the vector also holds its phase.
 """
 
 from collections.abc import Sequence
 
 import numpy as np
 
+from cocon.classifiers.motifs.clustering import k_means
 from cocon.classifiers.motifs.pieces import Piece
+from cocon.classifiers.motifs.routine import routine_phase
 from cocon.features.steps.sources import filled, has_views
 from cocon.features.steps.tracks import WINDOWS, context
 from cocon.registry.views import SPARSE_SILHOUETTE
 
 #: The context of a step is its means over 0.2 to 6 s, at the usual step. The classifier's changes are left
-#: out. They raise the NMI on Suturing by 0.07, but make motifs of transitions, which halves the F1 on HuGaDB.
+#: out: they make motifs of transitions, which halves the F1 on HuGaDB.
 _WINDOWS = WINDOWS._replace(changes=(), deviations=())
 #: The length of the vectors, and the time steps by which the predicted views are later.
 _DIMENSIONS = 16
 _LAG = 3
+#: Behaviour has distinct states if so many clusters leave less than this mean squared distance. Worn sensors
+#: leave under 0.2, and a routine's phase would only divide their states; Suturing leaves 0.38.
+_STATES = 12
+_MAX_SCATTER = 0.28
+#: The weight of a routine's phase beside a vector of length 1. With 9, Suturing does as well.
+_PHASE_WEIGHT = 2
 #: This share of a view's mean variance is added before whitening, so that faint noise stays faint.
 _RIDGE = 0.5
 #: Views also agree on who is recorded. So this share of each recording's mean is subtracted while the
@@ -46,7 +55,15 @@ def embed_steps(views: Sequence[np.ndarray], pieces: Sequence[Piece]) -> np.ndar
         view_C = np.repeat(np.arange(len(views)), [z_ND.shape[1] for z_ND in views])
         covariance_CC[view_C[:, None] == view_C] = 0
     agreement_C, directions_CC = np.linalg.eigh(covariance_CC)
-    x_ND = z_NC @ (directions_CC * agreement_C.clip(0))[:, -_DIMENSIONS:]
+    shared_ND = _unit_rows(z_NC @ (directions_CC * agreement_C.clip(0))[:, -_DIMENSIONS:])
+    _, scatter = k_means(shared_ND, _STATES, seed=0)
+    if scatter < _MAX_SCATTER:
+        return shared_ND
+    phase_NP = routine_phase(z_NC, [len(piece.rows) for piece in pieces])
+    return _unit_rows(np.hstack([shared_ND, _PHASE_WEIGHT * phase_NP]))
+
+
+def _unit_rows(x_ND: np.ndarray) -> np.ndarray:
     return np.asarray(x_ND / np.linalg.norm(x_ND, axis=1, keepdims=True).clip(1e-3))
 
 
