@@ -74,9 +74,13 @@ def _restore_unless_replaced(records: Records, backup: Path) -> list[Path]:
             return []
     write_record(record_path, index["record"], index["record"]["at"])
     for path in outputs:
-        _remove(path)
+        # A folder gets its name only once it is whole.
+        partial = path.with_name(f".{path.name}.restoring")
+        _remove(partial)
         path.parent.mkdir(parents=True, exist_ok=True)
-        _duplicate(backup / path.name, path)
+        _duplicate(backup / path.name, partial)
+        _remove(path)
+        partial.rename(path)
     return outputs
 
 
