@@ -135,7 +135,7 @@ class CoConLoss:
                 *self._prediction_terms(views, local, gathered),
                 *self._clip_terms(views, local, gathered, mining, keep),
                 *self._pair_terms(views, gathered, blocks),
-                *self._measure_terms(views, gathered),
+                *self._measure_terms(views, gathered, blocks),
             ]
             return self._weighted_sum(values)
 
@@ -215,14 +215,17 @@ class CoConLoss:
                     value = self._compute[name](ha_MD, hb_MD, self.loss)
                 yield _TermValue(name, f"{a}-{b}", value)
 
-    def _measure_terms(self, views: list[str], gathered: _Inputs) -> Iterator[_TermValue]:
+    def _measure_terms(self, views: list[str], gathered: _Inputs, blocks: int) -> Iterator[_TermValue]:
         # A clip without the view has the inputs and measures of another one, so no clip is left out here.
         for name in self.of_measures:
+            candidates_MM = None
+            if ("recordings", "") in gathered:
+                candidates_MM = same_recording_candidates(gathered["recordings", ""], blocks)
             for view in views:
                 if ("measures", view) in gathered:
                     h_MD = gathered["instances", view]
                     measures_MC = gathered["measures", view].to(h_MD.dtype)
-                    yield _TermValue(name, view, self._compute[name](h_MD, measures_MC))
+                    yield _TermValue(name, view, self._compute[name](h_MD, measures_MC, candidates_MM))
 
     def _weighted_sum(self, values: Sequence[_TermValue]) -> LossTerms:
         logged = {}

@@ -13,7 +13,7 @@ PENALTY = 1.0
 _LEAST_SQUARES = 1e-3
 
 
-def measures_loss(h_MD: Tensor, measures_MC: Tensor) -> Tensor:
+def measures_loss(h_MD: Tensor, measures_MC: Tensor, candidates_MM: Tensor | None = None) -> Tensor:
     """Return the share of the measures' variance that a linear prediction from the features misses.
 
     Each instance is predicted by the regression on all others. That leave-one-out error is the ordinary
@@ -23,8 +23,13 @@ def measures_loss(h_MD: Tensor, measures_MC: Tensor) -> Tensor:
     Args:
         h_MD: instances of one view, L2-normalised.
         measures_MC: the standardised measures at the times of these instances.
+        candidates_MM: which instances are of one recording; None: all. Their mean is not to be predicted,
+            since it mostly tells who is recorded.
     """
     targets_MC = measures_MC - measures_MC.mean(0)
+    if candidates_MM is not None:
+        sums_MC = candidates_MM.to(targets_MC.dtype) @ targets_MC
+        targets_MC = targets_MC - sums_MC / candidates_MM.sum(1, keepdim=True)
     identity_DD = torch.eye(h_MD.shape[1], dtype=h_MD.dtype, device=h_MD.device)
     # The penalty makes the matrix regular, and solve_ex does not wait for a GPU to confirm that.
     solution_DM, _ = torch.linalg.solve_ex(h_MD.T @ h_MD + PENALTY * identity_DD, h_MD.T)

@@ -24,7 +24,7 @@ PREDICTIONS = "predictions"
 CLIPS = "clips"
 PAIRS = "pairs"
 #: The input of a term that takes one view's instances (M, D) and the measures (M, C) of tracks or of a sensor
-#: at their times, and returns the value.
+#: at their times, with the candidates of cocon.losses.negatives or None, and returns the value.
 MEASURES = "measures"
 
 

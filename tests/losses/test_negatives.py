@@ -43,3 +43,14 @@ def test_the_presets_of_the_paper_ignore_both_keys(preset: str) -> None:
     measures = {"rgb": torch.randn(6, 3, 5)}
     assert total(WITHIN, "aaabbb", rows, preset, measures=measures) == total(Loss(), "aaabbb", rows, preset)
     assert not CoConLoss(WITHIN, preset).recordings_per_batch
+
+
+def test_what_is_constant_in_a_recording_is_not_predicted() -> None:
+    rows = [*range(6)]
+    measures_BNC = torch.randn(6, 3, 5)
+    shifted_BNC = measures_BNC + torch.tensor([0, 0, 0, 5, 5, 5])[:, None, None]
+    for recordings, is_equal in [("aaabbb", True), ("aaaaaa", False), ("abcdef", False)]:
+        plain, shifted = (
+            total(WITHIN, recordings, rows, measures={"rgb": x}) for x in (measures_BNC, shifted_BNC)
+        )
+        assert (shifted == pytest.approx(plain)) == is_equal
