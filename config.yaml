@@ -223,7 +223,9 @@ recipes:
         earned: 20
         recordings_per_batch: 4   # negatives come from the same recording
         measures: 3               # encoders of tracks and sensors also predict their measures
-      augmentation: {time_shift: 12}   # of the same moment, one view would only be computed from the other
+      augmentation:
+        time_shift: 12            # of the same moment, one view would only be computed from the other
+        dropped_measures: 0       # dropout would hide the faint measures that are to be predicted
       validation_fraction: 0.0
     evaluation:
       pretrainings: [random, cmc]

@@ -34,6 +34,7 @@ from cocon.evaluation.timelines.result import measure
 from cocon.features.steps.components import StepFeatures
 from cocon.features.steps.tracks import Track
 from cocon.inference.outputs.results import Results
+from cocon.registry.views import view_named
 
 TREES = 60
 #: most time steps that the forest learns from
@@ -100,7 +101,7 @@ def tables(rows: Sequence[Event], labelled: int | None, draws: int) -> Iterator[
 def figures(method: str, rows: Sequence[Event], features: dict[str, StepFeatures]) -> dict[str, float]:
     """Return the accuracy and the CPU seconds of one of the :data:`METHODS`."""
     if method != "cocon":
-        features = {view: stored for view, stored in features.items() if view.endswith(".measures")}
+        features = {view: stored for view, stored in features.items() if not view_named(view).is_encoded}
     held_out = HeldOut.of(rows, features)
     began = time.process_time()
     prediction = forest(held_out) if method == "forest" else held_out.predicted(FULL)

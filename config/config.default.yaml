@@ -169,6 +169,9 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # keypoint tracks or sensors of untrimmed recordings, as --view sets them: {gyro: {files: gyro, rate: 50,
     # training_only: false}} [for any name: files, rate, training_only, read_as]
     observed: {}
+    # further views for timelines, which need no training: rgb_whole and flow_whole (the whole picture beside a crop),
+    # and NAME.sway (faint, slow deviations of a sensor at rest) [list, each text]
+    extra_views: []
     # number of recurring behaviours that are found while the table has no event; null: none [integer 2 to 99 or null]
     motifs: null
     max_hours: 10  # largest number of hours that are extracted: half a sample, then chunks with events [number > 0]
@@ -456,6 +459,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         shared_crop: false  # one crop for all views of a clip, drawn once
         # each block of tracks or of a sensor is taken up to so many time steps off its time [integer ≥ 0]
         time_shift: 0
+        dropped_measures: 0.2  # probability that a block of tracks or of a sensor loses a measure [number ≥ 0, < 1]
     evaluation:  # Which encoders are evaluated, how, and with what weights the views are fused.
       # encoders that are evaluated [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync,
       # cocon_nce or coclr]

@@ -73,8 +73,10 @@ def _unused_recipe_keys(config: Config, name: str) -> Iterator[str]:
     for key in ("motion", "time_step"):
         if key in evaluation.model_fields_set and not has_recordings:
             yield f"{prefix}.evaluation.{key} is not read: none of its data sets is untrimmed"
-    if recipe.pretraining.augmentation.time_shift and not any(map(config.observed_of, datasets)):
-        yield f"{prefix}.pretraining.augmentation.time_shift is not read: it is for tracks and sensors"
+    changed_augmentation = recipe.pretraining.augmentation.model_dump(exclude_defaults=True)
+    for key in ("time_shift", "dropped_measures"):
+        if key in changed_augmentation and not any(map(config.observed_of, datasets)):
+            yield f"{prefix}.pretraining.augmentation.{key} is not read: it is for tracks and sensors"
     if evaluation.ensemble_views != "weighted":
         switches = [key for key in ("cheapest_views", "self_training") if getattr(evaluation, key)]
         if not has_recordings:

@@ -111,7 +111,7 @@ def augmentation_settings(augmentation: Augmentation, views: Sequence[str]) -> D
     if not any(view_named(view).sparse for view in views):
         idle |= {"crop_candidates"}
     if not any(view_named(view).is_observed for view in views):
-        idle |= {"time_shift"}
+        idle |= {"time_shift", "dropped_measures"}
     return values_of(augmentation, {*idle, *augmentation.idle}) | {"resized_crop": resized}
 
 

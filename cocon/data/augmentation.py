@@ -23,8 +23,6 @@ Augment = Callable[[Tensor, str, Mapping[str, Tensor], Clip], Tensor]
 _TOLERANCE = 1e-3
 #: Weights of red, green and blue in the luma (ITU-R BT.601).
 LUMA = (0.299, 0.587, 0.114)
-#: Dropout rate for the measures of tracks and sensors, drawn per block.
-_DROPPED_MEASURES = 0.2
 
 
 def to_network_input(x_u8_BTCHW: Tensor, view: str, clip: Clip) -> Tensor:
@@ -177,8 +175,8 @@ class Augmenter:
         draws: dict[str, Tensor] = {}
         view_info = view_named(view)
         if view_info.is_observed:
-            kept = torch.rand(count * view_info.channels, generator=generator) >= _DROPPED_MEASURES
-            return {"kept": kept / (1 - _DROPPED_MEASURES)}
+            kept = torch.rand(count * view_info.channels, generator=generator) >= settings.dropped_measures
+            return {"kept": kept / (1 - settings.dropped_measures)}
         if flip_probability := settings.flips[view]:
             draws["flipped"] = torch.rand(clips, generator=generator) < flip_probability
         if VIEWS[view].content == "photograph":

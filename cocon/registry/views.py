@@ -129,6 +129,8 @@ SILHOUETTE = "silhouette"
 SPARSE_SILHOUETTE = "silhouette_sparse"
 MOTION = "motion"
 DIFFERENCES = "differences"
+#: Follows the name of a sensor, as in ``imu.sway``.
+SWAY = ".sway"
 # Placeholders in the table for names that users choose: of a pretrained model, and of tracks or a sensor.
 _MODEL = "<model>"
 _OBSERVED = "<observed>"
@@ -186,7 +188,7 @@ REGISTRY: dict[str, View] = {
             sparse=True,
             content="heatmaps",
         ),
-        # The same encoders on the whole picture, in projects up to 0.8.0.
+        # The same encoders on the whole picture, beside a crop.
         View("rgb_whole", content="photograph", source="rgb", is_cropped=False),
         View("flow_whole", content="vectors", source="flow", is_cropped=False),
         # Statistics of the keypoints; of the mask; of the mask at three frames per second; of the flow.
@@ -200,6 +202,8 @@ REGISTRY: dict[str, View] = {
         _observed(f"{_OBSERVED}.static", 128),
         _observed(f"{_OBSERVED}.dynamic", 128),
         _observed(f"{_OBSERVED}.measures", features="described"),
+        # Faint, slow deviations of a sensor at rest.
+        _observed(_OBSERVED + SWAY, features="described"),
         _numbers(_MODEL, features="pretrained"),
         *(_numbers(name, features="joined") for name in ENSEMBLES),
     )
@@ -227,8 +231,9 @@ def view_named(name: str) -> View:
 
 
 def views_of_observed(source: str) -> list[str]:
-    """Return the views that are computed from the stored tracks or channels of this name."""
-    return [name.replace(_OBSERVED, source) for name, view in REGISTRY.items() if view.is_observed]
+    """Return the views that are always computed from the stored tracks or channels of this name."""
+    names = [name for name, view in REGISTRY.items() if view.is_observed and not name.endswith(SWAY)]
+    return [name.replace(_OBSERVED, source) for name in names]
 
 
 def shards_of(view: str) -> str:

@@ -28,6 +28,8 @@ _SECTION = 1 << 17
 _REACH = 2.0
 #: A measure beyond so many standard deviations is a fault of the tracker or the sensor, and is clipped.
 _LARGEST = 5.0
+#: Added to the standard deviation of a measure, which may be constant.
+_LEAST_DEVIATION = 0.01
 
 
 class Measures(BaseModel, frozen=True):
@@ -113,11 +115,18 @@ class Measures(BaseModel, frozen=True):
             for z_TC, x_SC, means, deviations in zip(
                 parts, section, self.means, self.deviations, strict=True
             ):
-                z_SC = (x_SC - np.array(means, np.float32)) / (np.array(deviations, np.float32) + 0.01)
+                z_SC = (x_SC - np.array(means, np.float32)) / (
+                    np.array(deviations, np.float32) + _LEAST_DEVIATION
+                )
                 z_SC = np.nan_to_num(z_SC).clip(-_LARGEST, _LARGEST)
                 z_TC[first : first + len(z_SC)] = np.where(absent_S1, np.nan, z_SC)
             first += len(section.dynamic)
         return parts
+
+    def unscaled_static(self, z_TC: np.ndarray) -> np.ndarray:
+        """Undo the standardisation of the first C static measures."""
+        count = z_TC.shape[1]
+        return np.asarray(z_TC * np.add(self.deviations[0][:count], _LEAST_DEVIATION) + self.means[0][:count])
 
     def _step_times(self, signal: Signal) -> np.ndarray:
         last_time = np.asarray(signal.times_N)[-1]

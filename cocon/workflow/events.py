@@ -1,10 +1,11 @@
 """Jobs of untrimmed recordings: the features of time steps, the table of events, and their classifier."""
 
 import os
+from collections.abc import Sequence
 from pathlib import PurePath
 
 from cocon.config.keys_read import clip_settings, mirror_settings
-from cocon.config.schema import Config
+from cocon.config.schema import Config, FolderDataset
 from cocon.datasets.own.unlabelled import is_untrimmed
 from cocon.errors import ConfigError
 from cocon.files import fingerprint
@@ -47,7 +48,20 @@ def views_of_steps(config: Config, dataset: str) -> dict[str, str]:
         views.append(SPARSE_SILHOUETTE)
     views += [name for name in (MOTION, DIFFERENCES) if recipe.evaluation.motion and shards_of(name) in views]
     whole = former_whole_views(config, dataset, views)
-    return {view: view for view in (*views, *config.observed_views_of(dataset))} | whole
+    views += config.observed_views_of(dataset)
+    return {view: view for view in views} | whole | _extra_views(config, dataset, views)
+
+
+def _extra_views(config: Config, dataset: str, views: Sequence[str]) -> dict[str, str]:
+    """Return the ``extra_views`` whose source the model reads, with the view behind each."""
+    section = config.datasets[dataset]
+    assert isinstance(section, FolderDataset)
+    sources = set(map(shards_of, views))
+    return {
+        name: shards_of(name) if view_named(name).is_encoded else name
+        for name in section.extra_views
+        if shards_of(name) in sources
+    }
 
 
 def instants(project: Project, dataset: str, view: str, encoders: str = "") -> Job:

@@ -17,6 +17,7 @@ from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import TRAIN, Video
 from cocon.datasets.own.folder_table import FolderTable, table_from_folder, table_from_videos
 from cocon.datasets.own.unlabelled import has_report
+from cocon.datasets.own.untrimmed.listing import Untrimmed
 from cocon.datasets.own.untrimmed.observed import with_own_files
 from cocon.datasets.own.untrimmed.rows import has_times, read_table
 from cocon.datasets.own.untrimmed.time_step import TimeStep
@@ -26,6 +27,7 @@ from cocon.files import write_text
 from cocon.files.hub import check_available
 from cocon.machine.gpu import find_gpus
 from cocon.registry.protocols import STEP
+from cocon.registry.views import SWAY, WHOLE
 from cocon.signals.matching import signal_files
 from cocon.text.words import counted
 from cocon.workflow.compat.choices import former_choice
@@ -329,6 +331,8 @@ class _Chooser:
             new.choose_for_recipe(reason, extraction={"published": {"precision": "float32"}})
         recipe = _choose_step(new, self._recipe_as_begun(), step)
         _choose_batches(new, recipe, listing)
+        if listing.untrimmed and is_chosen("extra_views", self.results):
+            _choose_extra_views(new, listing.untrimmed)
 
     def _keep_recipe(self, reason: str, listing: Listing, subjects: Subjects | None) -> None:
         """Keep the present recipe, and adapt its views if the videos show no persons."""
@@ -406,6 +410,26 @@ def _choose_step(new: NewSettings, recipe: Recipe, step: TimeStep) -> Recipe:
         keys = keys_of_step(recipe, step.seconds)
     new.choose_for_recipe(f"The time step is {step.seconds:.2g} s, since {step.reason}.", **keys)
     return Recipe.model_validate(merged(recipe.model_dump(by_alias=True, exclude_unset=True), keys))
+
+
+def _choose_extra_views(new: NewSettings, listed: Untrimmed) -> None:
+    """Add the whole picture for quick events of cropped persons, and the sway of sensors."""
+    views: list[str] = []
+    reasons = []
+    # For slow events the whole picture mainly tells the room: the folds of UR Fall lose up to 3 points of F1.
+    if new.in_recipe("clip.framing") == "persons" and new.in_recipe("evaluation.time_step"):
+        views += WHOLE.values()
+        reasons.append("A crop may miss a quick event of another person, so the whole picture is read too.")
+    sensors = [
+        name
+        for name, view in listed.observed.items()
+        if any(file.outline.layout.dimensions == 1 for file in view.files.values())
+    ]
+    if sensors:
+        views += [name + SWAY for name in sensors]
+        reasons.append("What a sensor shows at rest is too faint beside its other measures.")
+    if views:
+        new.choose_for_dataset(" ".join(reasons), extra_views=views)
 
 
 def _choose_batches(new: NewSettings, recipe: Recipe, listing: Listing) -> None:

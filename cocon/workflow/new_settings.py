@@ -54,6 +54,10 @@ class NewSettings:
         """The name of the data set's recipe."""
         return str(self._document["datasets"][self.name]["recipe"])
 
+    def in_recipe(self, key: str) -> Any:
+        """Return what was chosen for a key of the recipe, such as ``clip.framing``; None if nothing was."""
+        return flat(self._document).get(f"recipes.{self.recipe}.{key}")
+
     def choose(self, reason: str, document: Mapping[str, Any]) -> None:
         """Set any keys of the configuration, for a reason in whole sentences; the last choice counts."""
         self._document = merged(self._document, document)

@@ -5,7 +5,7 @@ from collections.abc import Iterable
 
 from cocon.config.schema import Config
 from cocon.registry.protocols import protocols_on
-from cocon.registry.views import REGISTRY, VIEWS, views_of_observed
+from cocon.registry.views import REGISTRY, SWAY, VIEWS, views_of_observed
 from cocon.workflow.extraction import passes
 
 RUN = r"(seed\d+/)?(split\w+/)?"
@@ -33,8 +33,8 @@ def observed(config: Config) -> list[str]:
 
 
 def observed_views(config: Config) -> list[str]:
-    """Return the views that are computed from tracks and sensors."""
-    return [view for source in observed(config) for view in views_of_observed(source)]
+    """Return the views that can be computed from tracks and sensors."""
+    return [view for source in observed(config) for view in (*views_of_observed(source), source + SWAY)]
 
 
 def rendered(config: Config) -> list[str]:

@@ -180,7 +180,7 @@ def of_pretraining(path: str) -> dict[str, int]:
         return TRAINED
     if key in ("crop_area", "crop_aspect"):  # no crop has another size
         return NOTHING
-    if key == "time_shift":  # of tracks and sensors
+    if key in ("time_shift", "dropped_measures"):  # of tracks and sensors
         return NOTHING
     if key == "crop_candidates":
         return follows(stage1=["flow", "mask", "pose"])

@@ -186,6 +186,7 @@ def test_sensors_beside_videos_of_which_one_lacks_them(
     results = Path("run/results/videos")
     assert "cmc/rgb-emg.dynamic" in (results / "pretrain/cmc/log.jsonl").read_text()
     assert not list(results.glob("model/emg*"))
+    assert [path.stem for path in results.glob("instants/*.sway.npz")] == ["acc.sway"]
     assert (
         "flattered: the encoders have seen emg of the held-out groups"
         in (results / "report.html").read_text()

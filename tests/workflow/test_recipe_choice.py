@@ -84,6 +84,9 @@ def test_a_repeated_fit_chooses_as_its_release_did(tmp_path: Path, release: str,
 @pytest.mark.parametrize(
     ("release", "subjects", "side", "table", "chosen"),
     [
+        ("0.10.0", "persons", 6, SLOW, ("recordings", "pose", "persons", False)),
+        ("0.10.0", "persons", 6, QUICK, ("recordings", "pose", "persons", True)),
+        ("0.10.0", "persons", 50, QUICK, ("recordings", "pose", "whole", True)),
         ("0.9.0", "persons", 6, SLOW, ("recordings", "pose", "persons", False)),
         ("0.9.0", "persons", 50, SLOW, ("recordings", "pose", "whole", True)),
         ("0.9.0", None, 20, QUICK, ("recordings", "pose", "persons", True)),
@@ -116,7 +119,8 @@ def test_the_subject_alone_chooses_the_views_but_in_projects_of_earlier_releases
         name, views = config.datasets["x"].recipe, " ".join(config.views_of("x")[2:])
         recipe = recipe_as_of(release, config, name, [PROGRAM / "config.yaml", settings])
         assert (name, views, recipe.clip.framing, recipe.evaluation.motion) == chosen
-        has_whole = release == "0.8.0" and recipe.clip.framing == "persons"
+        may_have_whole = release == "0.8.0" or (release, table) == ("0.10.0", QUICK)
+        has_whole = may_have_whole and recipe.clip.framing == "persons"
         assert ("rgb_whole" in views_of_steps(config, "x")) == has_whole
         Path("results/x/shards").mkdir(exist_ok=True)
 

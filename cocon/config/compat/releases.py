@@ -25,6 +25,7 @@ _CHOSEN_SINCE = {
     "time_step": "0.8.0",
     "crops": "0.9.0",
     "motifs": "0.10.0",
+    "extra_views": "0.10.0",
     "backends": "0.10.0",
 }
 

@@ -10,7 +10,7 @@ from pydantic import AfterValidator, BeforeValidator, Field, RootModel, Validati
 from cocon.config.schema.base import Name, Place, PositiveFloat, PositiveInt, Section, ViewName, by_kind
 from cocon.errors import ConfigError
 from cocon.registry.published_models import PINNED
-from cocon.registry.views import REGISTRY
+from cocon.registry.views import REGISTRY, SWAY, WHOLE
 from cocon.signals.options import ColumnRole
 
 #: The number of the demo's first validation person. Training and test persons have lower numbers.
@@ -333,6 +333,11 @@ class FolderDataset(_Dataset):
         description="keypoint tracks or sensors of untrimmed recordings, as `--view` sets them: "
         "{gyro: {files: gyro, rate: 50, training_only: false}}",
     )
+    extra_views: tuple[str, ...] = Field(
+        (),
+        description="further views for timelines, which need no training: rgb_whole and flow_whole (the "
+        "whole picture beside a crop), and NAME.sway (faint, slow deviations of a sensor at rest)",
+    )
     motifs: int | None = Field(
         None,
         ge=2,
@@ -381,6 +386,14 @@ class FolderDataset(_Dataset):
             raise ValueError("pretrained models need videos, and this data set has only tracks or sensors")
         return self
 
+    @model_validator(mode="after")
+    def _extra_views_exist(self) -> Self:
+        possible = [*WHOLE.values(), *(name + SWAY for name in self.observed)]
+        for view in self.extra_views:
+            if view not in possible:
+                raise ValueError(f"extra_views has '{view}', but may only have {', '.join(possible)}")
+        return self
+
     @property
     def in_place_of_videos(self) -> str:
         """The name of the observed view whose files are the recordings, or "" if videos are."""
@@ -389,7 +402,7 @@ class FolderDataset(_Dataset):
     @property
     def idle(self) -> dict[str, str]:
         """The keys without effect, including those for recordings in a data set of clips, and vice versa."""
-        keys = ("from_picture",) if self.untrimmed else ("unmarked", "motifs", "max_hours")
+        keys = ("from_picture",) if self.untrimmed else ("unmarked", "extra_views", "motifs", "max_hours")
         return super().idle | dict.fromkeys(keys, f"untrimmed is {str(self.untrimmed).lower()}")
 
 

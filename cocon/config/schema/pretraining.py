@@ -140,6 +140,9 @@ class Augmentation(_Flips):
         ge=0,
         description="each block of tracks or of a sensor is taken up to so many time steps off its time",
     )
+    dropped_measures: float = Field(
+        0.2, ge=0, lt=1, description="probability that a block of tracks or of a sensor loses a measure"
+    )
 
     @property
     def flips(self) -> dict[str, float]:

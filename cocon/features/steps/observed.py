@@ -8,11 +8,15 @@ from itertools import groupby
 import numpy as np
 
 from cocon.data.observed import encoder_input
+from cocon.errors import ConfigError
 from cocon.features.steps.components import Projection, StepFeatures
 from cocon.registry.encoders import TCN_STEPS
+from cocon.registry.views import SWAY
 from cocon.shards.ranges import chunk_of
 from cocon.shards.signals import SignalShard
+from cocon.signals.measures import Measures
 from cocon.signals.sampling import Parts
+from cocon.signals.sway import sway
 from cocon.video import Span
 
 #: The weights of the static, dynamic and particular measures. Places should count where the labels select
@@ -21,6 +25,30 @@ _WEIGHTS = 1, 1, 0.2
 
 Layers = Sequence[np.ndarray]
 """An encoder, see :meth:`cocon.models.tcn.Tcn.arrays`; none for the view of the measures themselves."""
+
+
+def features_of_view(
+    view: str, measures: Measures, parts: Parts, steps_N: np.ndarray, layers: Layers
+) -> np.ndarray:
+    """Return the features of any view of a source, float32 (N, D); see :func:`observed_features`.
+
+    Args:
+        view: its name, as ``imu.static`` or ``imu.sway``.
+        measures: how the source is measured.
+        parts: the measures of the whole recording.
+        steps_N: the numbers of consecutive time steps.
+        layers: the weights of the view's encoder, if it has one.
+
+    Raises:
+        ConfigError: the view is the sway of keypoints.
+    """
+    if not view.endswith(SWAY):
+        return observed_features(view, parts, steps_N, layers)
+    if measures.layout.dimensions > 1:
+        raise ConfigError(
+            f"{view} needs a sensor, and these files have keypoints", "remove it from extra_views"
+        )
+    return sway(measures, parts.static, steps_N)
 
 
 def observed_features(view: str, parts: Parts, steps_N: np.ndarray, layers: Layers) -> np.ndarray:
@@ -75,12 +103,14 @@ def stored_features(
             _, start, end = chunk_of(chunk)
             times[chunk] = times_of_steps(Span(start, max(start, min(end, recording_end))), step)
             steps_T = np.rint(times[chunk][:-1] / step).astype(int)
-            features[chunk] = observed_features(view, parts, steps_T, layers).astype(np.float16)
+            features[chunk] = features_of_view(view, shard.measures, parts, steps_T, layers).astype(
+                np.float16
+            )
 
     def of_chunk(chunk: str) -> np.ndarray:
         return features[chunk].astype(np.float32)
 
-    if layers:
+    if layers or view.endswith(SWAY):
         return replace(
             StepFeatures.compute(times, of_chunk, fit_on, standardise=False, may_lack=True), step=step
         )

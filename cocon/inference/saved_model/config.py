@@ -22,7 +22,7 @@ SIMILARITY = "similarity.npz"
 FAST_CLASSIFIER = "classifier_fast.npz"
 FORMAT: Final = "cocon-model"
 #: The format version of models of recordings, which earlier releases would misread; others still have 1
-VERSION = 4
+VERSION = 5
 COPY_AGAIN = "copy the whole folder again, or delete it and run `cocon run` in its project"
 FOLDER = FolderFormat(
     NAME, FORMAT, VERSION, "a", "model", "`cocon run VIDEOS` writes one to results/<name>/model", COPY_AGAIN

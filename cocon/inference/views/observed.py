@@ -6,7 +6,7 @@ from typing import NamedTuple, Self
 import numpy as np
 
 from cocon.features.steps.components import Projection
-from cocon.features.steps.observed import Layers, observed_features
+from cocon.features.steps.observed import Layers, features_of_view
 from cocon.registry.views import shards_of
 from cocon.signals.clock import SignalFile
 from cocon.signals.measures import Measures
@@ -79,7 +79,7 @@ class MeasuredRecording:
                 measures, encoders = self._models[name]
                 steps_T = np.rint(times_T / measures.step).astype(int)
                 components[view] = projection(
-                    observed_features(view, self._parts[name], steps_T, encoders.get(view, ()))
+                    features_of_view(view, measures, self._parts[name], steps_T, encoders.get(view, ()))
                 )
             elif name in self._models:
                 components[view] = np.full((len(times_T), projection.axes_DK.shape[1]), np.nan, np.float16)

@@ -16,6 +16,7 @@ changed:
     pretraining.stage2.global_batch_size: null
     pretraining.loss.recordings_per_batch: 4
     pretraining.loss.measures: 3.0
+    pretraining.augmentation.dropped_measures: 0.0
   large:
     pretraining.stage1.global_batch_size: null
     pretraining.stage2.global_batch_size: null
