@@ -74,7 +74,7 @@ OF_FITTING: dict[str, tuple[Any, dict[str, Any]]] = {
         {"readers_of": lambda views: [reader for reader in readers_of(views) if reader.prior == 1]},
     ),
     "invariant": (fit, {"invariant_views": lambda _: []}),
-    "pooling": (constants, {"POOLED": 1, "POOLED_ALONE": 1}),
+    "pooling": (constants, {"POOLED": 1, "POOLED_LONG": 1, "POOLED_ALONE": 1}),
     "stacking": (constants, {"PRIOR_EVENTS": 1e9}),
     "centring": (constants, {"CENTRED": 0}),
     "k-means": (ridge, {"_centres": lambda _x, _weights, first_MD: first_MD}),

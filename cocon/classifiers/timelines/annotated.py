@@ -7,7 +7,7 @@ time in it. Time that nobody has annotated is called unknown; it is neither lear
 from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import NamedTuple, Self
 
@@ -50,6 +50,7 @@ class Annotated:
         points: for each class, whether most of its events are points without a duration.
         held_out: what a fold consists of: ``groups``, ``recordings`` or ``stretches``.
         step: seconds between the time steps of the tracks.
+        reserved_R2: unknown time that is tested on, and so must not be learned from even without labels.
     """
 
     classes: tuple[str, ...]
@@ -60,6 +61,7 @@ class Annotated:
     points: tuple[bool, ...]
     held_out: str
     step: float
+    reserved_R2: np.ndarray = field(default_factory=lambda: np.zeros((0, 2)))
 
     @classmethod
     def of(
@@ -142,7 +144,11 @@ class Annotated:
         for stretch in others:
             for start, end in gaps(excluded, Span(stretch.start, stretch.end), STEP):
                 remaining.append(stretch._replace(start=start, end=end))
-        return self.part(remaining)
+        return self.part(remaining).reserving(np.array(excluded))
+
+    def reserving(self, spans_S2: np.ndarray) -> Self:
+        """Return a copy that also reserves these spans of the common clock for a test."""
+        return replace(self, reserved_R2=merged(np.concatenate([self.reserved_R2, spans_S2])))
 
     @property
     def folds(self) -> int:
@@ -163,7 +169,7 @@ class Annotated:
     def has_excerpts(self) -> bool:
         """Whether the annotated time is mostly short excerpts of long recordings."""
         seconds_K = np.diff(self.known_K2)
-        recorded_seconds = sum(track.end - track.times_T[0] for track in self.tracks)
+        recorded_seconds = sum(track.end - track.times_T[0] for track in self.watched)
         return bool(np.median(seconds_K) < _EXCERPT_SECONDS and 2 * seconds_K.sum() < recorded_seconds)
 
     @property

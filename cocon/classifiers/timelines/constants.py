@@ -13,8 +13,12 @@ GAMMA = 0.4
 #: Ridge penalty, for sample weights of mean 1. With 3, UR Fall loses 9 points; with 0.1, point events are
 #: detected twice.
 PENALTY = 0.5
-#: Time steps averaged into one for the regression with the longest context, which tells lying from sleeping.
+#: Time steps averaged into one for the regression with a long context, which tells lying from sleeping.
 POOLED = 4
+#: The same for a further one, which is fitted if the median event of a class lasts over LONG_EVENT time
+#: steps. It gains a point on FIR, and would only blur short events.
+POOLED_LONG = 12
+LONG_EVENT = 60
 #: Time steps averaged into one for the regressions on single views. Four lose 0.5 on thirds of Suturing.
 POOLED_ALONE = 2
 #: Nyström landmarks of all regressions but the first. Half as many lose 2 points on FIR.
@@ -31,6 +35,17 @@ ONE_SOURCE = 0.2
 #: time steps, usually two minutes. One or five minutes do as well, and a model that was trained on recordings
 #: of seconds still works on long ones.
 CENTRED = 601
+
+# ---- Self-training around marked excerpts.
+#: It is done while fewer time steps are marked, usually 20 minutes.
+FEW_MARKED_STEPS = 6000
+#: At most about this many time steps get predicted events. A third as many lose 1.5 points on the rats.
+SELF_TRAINED_STEPS = 72_000
+#: How often they are predicted and learned from. The second round gains a point on the rats.
+SELF_TRAINING_ROUNDS = 2
+#: There is none if the mean event of a class lasts fewer seconds. Each round blurs boundaries a little, and a
+#: single one loses 9 points on visits of half a second.
+BRIEF_SECONDS = 1.0
 
 # ---- Decoding.
 #: The score that a class needs to beat the background. With 0.3, the sets lose 2 to 9 points.

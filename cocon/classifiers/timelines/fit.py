@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import NamedTuple
 
 import numpy as np
@@ -13,14 +14,15 @@ from cocon.classifiers.timelines.decoding import Decoding
 from cocon.classifiers.timelines.measures import SELECTED, Reduction, reduced
 from cocon.classifiers.timelines.peak_threshold import with_best_threshold
 from cocon.classifiers.timelines.ridge import Kernel, Regression
+from cocon.classifiers.timelines.self_training import gains_from_surroundings, self_trained
 from cocon.classifiers.timelines.stacking import stacked
-from cocon.classifiers.timelines.targets import Sample, sample_of
+from cocon.classifiers.timelines.targets import Sample, pooled_sample, sample_of
 from cocon.classifiers.timelines.tuning import decoding_of
 from cocon.errors import DatasetError
 from cocon.features.steps.components import COMPONENTS, Projection
 from cocon.features.steps.sources import by_source
 from cocon.features.steps.tracks import context
-from cocon.registry.views import MOTION, SILHOUETTE, SKELETON, SPARSE_SILHOUETTE
+from cocon.registry.views import MOTION, SILHOUETTE, SKELETON, SPARSE_SILHOUETTE, SWAY
 
 Projections = Mapping[str, Projection]
 
@@ -32,17 +34,21 @@ class Effort(NamedTuple):
         steps: the maximum number of time steps that a regression is fitted on.
         landmarks: the maximum number of Nyström landmarks; see also ``constants.FURTHER_LANDMARKS``.
         components: principal components per view. A regression on invariant views alone reads all of them.
+        self_trains: whether the unknown time around marked excerpts is learned from too.
     """
 
     steps: int
     landmarks: int
     components: int
+    self_trains: bool = False
 
 
-#: The limits for a saved model.
-FULL = Effort(steps=10_000, landmarks=1536, components=24)
+#: The limits for a saved model. Twice the landmarks gain nothing on Suturing, FIR, UR Fall or the mice.
+FULL = Effort(steps=10_000, landmarks=768, components=24, self_trains=True)
 #: The limits for a probe, which compares features within a second, and for the fast classifier.
 PROBE = Effort(steps=4000, landmarks=256, components=16)
+#: The limits of each fit in self-training. Excerpts are too few to need more.
+_SELF_TRAINED = Effort(steps=6000, landmarks=256, components=24)
 
 
 def fit(data: Annotated, projections: Projections, effort: Effort) -> StepClassifier:
@@ -56,6 +62,13 @@ def fit(data: Annotated, projections: Projections, effort: Effort) -> StepClassi
     Raises:
         DatasetError: no annotated time step has all views of a source.
     """
+    if not (effort.self_trains and gains_from_surroundings(data)):
+        return _fit_classifier(data, projections, effort)
+    return self_trained(data, partial(_fit_classifier, projections=projections, effort=_SELF_TRAINED))
+
+
+def _fit_classifier(data: Annotated, projections: Projections, effort: Effort) -> StepClassifier:
+    """Fit the decoding, the reductions and the ensembles."""
     decoding = decoding_of(data)
     reductions = dict(_fit_reductions(data, projections, effort))
     sources = by_source(view for view in data.watched[0].components if view != SPARSE_SILHOUETTE)
@@ -105,7 +118,9 @@ def readers_of(views: Sequence[str]) -> list[Reader]:
 
 def invariant_views(views: Sequence[str]) -> list[str]:
     """Return the views that depend on neither place nor direction, and so mean the same in every room."""
-    return [view for view in views if view in (MOTION, SILHOUETTE, SKELETON) or view.endswith(SELECTED)]
+    return [
+        view for view in views if view in (MOTION, SILHOUETTE, SKELETON) or view.endswith((SELECTED, SWAY))
+    ]
 
 
 def _fit_reductions(
@@ -153,6 +168,8 @@ def _fit_ensemble(
     if sample is None:
         return None
     readers = readers_of(views)
+    if _has_long_events(data) and (invariant := invariant_views(views)):
+        readers.append(Reader(invariant, constants.POOLED_LONG, 1))
     further_landmarks = min(effort.landmarks, constants.FURTHER_LANDMARKS)
     fitted = [
         _fit_head(sample, reader, effort.components, further_landmarks if number else effort.landmarks)
@@ -170,6 +187,12 @@ def _fit_ensemble(
     return _Ensemble(heads, sample, np.einsum("hnc,hc->nc", held_out_HNC, shares_HC))
 
 
+def _has_long_events(data: Annotated) -> bool:
+    """Return whether the typical event of any class outlasts most contexts."""
+    seconds = constants.LONG_EVENT * data.step
+    return any(np.median(np.diff(events_E2)) > seconds for events_E2 in data.events if len(events_E2))
+
+
 def _fit_head(sample: Sample, reader: Reader, components: int, landmarks: int) -> tuple[Head, np.ndarray]:
     """Fit one regression, and return it with its cross-validated class scores of the sample, (N, C)."""
     views, pooled, _ = reader
@@ -178,13 +201,17 @@ def _fit_head(sample: Sample, reader: Reader, components: int, landmarks: int) -
     else:
         odd_window = (constants.CENTRED // pooled) | 1 if constants.CENTRED else 0
         inputs = Inputs(components, pooled, centred=odd_window)
+    merged, row_N = pooled_sample(sample, pooled)
     parts: dict[str, list[np.ndarray]] = {view: [] for view in views}
-    for track, rows in sample.rows:
+    for track, rows in merged.rows:
         for view, z_TK in inputs.of(track, views).with_centred(inputs.centred).components.items():
-            parts[view].append(context(z_TK, rows // inputs.pooled))
+            parts[view].append(context(z_TK, rows // pooled))
     contexts = {view: np.concatenate(parts.pop(view)) for view in views}
-    kernel = Kernel.fit(contexts, sample.weights_N, landmarks)
-    targets_NO = np.hstack([sample.targets_NC, sample.boundaries_NB])
+    kernel = Kernel.fit(contexts, merged.weights_N, landmarks)
+    targets_RO = np.hstack([merged.targets_NC, merged.boundaries_NB])
+    steps_per_row = len(row_N) / len(targets_RO)
+    regression, p_RO = Regression.fit(
+        kernel, kernel(contexts), targets_RO, merged.weights_N, merged.folds_N, steps_per_row
+    )
     class_count = sample.targets_NC.shape[1]
-    regression, p_NO = Regression.fit(kernel, kernel(contexts), targets_NO, sample.weights_N, sample.folds_N)
-    return Head(inputs, kernel, regression, np.ones(class_count, np.float32)), p_NO[:, :class_count]
+    return Head(inputs, kernel, regression, np.ones(class_count, np.float32)), p_RO[row_N, :class_count]

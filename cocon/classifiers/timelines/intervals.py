@@ -16,6 +16,11 @@ def merged(intervals_E2: np.ndarray, gap: float = 1e-6) -> np.ndarray:
     return np.stack([starts_E[first_E], ends_E[np.roll(first_E, -1)]], axis=1)
 
 
+def complement(intervals_E2: np.ndarray) -> np.ndarray:
+    """Return all time outside the set, from minus to plus infinity, (E + 1, 2)."""
+    return np.asarray(np.r_[-np.inf, intervals_E2.ravel(), np.inf].reshape(-1, 2))
+
+
 def holding(intervals_E2: np.ndarray, times_T: np.ndarray) -> np.ndarray:
     """Return the index of the interval that contains each time, (T,), or -1 if none does."""
     before_T = np.searchsorted(intervals_E2[:, 0], times_T, "right") - 1

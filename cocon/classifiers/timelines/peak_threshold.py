@@ -7,14 +7,12 @@ between data sets and between classes.
 import numpy as np
 
 from cocon.classifiers.timelines import constants
-from cocon.classifiers.timelines.peaks import Peaks
+from cocon.classifiers.timelines.peaks import NEAR_SECONDS, Peaks
 
 #: The thresholds that are compared.
 _CANDIDATES = np.linspace(0.1, 0.6, 51)
 #: A peak within about this score of a threshold counts in part, so that no single peak decides.
 _SOFTNESS = 0.02
-#: A peak within this many seconds of an event has found it.
-_NEAR_SECONDS = 0.5
 #: The time steps that a peak usually spans. A sample shows the peak if it has any of them.
 _PEAK_STEPS = 3
 
@@ -63,6 +61,6 @@ def _peak_rows(times_N: np.ndarray, scores_N: np.ndarray, apart: float) -> np.nd
 def _finds_event(times_P: np.ndarray, events_E: np.ndarray) -> np.ndarray:
     """Return whether each peak is the first in the array to be near its nearest event, bool (P,)."""
     nearest_P = np.searchsorted((events_E[1:] + events_E[:-1]) / 2, times_P)
-    near = np.flatnonzero(np.abs(events_E[nearest_P] - times_P) <= _NEAR_SECONDS)
+    near = np.flatnonzero(np.abs(events_E[nearest_P] - times_P) <= NEAR_SECONDS)
     _, first = np.unique(nearest_P[near], return_index=True)
     return np.isin(np.arange(len(times_P)), near[first])

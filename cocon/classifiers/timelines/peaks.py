@@ -5,6 +5,9 @@ from pydantic import Field
 
 from cocon.classifiers.timelines.files import Record
 
+#: A predicted point has found an event if it is off by at most so many seconds.
+NEAR_SECONDS = 0.5
+
 
 class Peaks(Record):
     """The peak detector of one class of point events."""

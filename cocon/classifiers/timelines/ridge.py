@@ -17,6 +17,11 @@ import numpy as np
 from cocon.classifiers.timelines import constants
 from cocon.features.steps.tracks import WINDOWS, Windows
 
+#: The landmarks are placed by a quarter of the columns, but by at least so many.
+_MIN_COLUMNS = 64
+#: Variances are estimated from about this many time steps.
+_STEPS_FOR_VARIANCE = 2000
+
 
 @dataclass(frozen=True)
 class Kernel:
@@ -43,7 +48,8 @@ class Kernel:
             weights_N: the sample weights.
             landmarks: the maximum number of landmarks.
         """
-        deviations = {view: np.sqrt(x_NPK.var(0).sum(1)) for view, x_NPK in contexts.items()}
+        stride = 1 + len(weights_N) // _STEPS_FOR_VARIANCE
+        deviations = {view: np.sqrt(x_NPK[::stride].var(0).sum(1)) for view, x_NPK in contexts.items()}
         weight = sum(map(len, deviations.values())) ** -0.5
         scales = {view: (weight / d_P.clip(0.01)).astype(np.float32) for view, d_P in deviations.items()}
         x_ND = _scaled(contexts, scales)
@@ -74,8 +80,12 @@ def _centres(x_ND: np.ndarray, weights_N: np.ndarray, initial_MD: np.ndarray) ->
     """Return the centres after one step of weighted k-means, without those of empty clusters."""
     from scipy import sparse  # not at the top: a model that predicts needs no scipy
 
-    closeness_NM = x_ND @ initial_MD.T
-    closeness_NM -= np.einsum("md,md->m", initial_MD, initial_MD) / 2
+    # Principal components differ widely in variance, so a few columns nearly decide which centre is nearest.
+    count = max(_MIN_COLUMNS, x_ND.shape[1] // 4)
+    columns_S = np.sort(np.argsort(-initial_MD.var(0))[:count])
+    initial_MS = initial_MD.take(columns_S, axis=1)
+    closeness_NM = x_ND.take(columns_S, axis=1) @ initial_MS.T
+    closeness_NM -= np.einsum("ms,ms->m", initial_MS, initial_MS) / 2
     nearest_N = closeness_NM.argmax(1)
     _, centre_N = np.unique(nearest_N, return_inverse=True)
     shares_N = (weights_N / np.bincount(centre_N, weights_N)[centre_N]).astype(np.float32)
@@ -106,6 +116,7 @@ class Regression(NamedTuple):
         targets_NC: np.ndarray,
         weights_N: np.ndarray,
         folds_N: np.ndarray,
+        steps_per_row: float = 1.0,
     ) -> tuple[Self, np.ndarray]:
         """Fit a weighted ridge regression whose bias is the weighted mean of the targets.
 
@@ -115,6 +126,7 @@ class Regression(NamedTuple):
             targets_NC: the wanted scores.
             weights_N: the sample weights.
             folds_N: the cross-validation fold of each time step.
+            steps_per_row: how many time steps a row stands for on average, if equal ones were merged.
 
         Returns:
             The regression, and the scores of each fold by a regression on the others, (N, C). These cost
@@ -126,9 +138,10 @@ class Regression(NamedTuple):
         # In these coordinates the penalty is the identity, and float32 is exact enough.
         root_MM = linalg.cholesky((kernel.of_rows(kernel.landmarks_MD) + 1e-3 * identity_MM).astype(float))
         root_MM = root_MM.astype(np.float32)
-        sqrt_weights_N1 = np.sqrt(weights_N[:, None] / weights_N.mean(), dtype=np.float32)
+        sqrt_weights_N1 = np.sqrt(steps_per_row * weights_N[:, None] / weights_N.mean(), dtype=np.float32)
         bias_C = np.average(targets_NC, 0, weights_N).astype(np.float32)
-        x_NM = linalg.solve_triangular(root_MM, (sqrt_weights_N1 * k_NM).T, "T", overwrite_b=True).T
+        weighted_MN = (sqrt_weights_N1 * k_NM).T
+        x_NM = linalg.solve_triangular(root_MM, weighted_MN, "T", overwrite_b=True, check_finite=False).T
         y_NC = sqrt_weights_N1 * (targets_NC - bias_C)
 
         fold_masks = [folds_N == fold for fold in np.unique(folds_N)]
@@ -141,7 +154,8 @@ class Regression(NamedTuple):
             """Solve the sum of the normal equations of some folds, which may be none."""
             left_MM = sum((left for left, _ in fold_equations), constants.PENALTY * identity_MM)
             right_MC = sum((right for _, right in fold_equations), np.zeros_like(equations[0][1]))
-            return np.asarray(linalg.cho_solve(linalg.cho_factor(left_MM.T), right_MC))
+            factor = linalg.cho_factor(left_MM.T, overwrite_a=True, check_finite=False)
+            return np.asarray(linalg.cho_solve(factor, right_MC, check_finite=False))
 
         p_NC = np.empty_like(y_NC)
         for fold, in_fold_N in enumerate(fold_masks):

@@ -80,6 +80,33 @@ def sample_of(data: Annotated, views: Sequence[str], size: int) -> Sample | None
     )
 
 
+def pooled_sample(sample: Sample, pooled: int) -> tuple[Sample, np.ndarray]:
+    """Merge the steps that have equal features once every ``pooled`` steps are averaged into one.
+
+    A regression on their mean target and total weight has the same solution, and takes less time.
+
+    Returns:
+        The sample of the first of such steps, and the row in it of each step of ``sample``, (N,).
+    """
+    track_ends = np.cumsum([len(rows) for _, rows in sample.rows])
+    is_first_N = np.concatenate([np.diff(rows // pooled, prepend=-1) > 0 for _, rows in sample.rows])
+    is_first_N[1:] |= np.diff(sample.folds_N) != 0
+    first_R = np.flatnonzero(is_first_N)
+    row_N = np.cumsum(is_first_N) - 1
+    weights_R = np.add.reduceat(sample.weights_N, first_R)
+    shares_N1 = (sample.weights_N / weights_R[row_N])[:, None].astype(np.float32)
+    by_track = zip(sample.rows, np.split(is_first_N, track_ends[:-1]), strict=True)
+    merged_sample = sample._replace(
+        rows=[(track, rows[is_first]) for (track, rows), is_first in by_track],
+        targets_NC=np.add.reduceat(shares_N1 * sample.targets_NC, first_R),
+        boundaries_NB=np.add.reduceat(shares_N1 * sample.boundaries_NB, first_R),
+        weights_N=weights_R,
+        folds_N=sample.folds_N[first_R],
+        inclusion_N=sample.inclusion_N[first_R],
+    )
+    return merged_sample, row_N
+
+
 def targets_of(data: Annotated, times_N: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
     """Return the targets of time steps, (N, C), and their sample weights, (N,).
 

@@ -13,7 +13,7 @@ from cocon.classifiers.timelines import constants
 from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.decoding import Decoding
 from cocon.classifiers.timelines.exclusive import ExclusiveClasses
-from cocon.classifiers.timelines.intervals import holding, merged, spacing, within
+from cocon.classifiers.timelines.intervals import complement, holding, merged, spacing, within
 from cocon.classifiers.timelines.overlaps import exclusive_sets
 from cocon.classifiers.timelines.peaks import Peaks
 from cocon.classifiers.timelines.stillness import ACTIVE, EMPTY, STILL, UNVISITED, Stillness
@@ -24,8 +24,11 @@ from cocon.registry.views import view_named
 _NO_BACKGROUND = 0.02
 #: Two runs count as a transition if fewer seconds than this lie between them.
 _FOLLOWS = 3.0
-#: Two peaks that are more seconds apart are two events, however rare their class is.
+#: Two peaks that are more seconds apart are two events. The second limit holds for a class with so many
+#: events that their spacing is known.
 _ONE_POINT = 0.5
+_ONE_FREQUENT_POINT = 1.0
+_FREQUENT = 50
 #: An unlimited duration in seconds, because JSON has no infinity.
 _FOR_EVER = 1e9
 
@@ -36,7 +39,8 @@ def decoding_of(data: Annotated) -> Decoding:
     peaks = {}
     for number, events_E2 in enumerate(data.events):
         if data.points[number]:
-            apart = min(_ONE_POINT, constants.APART * spacing(events_E2))
+            limit = _ONE_FREQUENT_POINT if len(events_E2) >= _FREQUENT else _ONE_POINT
+            apart = min(limit, constants.APART * spacing(events_E2))
             peaks[number] = Peaks(threshold=constants.PEAK, apart=apart)
         else:
             lasting_events[number] = events_E2
@@ -49,8 +53,7 @@ def decoding_of(data: Annotated) -> Decoding:
 def _exclusive(data: Annotated, classes: Sequence[int]) -> ExclusiveClasses:
     """Learn the decoder of one set of mutually exclusive classes."""
     events = [data.events[number] for number in classes]
-    between_G2 = np.r_[-np.inf, merged(np.concatenate(events)).ravel(), np.inf].reshape(-1, 2)
-    pauses_P2 = within(between_G2, data.known_K2)
+    pauses_P2 = within(complement(merged(np.concatenate(events))), data.known_K2)
     runs_by_state = [pauses_P2[np.diff(pauses_P2)[:, 0] > 1.25 * data.step], *events]
     runs_R2 = np.concatenate(runs_by_state)
     states_R = np.repeat(np.arange(len(runs_by_state)), [*map(len, runs_by_state)])

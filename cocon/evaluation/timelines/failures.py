@@ -8,7 +8,8 @@ import numpy as np
 from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.files import Record
 from cocon.classifiers.timelines.intervals import covered, merged, nearest
-from cocon.evaluation.timelines.matching import NEAR_SECONDS, in_annotated_time, untouched
+from cocon.classifiers.timelines.peaks import NEAR_SECONDS
+from cocon.evaluation.timelines.matching import in_annotated_time, untouched
 from cocon.evaluation.timelines.metrics import ClassFigures, Figures, FrameSeconds
 from cocon.text.words import counted
 

@@ -21,6 +21,9 @@ from cocon.registry.protocols import STEP
 from cocon.registry.views import SPARSE_SILHOUETTE
 from cocon.video import Span
 
+#: Seconds to either side of a test row that share its context.
+_GAP = WINDOWS.reach * STEP
+
 
 class HeldOut(NamedTuple):
     """A table of events, divided into the time to learn from and the time to measure on.
@@ -58,6 +61,8 @@ class HeldOut(NamedTuple):
             if classes_in(apart):
                 training_rows = apart
         training = tested = Annotated.of(training_rows, tracks, classes, step=step)
+        if shared:
+            training = _reserving(training, test_rows)
         if has_test:
             tested = Annotated.of(test_rows, tracks, classes, folds=False, step=step)
             points = tuple(
@@ -88,12 +93,21 @@ class HeldOut(NamedTuple):
         return cross_validate(self.training, self.projections, effort)
 
 
+def _reserving(training: Annotated, tested: Sequence[Event]) -> Annotated:
+    """Return the training data with the test rows of its recordings, and their context, reserved."""
+    spans = [
+        training.offsets[row.recording] + np.array([row.start - _GAP, row.end + _GAP])
+        for row in tested
+        if row.recording in training.offsets
+    ]
+    return training.reserving(np.reshape(spans, (-1, 2)))
+
+
 def _apart_from(rows: Sequence[Event], tested: Sequence[Event]) -> list[Event]:
     """Return the rows without the time that the classifier's context shares with a test row."""
-    gap = WINDOWS.reach * STEP
     near = defaultdict(list)
     for row in tested:
-        near[row.recording].append(Span(row.start - gap, row.end + gap))
+        near[row.recording].append(Span(row.start - _GAP, row.end + _GAP))
     kept = []
     for row in rows:
         touched = [span for span in near[row.recording] if span.start < row.end and row.start < span.end]

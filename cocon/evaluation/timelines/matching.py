@@ -3,12 +3,11 @@
 import numpy as np
 
 from cocon.classifiers.timelines.intervals import best_overlaps, covered, holding, merged, within
+from cocon.classifiers.timelines.peaks import NEAR_SECONDS
 
 #: intersections over union at which a found event is a true one; the last counts where none is named
 OVERLAPS = (0.1, 0.25, 0.5)
-#: A found point may be off by so many seconds.
-NEAR_SECONDS = 0.5
-#: For the stricter figures, it may be off by so many frames.
+#: For the stricter figures, a found point may be off by so many frames.
 NEAR_FRAMES = 2
 #: Longer unknown time divides two excerpts, and an event that spans both counts in each, s.
 _BETWEEN_EXCERPTS = 15.0

@@ -7,9 +7,9 @@ import numpy as np
 from cocon.classifiers.timelines.annotated import APART, Annotated
 from cocon.classifiers.timelines.files import Record
 from cocon.classifiers.timelines.intervals import holding, merged, nearest
+from cocon.classifiers.timelines.peaks import NEAR_SECONDS
 from cocon.evaluation.timelines.matching import (
     NEAR_FRAMES,
-    NEAR_SECONDS,
     OVERLAPS,
     in_annotated_time,
     matched_events,

@@ -5,7 +5,8 @@ import textwrap
 from collections.abc import Mapping
 from itertools import starmap
 
-from cocon.evaluation.timelines.matching import NEAR_FRAMES, NEAR_SECONDS, OVERLAPS
+from cocon.classifiers.timelines.peaks import NEAR_SECONDS
+from cocon.evaluation.timelines.matching import NEAR_FRAMES, OVERLAPS
 from cocon.evaluation.timelines.metrics import Figures
 from cocon.evaluation.timelines.result import Agreement, Evaluation, Source
 from cocon.text.terminal import aligned, duration, printable

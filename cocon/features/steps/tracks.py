@@ -4,6 +4,7 @@ A track is an uninterrupted run of time steps. Axes: T time steps, K principal c
 """
 
 from collections.abc import Iterable, Mapping, Sequence
+from functools import cache
 from itertools import chain, pairwise
 from typing import NamedTuple, Self
 
@@ -16,6 +17,8 @@ from cocon.registry.views import shards_of
 
 #: Time steps are processed in batches of this size, so that memory does not grow with the recording.
 _BATCH = 4096
+#: The surroundings of this many time steps fit into a processor's cache.
+_CONTEXT_BATCH = 96
 #: A gap between two frames interrupts a track if it exceeds both these seconds and this many usual gaps.
 _GAP_SECONDS = 3.0
 _GAP_FRAMES = 5
@@ -144,10 +147,14 @@ class Track(NamedTuple):
             return self
         first_N = np.arange(0, len(self.times_T), steps)
         counts_N = np.diff(first_N, append=len(self.times_T))
-        components = {
-            view: (np.add.reduceat(z_TK, first_N, dtype=np.float32) / counts_N[:, None]).astype(np.float16)
-            for view, z_TK in self.components.items()
-        }
+        components = {}
+        for view, z_TK in self.components.items():
+            means_NK = z_TK[::steps].astype(np.float32)
+            for offset in range(1, steps):  # many times faster than np.add.reduceat
+                z_MK = z_TK[offset::steps]
+                means_NK[: len(z_MK)] += z_MK
+            means_NK /= counts_N[:, None].astype(np.float32)
+            components[view] = means_NK
         return Track(np.add.reduceat(self.times_T, first_N) / counts_N, self.end, components)
 
     def with_centred(self, steps: int) -> Self:
@@ -161,11 +168,13 @@ class Track(NamedTuple):
         rows_T = np.arange(len(self.times_T))
         first_T = (rows_T - steps // 2).clip(0)
         stop_T = (rows_T + steps // 2 + 1).clip(None, len(rows_T))
+        counts_T1 = (stop_T - first_T)[:, None].astype(np.float32)
         components = {}
         for view, z_TK in self.components.items():
+            z_TK = z_TK.astype(np.float32, copy=False)
             sums_LK = _running_sums(z_TK)
-            means_TK = (sums_LK[stop_T] - sums_LK[first_T]) / (stop_T - first_T)[:, None]
-            components[view] = np.hstack([z_TK, z_TK - means_TK], dtype=np.float16)
+            totals_TK = (sums_LK.take(stop_T, axis=0) - sums_LK.take(first_T, axis=0)).astype(np.float32)
+            components[view] = np.hstack([z_TK, z_TK - totals_TK / counts_T1])
         return self._replace(components=components)
 
 
@@ -228,24 +237,34 @@ def context(z_TK: np.ndarray, rows: np.ndarray, windows: Windows = WINDOWS) -> n
         rows: the indices of the B steps, ascending.
         windows: the lengths of the P windows.
     """
-    if rows[-1] - rows[0] >= _BATCH:
-        return np.concatenate([context(z_TK, half, windows) for half in np.array_split(rows, 2)])
-    begin = rows[0] - windows.reach
-    stop = rows[-1] + windows.reach + 1
-    z_LK = z_TK[np.arange(begin, stop).clip(0, len(z_TK) - 1)].astype(float)
-    sums_LK = _running_sums(z_LK)
-    squares_LK = _running_sums(z_LK**2)
+    filters_PW = _filters(windows)
+    offsets_W = np.arange(-windows.reach, windows.reach + 1)
+    near_L = np.arange(rows[0] - windows.reach, rows[-1] + windows.reach + 1)
+    z_LK = z_TK.take(near_L, axis=0, mode="clip").astype(np.float32, copy=False)
+    context_BPK = np.empty((len(rows), len(filters_PW), z_TK.shape[1]), np.float32)
+    for first in range(0, len(rows), _CONTEXT_BATCH):
+        batch = slice(first, first + _CONTEXT_BATCH)
+        z_BWK = z_LK.take(rows[batch, None] - near_L[0] + offsets_W, axis=0)
+        np.matmul(filters_PW, z_BWK, out=context_BPK[batch])
+        # The last parts now hold the means of their windows, and are replaced by the deviations from these.
+        for part, length in enumerate(windows.deviations, -len(windows.deviations)):
+            window = slice(windows.reach - length // 2, windows.reach + length // 2 + 1)
+            residuals_BWK = z_BWK[:, window] - context_BPK[batch, part, None]
+            context_BPK[batch, part] = np.sqrt(
+                np.einsum("bwk,bwk->bk", residuals_BWK, residuals_BWK) / length
+            )
+    return context_BPK
 
-    def mean(length: int, shift: int = 0, cumulative_LK: np.ndarray = sums_LK) -> np.ndarray:
-        first_B = rows - begin + shift - length // 2
-        return np.asarray(cumulative_LK.take(first_B + length, 0) - cumulative_LK.take(first_B, 0)) / length
 
-    parts = [mean(length) for length in windows.means]
-    parts += [mean(length, length // 2 + 1) - mean(length, -(length // 2) - 1) for length in windows.changes]
-    parts += [
-        np.sqrt((mean(length, 0, squares_LK) - mean(length) ** 2).clip(0)) for length in windows.deviations
-    ]
-    return np.stack(parts, axis=1, dtype=np.float32)
+@cache
+def _filters(windows: Windows) -> np.ndarray:
+    """Return the weights of the W steps around a step in each part of its context, float32 (P, W)."""
+    offsets_W = np.arange(-windows.reach, windows.reach + 1)
+    distances_W = np.abs(offsets_W)
+    filters = [(distances_W <= length // 2) / length for length in windows.means]
+    filters += [np.sign(offsets_W) * (distances_W <= length) / length for length in windows.changes]
+    filters += [(distances_W <= length // 2) / length for length in windows.deviations]
+    return np.array(filters, np.float32)
 
 
 def _running_sums(z_TK: np.ndarray) -> np.ndarray:

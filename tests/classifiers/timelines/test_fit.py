@@ -8,6 +8,7 @@ from cocon.classifiers.timelines.annotated import Annotated
 from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.fit import Effort, fit
 from cocon.classifiers.timelines.learner import learn
+from cocon.classifiers.timelines.targets import pooled_sample, sample_of
 from cocon.evaluation.timelines.prediction import predict
 from cocon.evaluation.timelines.result import measure
 from cocon.features.steps.components import Projection, StepFeatures
@@ -149,3 +150,39 @@ def test_one_recording_has_folds_of_stretches_with_gaps() -> None:
     assert own.known_K2.tolist() == [[40, 80]]
     assert others.known_K2.tolist() == [[0, 37], [83, 200]]
     assert (others.events[0].tolist(), own.events[0].tolist()) == ([[5, 9]], [[40, 45]])
+
+
+def test_merging_equal_steps_leaves_the_regression_as_it_is(cued: Annotated) -> None:
+    sample = sample_of(cued, ["rgb"], 2000)
+    assert sample
+    merged, row_N = pooled_sample(sample, 4)
+    assert len(merged.weights_N) < len(row_N) / 2
+    contexts = {"rgb": np.random.default_rng(0).normal(size=(len(merged.weights_N), 1, 5)).astype(np.float32)}
+    kernel = ridge.Kernel.fit(contexts, merged.weights_N, 50)
+    k_RM = kernel(contexts)
+    _, p_NC = ridge.Regression.fit(kernel, k_RM[row_N], sample.targets_NC, sample.weights_N, sample.folds_N)
+    _, p_RC = ridge.Regression.fit(
+        kernel, k_RM, merged.targets_NC, merged.weights_N, merged.folds_N, len(row_N) / len(k_RM)
+    )
+    np.testing.assert_allclose(p_RC[row_N], p_NC, atol=1e-3)
+
+
+@pytest.mark.parametrize(("seconds", "apart"), [(40, 0.5), (120, 1.0)])
+def test_points_get_their_threshold_and_spacing_from_the_table(
+    seconds: int, apart: float, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    starts = range(2, seconds, 4)
+    visible = annotated({name: [(at, at + 0.2, "hit") for at in starts] for name in "xyz"}, seconds)
+    data = replace(visible, events=[visible.events[0][:, [0, 0]]], points=(True,))
+    monkeypatch.setattr(constants, "PEAK", 1.0)  # which no score exceeds
+    fitted = fit(data, PROJECTIONS, Effort(600, 150, 16))
+    assert fitted.decoding.peaks[0].apart == apart
+    assert measure(data, predict(data, fitted), 0.2).f1[-1] > 0.95
+
+
+@pytest.mark.parametrize(("seconds", "longest"), [(4, 4), (40, 12)])
+def test_only_long_events_get_the_longest_context(seconds: int, longest: int) -> None:
+    data = annotated({name: [(10, 10 + seconds, "sleep")] for name in "xyz"}, 90)
+    tracks = [track._replace(components={"motion": track.components["rgb"]}) for track in data.tracks]
+    fitted = fit(replace(data, tracks=tracks), {"motion": PROJECTIONS["rgb"]}, Effort(600, 150, 16))
+    assert max(head.inputs.pooled for head in fitted.heads) == longest
