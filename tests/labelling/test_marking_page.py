@@ -1,6 +1,9 @@
 """The page for marking events, in a browser: from keys and drags to the events that a run reads."""
 
+import json
 import shutil
+import subprocess
+import sys
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -8,8 +11,10 @@ from typing import TYPE_CHECKING
 import numpy as np
 import pytest
 
+import cocon
 from benchmarks.video_files import write
 from cocon.annotations import NONE
+from cocon.cli import main
 from cocon.datasets.own.untrimmed.events import Event
 from cocon.datasets.own.untrimmed.listing import annotated_time
 from cocon.labelling.excerpts import Excerpt
@@ -17,6 +22,7 @@ from cocon.labelling.marking_page import write_marking_page
 from cocon.labelling.recordings import Recordings
 from cocon.video import Span
 from tests.labelling.test_page import HOSTILE
+from tests.workflow.test_observed import SETTINGS, write_tracks
 
 if TYPE_CHECKING:
     from playwright.sync_api import Browser, Page
@@ -133,3 +139,49 @@ def test_the_picture_is_the_frame_that_the_clock_names(page: "Page") -> None:
     for key, frame in (("Home", 100), ("ArrowRight", 101), (">", 111), ("ArrowLeft", 110)):
         press(page, key)
         page.wait_for_function(shows, arg=[f"{frame / RATE:.3f} s", 60 + 20 * (frame % 8)])
+
+
+def mark_shaking(page: "Page", starts: Sequence[int]) -> None:
+    """Drag over the 3 s from each of the starts in every excerpt of a page without classes, and accept it."""
+    press(page, "n s h a k e Enter")
+    for excerpt in json.loads(page.inner_text("#data"))["excerpts"]:
+        press(page, "-")
+        edges = excerpt["edges"]
+        for onset in starts:
+            start = max(onset, edges[excerpt["first"]])
+            end = min(onset + 3, edges[excerpt["stop"]])
+            if end - start > 0.3:
+                drag(page, 0, *np.interp([start, end], [edges[0], edges[-1]], [3, 9]))
+        press(page, "Enter")
+
+
+@pytest.mark.usefixtures("warm_python")
+def test_a_whole_round_gives_a_model_and_a_prefilled_page(
+    browser: "Browser", tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("short.yaml").write_text(SETTINGS.replace("[cocon]", "[cmc]"))
+    Path("rec").mkdir()
+    starts = [4, 13, 20, 30, 37]
+    for name in ("rec/a", "rec/b", "rec/c", "new"):
+        write_tracks(f"{name}.csv", starts, seconds=44)
+    # Snakemake cannot run inside the browser driver's event loop.
+    run = [sys.executable, "-m", "cocon", "run", "rec/", "--rate", "20", "--configfile", "short.yaml"]
+    suggest = ["suggest", "results/rec", "-n", "12", "--output", "label.html"]
+
+    subprocess.run(run, check=True)
+    assert main(suggest) == 0
+    with browser.new_page() as page:
+        page.goto((tmp_path / "label.html").as_uri())
+        mark_shaking(page, starts)
+        with page.expect_download() as download:
+            page.locator("#save").click()
+        download.value.save_as(tmp_path / "labels.csv")
+        subprocess.run([*run, "--table", "labels.csv"], check=True)
+        assert main(suggest) == 0
+        page.reload()
+        excerpts = json.loads(page.inner_text("#data"))["excerpts"]
+
+    assert {mark["name"] for excerpt in excerpts for mark in excerpt["marks"]} == {"shake"}
+    timeline = cocon.load("results/rec").timeline("new.csv")
+    assert [event.start for event in timeline if event.label == "shake"] == pytest.approx(starts, abs=0.5)
