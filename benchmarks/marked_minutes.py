@@ -12,13 +12,13 @@ from pathlib import Path
 import numpy as np
 
 from cocon.classifiers.timelines.annotated import Annotated, classes_in
-from cocon.classifiers.timelines.fit import FULL, fit
+from cocon.classifiers.timelines.fit import FULL, Effort, fit
 from cocon.classifiers.timelines.intervals import merged
 from cocon.datasets.manifest import TRAIN
 from cocon.datasets.own.untrimmed.chunks import range_id
 from cocon.datasets.own.untrimmed.events import Event, read_events
 from cocon.evaluation.timelines.prediction import predict
-from cocon.evaluation.timelines.result import measure
+from cocon.evaluation.timelines.result import Figures, measure
 from cocon.features.steps.components import StepFeatures, recordings_in
 from cocon.labelling.excerpts import EXCERPT_SECONDS, ExcerptChooser
 from cocon.labelling.recordings import read_features
@@ -111,10 +111,14 @@ class Simulation:
 
     def f1(self, marked: Sequence[Event]) -> float:
         """Return the F1@0.5 on the tested groups of a model that learns from these rows."""
+        return self.figures(marked, FULL).f1[-1]
+
+    def figures(self, marked: Sequence[Event], effort: Effort) -> Figures:
+        """Return all figures on the tested groups of a classifier that learns from these rows."""
         annotated = Annotated.of(marked, self.tracks, self.tested.classes, step=self.tested.step)
         projections = {view: stored.projection for view, stored in self.features.items()}
-        classifier = fit(annotated, projections, FULL) if classes_in(marked) else None
-        return measure(self.tested, predict(self.tested, classifier), self.tested.step).f1[-1]
+        classifier = fit(annotated, projections, effort) if classes_in(marked) else None
+        return measure(self.tested, predict(self.tested, classifier), self.tested.step)
 
 
 def at_budgets(answers: Iterable[Answer], budgets: Sequence[int]) -> Iterator[list[Event]]:
