@@ -12,6 +12,11 @@ _MAX_COST_RATIO = 0.6
 _MAX_LOSS = 0.1
 
 
+def cheap_views(costs: Mapping[ViewsT, float], delivered: ViewsT) -> list[ViewsT]:
+    """Return the sets of views that are cheap enough; the arguments are those of :func:`fast_views`."""
+    return [views for views, cost in costs.items() if cost <= _MAX_COST_RATIO * costs[delivered]]
+
+
 def fast_views(
     costs: Mapping[ViewsT, float], delivered: ViewsT, score: Callable[[ViewsT], float]
 ) -> ViewsT | None:
@@ -23,9 +28,7 @@ def fast_views(
         score: returns the cross-validated score of a set, from 0 to 1. It is called only for the cheap sets
             and for ``delivered``.
     """
-    scores = {
-        views: score(views) for views, cost in costs.items() if cost <= _MAX_COST_RATIO * costs[delivered]
-    }
+    scores = {views: score(views) for views in cheap_views(costs, delivered)}
     best = max(scores, key=scores.__getitem__, default=None)
     if best is not None and scores[best] >= score(delivered) - _MAX_LOSS:
         return best

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 import numpy as np
 
 from cocon.features.steps.tracks import Track, context
+from cocon.registry.views import SWAY
 
 #: Principal components that are kept of each view, and of the contexts of all views together.
 _VIEW_COMPONENTS = 24
@@ -18,11 +19,14 @@ _GAMMA = 0.4
 def describe_moments(tracks: Sequence[Track], steps: Sequence[np.ndarray]) -> np.ndarray:
     """Return a vector for some rising time steps of each track: float32 (N, D), of total variance 1.
 
-    A vector holds what the classifier sees around that step. All views count the same.
+    A vector holds what the classifier sees around that step. All views count the same, except for a
+    sensor's sway, which would draw the excerpts to the moments of rest.
     """
     views = []
     tracks = [track.filled() for track in tracks]
     for view in tracks[0].components:
+        if view.endswith(SWAY):
+            continue
         at_steps = [track.components[view][rows] for track, rows in zip(tracks, steps, strict=True)]
         axes_DK = _principal_axes(np.concatenate(at_steps), _VIEW_COMPONENTS)
         contexts = [

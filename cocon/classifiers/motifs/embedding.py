@@ -14,7 +14,7 @@ from cocon.classifiers.motifs.pieces import Piece
 from cocon.classifiers.motifs.routine import routine_phase
 from cocon.features.steps.sources import filled, has_views
 from cocon.features.steps.tracks import WINDOWS, context
-from cocon.registry.views import SPARSE_SILHOUETTE
+from cocon.registry.views import SPARSE_SILHOUETTE, SWAY
 
 #: The context of a step is its means over 0.2 to 6 s, at the usual step. The classifier's changes are left
 #: out: they make motifs of transitions, which halves the F1 on HuGaDB.
@@ -88,6 +88,7 @@ def _lagged_covariance(z_NC: np.ndarray, pieces: Sequence[Piece]) -> np.ndarray:
 def _complete_views(pieces: Sequence[Piece]) -> list[str]:
     """Return the views that are rarely absent. The lack of a sensor must not become a motif."""
     views = [view for view in pieces[0].track.components if view != SPARSE_SILHOUETTE]
+    views = [view for view in views if not view.endswith(SWAY)]  # only labels can say that it counts
     steps = dict.fromkeys(views, 0)
     for _, track, rows in pieces:
         for view in views:

@@ -15,8 +15,8 @@ GAMMA = 0.4
 PENALTY = 0.5
 #: Time steps averaged into one for the regression with a long context, which tells lying from sleeping.
 POOLED = 4
-#: The same for a further one, which is fitted if the median event of a class lasts over LONG_EVENT time
-#: steps. It gains a point on FIR, and would only blur short events.
+#: The same for a further one, which is fitted if an event lasts over LONG_EVENT time steps. It gains a
+#: point on FIR, and would only blur short events.
 POOLED_LONG = 12
 LONG_EVENT = 60
 #: Time steps averaged into one for the regressions on single views. Four lose 0.5 on thirds of Suturing.

@@ -168,7 +168,8 @@ def _fit_ensemble(
     if sample is None:
         return None
     readers = readers_of(views)
-    if _has_long_events(data) and (invariant := invariant_views(views)):
+    longest_event = np.diff(np.concatenate(data.events)).max(initial=0)
+    if longest_event > constants.LONG_EVENT * data.step and (invariant := invariant_views(views)):
         readers.append(Reader(invariant, constants.POOLED_LONG, 1))
     further_landmarks = min(effort.landmarks, constants.FURTHER_LANDMARKS)
     fitted = [
@@ -185,12 +186,6 @@ def _fit_ensemble(
         if shares_C.any()
     ]
     return _Ensemble(heads, sample, np.einsum("hnc,hc->nc", held_out_HNC, shares_HC))
-
-
-def _has_long_events(data: Annotated) -> bool:
-    """Return whether the typical event of any class outlasts most contexts."""
-    seconds = constants.LONG_EVENT * data.step
-    return any(np.median(np.diff(events_E2)) > seconds for events_E2 in data.events if len(events_E2))
 
 
 def _fit_head(sample: Sample, reader: Reader, components: int, landmarks: int) -> tuple[Head, np.ndarray]:

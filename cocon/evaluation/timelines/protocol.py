@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
-from functools import cache, cached_property, partial
+from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
@@ -14,7 +14,7 @@ from cocon.classifiers.timelines.classifier import StepClassifier
 from cocon.classifiers.timelines.files import EVALUATION, EVENTS, FAST_EVENTS
 from cocon.classifiers.timelines.fit import FULL, PROBE, Effort
 from cocon.classifiers.timelines.learner import learn
-from cocon.classifiers.view_choice import fast_views
+from cocon.classifiers.view_choice import cheap_views, fast_views
 from cocon.datasets.own.untrimmed.events import Event
 from cocon.evaluation.timelines.failures import failures_of
 from cocon.evaluation.timelines.held_out import HeldOut
@@ -81,13 +81,15 @@ def train(
     costs = _view_sets(list(features), framing)
     training = held_out.training
     tested = held_out.tested
+    cheap_sets = cheap_views(costs, tuple(features))
     # The longest tasks come first, so that the workers end together.
-    tasks: list[Callable[[], Any]] = [
-        partial(full.learn, FULL),
-        partial(_run_probes, full, costs),
-    ]
+    tasks: list[Callable[[], Any]] = [full.probe_with_curve, partial(full.learn, FULL)]
     tasks += [partial(full.test, FULL, fold) for fold in range(tested.folds)]
-    model, (compared, fast, curve), *fold_predictions = _side_by_side(tasks, threads)
+    tasks += [partial(full.probe, views) for views in cheap_sets]
+    (full_probe, curve), model, *results = _side_by_side(tasks, threads)
+    fold_predictions = results[: tested.folds]
+    probes = dict(zip(cheap_sets, results[tested.folds :], strict=True)) | {tuple(features): full_probe}
+    ((compared, fast),) = _side_by_side([partial(_choose_fast, full, costs, probes)], workers=1)
     prediction, *without = (joined(tested, folds) for folds in zip(*fold_predictions, strict=True))
     groups = {row.recording: row.group for row in rows}
     default = full.described(prediction, costs)
@@ -154,10 +156,16 @@ class _Candidate:
         absent = [[], *sources] if len(sources) > 1 else [[]]
         return [predict_without(tested, classifier, views) for views in absent]
 
-    @cached_property
-    def probed(self) -> Prediction:
-        """Return a probe's cross-validation, for the choice of views, the fast classifier and the curve."""
-        return cross_validate(self.held_out.training, self.held_out.projections, PROBE)
+    def probe(self, views: Views) -> Prediction:
+        """Return a probe's cross-validation on some of the views, for the choice of the fast ones."""
+        held_out = self.in_views(views).held_out
+        return cross_validate(held_out.training, held_out.projections, PROBE)
+
+    def probe_with_curve(self) -> tuple[Prediction, tuple[CurvePoint, ...]]:
+        """Return the probe of all views and the learning curve, which ends with it unless there is a test."""
+        probed = self.probe(tuple(self.features))
+        from_all_recordings = self.held_out.predicted(PROBE) if self.held_out.has_test else probed
+        return probed, tuple(learning_curve(self.held_out, from_all_recordings, self.frame))
 
     def described(
         self,
@@ -172,29 +180,26 @@ class _Candidate:
         )
 
 
-def _run_probes(
-    full: _Candidate, costs: Mapping[Views, float]
-) -> tuple[tuple[ViewSet, ...], tuple[StepClassifier, Classifier] | None, tuple[CurvePoint, ...]]:
-    """Return the compared sets of views, the fast classifier with its metrics, and the learning curve."""
+def _choose_fast(
+    full: _Candidate, costs: Mapping[Views, float], probes: Mapping[Views, Prediction]
+) -> tuple[tuple[ViewSet, ...], tuple[StepClassifier, Classifier] | None]:
+    """Return the compared sets of views, and the fast classifier with its metrics if there is one."""
     in_views = cache(full.in_views)
-    has_test = full.held_out.has_test
     compared = []
     fast = None
 
     @cache
     def score(views: Views) -> float:
-        figures = measure(in_views(views).held_out.training, in_views(views).probed, full.frame)
+        figures = measure(in_views(views).held_out.training, probes[views], full.frame)
         frames = figures.frame_map if figures.only_points else figures.frame_accuracy
         compared.append(ViewSet(views=views, cost=costs[views], score=(frames + figures.f1[-1]) / 2))
         return compared[-1].score
 
     if views := fast_views(costs, tuple(full.features), score):
         cheap = in_views(views)
-        prediction = cheap.test(PROBE)[0] if has_test else cheap.probed
+        prediction = cheap.test(PROBE)[0] if full.held_out.has_test else probes[views]
         fast = cheap.learn(PROBE), cheap.described(prediction, costs)
-    from_all_recordings = full.held_out.predicted(PROBE) if has_test else full.probed
-    curve = tuple(learning_curve(full.held_out, from_all_recordings, full.frame))
-    return tuple(sorted(compared, key=lambda each: each.cost)), fast, curve
+    return tuple(sorted(compared, key=lambda each: each.cost)), fast
 
 
 def _side_by_side(tasks: Sequence[Callable[[], Any]], workers: int) -> list[Any]:
