@@ -40,10 +40,11 @@ def self_trained(marked: Annotated, fit: Callable[[Annotated], StepClassifier]) 
     classifier = fit(marked)
     of_marked = classifier.decoding
     assert isinstance(of_marked, Decoding)
+    classifier = replace(classifier, decoding=_calmed(of_marked))
     for _ in range(constants.SELF_TRAINING_ROUNDS):
         extended = with_predicted_surroundings(marked, classifier)
         decoding = _combined_decoding(of_marked, decoding_of(extended))
-        classifier = replace(fit(extended), decoding=decoding)
+        classifier = replace(fit(extended), decoding=_calmed(decoding))
     return classifier
 
 
@@ -91,6 +92,19 @@ def _combined_decoding(of_marked: Decoding, of_predicted: Decoding) -> Decoding:
     refined = {(each.classes, each.has_background): each for each in of_predicted.exclusive}
     exclusive = tuple(refined.get((each.classes, each.has_background), each) for each in of_marked.exclusive)
     return of_marked.model_copy(update={"exclusive": exclusive})
+
+
+def _calmed(decoding: Decoding) -> Decoding:
+    """Limit the weight of the scores to what events that are not brief need.
+
+    That weight follows the shortest events. Here these are remnants at the edges of excerpts, or flicker that
+    the next round would learn.
+    """
+    highest = constants.SHARPER * constants.EVIDENCE / constants.BRIEF_SECONDS
+    exclusive = tuple(
+        each.model_copy(update={"rate": min(each.rate, highest)}) for each in decoding.exclusive
+    )
+    return decoding.model_copy(update={"exclusive": exclusive})
 
 
 def _scores_near_excerpts(data: Annotated, teacher: StepClassifier) -> Iterator[TrackScores]:

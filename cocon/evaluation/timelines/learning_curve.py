@@ -32,7 +32,7 @@ def learning_curve(held_out: HeldOut, of_all: Prediction, frame: FrameSeconds) -
     available = round(np.mean([len(_recordings(training)) for training, _ in pairs] or 0))
     if available < 2:
         return
-    for count in (3**power for power in range(20) if 2 * 3**power <= available):
+    for count in (3**power for power in range(20) if 1.5 * 3**power < available):
         measured = []
         seconds = []
         for draw in range(max(_DRAWS, len(pairs))):

@@ -73,3 +73,10 @@ def test_tested_time_of_the_same_recording_is_not_learned_from(last_split: str) 
 def test_points_and_brief_events_are_not_blurred_by_it(seconds: float, expected: bool) -> None:
     data = annotated({"x": [(start + 9, start + 9 + seconds, "a") for start in range(0, 240, 20)]}, 240)
     assert gains_from_surroundings(data.part(MARKED.stretches)) == expected
+
+
+def test_a_remnant_at_the_edge_of_an_excerpt_does_not_make_the_decoder_nervous() -> None:
+    data = annotated({"x": [(0, 120, "a"), (120, 240, "b")]}, 240)
+    marked = data.part([Stretch(start, start + 4, 0) for start in (20, 116.2, 200)])
+    (plain,), (calmed,) = (fit(marked, PROJECTIONS, effort).decoding.exclusive for effort in (PROBE, FULL))
+    assert calmed.rate <= 4.5 < plain.rate
