@@ -39,9 +39,9 @@ CENTRED = 601
 # ---- Self-training around marked excerpts.
 #: It is done while fewer time steps are marked, usually 20 minutes.
 FEW_MARKED_STEPS = 6000
-#: At most about this many time steps get predicted events. A third as many lose 1.5 points on the rats.
+#: At most about this many time steps get predicted events.
 SELF_TRAINED_STEPS = 72_000
-#: How often they are predicted and learned from. The second round gains a point on the rats.
+#: How often they are predicted and learned from. On Suturing, that gains 5 points.
 SELF_TRAINING_ROUNDS = 2
 #: There is none if the mean event of a class lasts fewer seconds. Each round blurs boundaries a little, and a
 #: single one loses 9 points on visits of half a second.
