@@ -115,9 +115,8 @@ class Measures(BaseModel, frozen=True):
             for z_TC, x_SC, means, deviations in zip(
                 parts, section, self.means, self.deviations, strict=True
             ):
-                z_SC = (x_SC - np.array(means, np.float32)) / (
-                    np.array(deviations, np.float32) + _LEAST_DEVIATION
-                )
+                scales_C = np.array(deviations, np.float32) + _LEAST_DEVIATION
+                z_SC = (x_SC - np.array(means, np.float32)) / scales_C
                 z_SC = np.nan_to_num(z_SC).clip(-_LARGEST, _LARGEST)
                 z_TC[first : first + len(z_SC)] = np.where(absent_S1, np.nan, z_SC)
             first += len(section.dynamic)

@@ -14,7 +14,7 @@ from cocon.classifiers.timelines.decoding import Decoding
 from cocon.classifiers.timelines.measures import SELECTED, Reduction, reduced
 from cocon.classifiers.timelines.peak_threshold import with_best_threshold
 from cocon.classifiers.timelines.ridge import Kernel, Regression
-from cocon.classifiers.timelines.self_training import gains_from_surroundings, self_trained
+from cocon.classifiers.timelines.self_training import self_trained, suits_self_training
 from cocon.classifiers.timelines.stacking import stacked
 from cocon.classifiers.timelines.targets import Sample, pooled_sample, sample_of
 from cocon.classifiers.timelines.tuning import decoding_of
@@ -62,7 +62,7 @@ def fit(data: Annotated, projections: Projections, effort: Effort) -> StepClassi
     Raises:
         DatasetError: no annotated time step has all views of a source.
     """
-    if not (effort.self_trains and gains_from_surroundings(data)):
+    if not (effort.self_trains and suits_self_training(data)):
         return _fit_classifier(data, projections, effort)
     return self_trained(data, partial(_fit_classifier, projections=projections, effort=_SELF_TRAINED))
 

@@ -1,4 +1,4 @@
-"""Labels the surroundings of marked excerpts with a first classifier, so that a second one learns from both.
+"""Self-training: a classifier pseudo-labels the time around marked excerpts, and the next learns from both.
 
 The decoded events are better than the scores of any single view or moment, and they show what excerpts of a
 few seconds cannot: how long events last, and in which order they come.
@@ -24,7 +24,7 @@ _UNSURE_SECONDS = 2.0
 _MIN_BOUNDARIES = 4
 
 
-def gains_from_surroundings(data: Annotated) -> bool:
+def suits_self_training(data: Annotated) -> bool:
     """Return whether the marked time is a few excerpts, and no class is so brief that it would be blurred."""
     marked_steps = float(np.diff(data.known_K2).sum() / data.step)
     return data.has_excerpts and marked_steps < constants.FEW_MARKED_STEPS and not _has_brief_class(data)
@@ -40,15 +40,15 @@ def self_trained(marked: Annotated, fit: Callable[[Annotated], StepClassifier]) 
     classifier = fit(marked)
     of_marked = classifier.decoding
     assert isinstance(of_marked, Decoding)
-    classifier = replace(classifier, decoding=_calmed(of_marked))
+    classifier = replace(classifier, decoding=_with_capped_rate(of_marked))
     for _ in range(constants.SELF_TRAINING_ROUNDS):
-        extended = with_predicted_surroundings(marked, classifier)
+        extended = with_pseudo_labels(marked, classifier)
         decoding = _combined_decoding(of_marked, decoding_of(extended))
-        classifier = replace(fit(extended), decoding=_calmed(decoding))
+        classifier = replace(fit(extended), decoding=_with_capped_rate(decoding))
     return classifier
 
 
-def with_predicted_surroundings(data: Annotated, teacher: StepClassifier) -> Annotated:
+def with_pseudo_labels(data: Annotated, teacher: StepClassifier) -> Annotated:
     """Return the data with the time around its excerpts annotated by a classifier.
 
     The marked time keeps its true events, and time that is reserved for a test stays unknown.
@@ -89,12 +89,17 @@ def _combined_decoding(of_marked: Decoding, of_predicted: Decoding) -> Decoding:
 
     Only the user can say which classes overlap, whether there is a background, and what a still scene shows.
     """
-    refined = {(each.classes, each.has_background): each for each in of_predicted.exclusive}
-    exclusive = tuple(refined.get((each.classes, each.has_background), each) for each in of_marked.exclusive)
+    predicted_sets = {
+        (class_set.classes, class_set.has_background): class_set for class_set in of_predicted.exclusive
+    }
+    exclusive = tuple(
+        predicted_sets.get((class_set.classes, class_set.has_background), class_set)
+        for class_set in of_marked.exclusive
+    )
     return of_marked.model_copy(update={"exclusive": exclusive})
 
 
-def _calmed(decoding: Decoding) -> Decoding:
+def _with_capped_rate(decoding: Decoding) -> Decoding:
     """Limit the weight of the scores to what events that are not brief need.
 
     That weight follows the shortest events. Here these are remnants at the edges of excerpts, or flicker that
@@ -102,7 +107,8 @@ def _calmed(decoding: Decoding) -> Decoding:
     """
     highest = constants.SHARPER * constants.EVIDENCE / constants.BRIEF_SECONDS
     exclusive = tuple(
-        each.model_copy(update={"rate": min(each.rate, highest)}) for each in decoding.exclusive
+        class_set.model_copy(update={"rate": min(class_set.rate, highest)})
+        for class_set in decoding.exclusive
     )
     return decoding.model_copy(update={"exclusive": exclusive})
 

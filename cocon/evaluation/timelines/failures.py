@@ -50,7 +50,7 @@ def failures_of(
         groups: the group of each recording.
         frame: s from one frame of the videos to the next.
     """
-    found = [in_annotated_time(found_F2, tested.known_K2) for found_F2 in found]
+    predicted = [in_annotated_time(events_F2, tested.known_K2) for events_F2 in found]
     usual_frame = float(np.median([*frame.values()])) if isinstance(frame, Mapping) else frame
     for number, row in enumerate(figures.classes):
         f1 = (row.points or row).f1
@@ -58,9 +58,9 @@ def failures_of(
             causes = (
                 *_too_few(training, number, groups),
                 *_too_short(training, number, usual_frame),
-                *_confused(tested, found, number),
+                *_confused(tested, predicted, number),
             )
-            yield Failure(label=row.label, causes=causes or (_other_cause(tested, found, number, row),))
+            yield Failure(label=row.label, causes=causes or (_other_cause(tested, predicted, number, row),))
 
 
 def _too_few(data: Annotated, number: int, groups: Mapping[str, str]) -> Iterator[str]:
@@ -71,8 +71,8 @@ def _too_few(data: Annotated, number: int, groups: Mapping[str, str]) -> Iterato
     if counts.total() > 1 and len(set(groups.values())) > 1:
         ((group, most),) = counts.most_common(1)
         if most >= _IN_ONE_GROUP * counts.total():
-            some = "All" if most == counts.total() else f"{most} of"
-            yield f"{some} its {counts.total()} events are in one group, '{group}': annotate other groups."
+            portion = "All" if most == counts.total() else f"{most} of"
+            yield f"{portion} its {counts.total()} events are in one group, '{group}': annotate other groups."
 
 
 def _too_short(data: Annotated, number: int, frame: float) -> Iterator[str]:
@@ -91,11 +91,11 @@ def _too_short(data: Annotated, number: int, frame: float) -> Iterator[str]:
         yield f"{fact}, too short for the time step of {data.step:.2g} s: a new project takes a finer one."
 
 
-def _confused(data: Annotated, found: Sequence[np.ndarray], number: int) -> Iterator[str]:
+def _confused(data: Annotated, predicted: Sequence[np.ndarray], number: int) -> Iterator[str]:
     """Yield a sentence if a class is confused with another, either way; true overlaps do not count."""
     for one_side, others, sentence in (
-        (data.events, found, "{} of it is taken for that"),
-        (found, data.events, "{} of what is found is that"),
+        (data.events, predicted, "{} of it is taken for that"),
+        (predicted, data.events, "{} of what is found is that"),
     ):
         if not len(one_side[number]):
             continue
@@ -124,10 +124,10 @@ def _share_in(events_E2: np.ndarray, others_F2: np.ndarray, point: bool) -> floa
     return float(covered(others_F2, events_E2).sum() / max(np.diff(events_E2).sum(), 1e-9))
 
 
-def _other_cause(data: Annotated, found: Sequence[np.ndarray], number: int, row: ClassFigures) -> str:
+def _other_cause(data: Annotated, predicted: Sequence[np.ndarray], number: int, row: ClassFigures) -> str:
     """Return a sentence on what kind of mistake prevails in a class that has no known cause."""
-    missed = untouched(data.events[number], found[number], data.points[number]).sum()
-    false = untouched(found[number], data.events[number], data.points[number]).sum()
+    missed = untouched(data.events[number], predicted[number], data.points[number]).sum()
+    false = untouched(predicted[number], data.events[number], data.points[number]).sum()
     if missed + false < _CONFUSED * (row.events + row.found):
         return "It is found, but not at the annotated times: check that all its rows follow the same rule."
     if false > missed:

@@ -19,9 +19,9 @@ def in_annotated_time(found_F2: np.ndarray, known_K2: np.ndarray) -> np.ndarray:
     One that bridges a short unknown gap stays one.
     """
     excerpts_X2 = merged(known_K2, _BETWEEN_EXCERPTS) + np.array([-0.4, 0.4]) * _BETWEEN_EXCERPTS
-    found_F2 = within(found_F2, excerpts_X2)
-    inside_F = holding(known_K2 + np.array([0, 1e-6]), found_F2.mean(1)) >= 0
-    return np.asarray(found_F2[inside_F | (covered(known_K2, found_F2) > NEAR_SECONDS)])
+    clipped_F2 = within(found_F2, excerpts_X2)
+    inside_F = holding(known_K2 + np.array([0, 1e-6]), clipped_F2.mean(1)) >= 0
+    return np.asarray(clipped_F2[inside_F | (covered(known_K2, clipped_F2) > NEAR_SECONDS)])
 
 
 def matched_events(
@@ -58,11 +58,11 @@ def matched_points(true_E2: np.ndarray, found_F2: np.ndarray, seconds_F: float |
     pairs = []
     number = 0
     true = true_E2.mean(1).tolist()
-    for found, (time, seconds) in enumerate(np.broadcast(found_F2.mean(1), seconds_F)):
+    for prediction, (time, seconds) in enumerate(np.broadcast(found_F2.mean(1), seconds_F)):
         while number < len(true) and true[number] < time - seconds - 1e-3:
             number += 1
         if number < len(true) and true[number] <= time + seconds + 1e-3:
-            pairs.append((number, found))
+            pairs.append((number, prediction))
             number += 1
     return np.array(pairs, int).reshape(-1, 2)
 

@@ -89,11 +89,11 @@ def frames_in(known_K2: np.ndarray) -> np.ndarray:
 
 def edit_score(true: Sequence[int], found: Sequence[int]) -> float:
     """Return 1 minus the Levenshtein distance of two sequences of classes over the longer one's length."""
-    found_F = np.array(found)
+    predicted_F = np.array(found)
     steps_G = np.arange(len(found) + 1)
     distances_G = steps_G
     for row, number in enumerate(true, 1):
-        kept_G = np.r_[row, np.minimum(distances_G[1:] + 1, distances_G[:-1] + (found_F != number))]
+        kept_G = np.r_[row, np.minimum(distances_G[1:] + 1, distances_G[:-1] + (predicted_F != number))]
         distances_G = np.minimum.accumulate(kept_G - steps_G) + steps_G  # insertions
     return 1 - float(distances_G[-1]) / max(len(true), len(found), 1)
 
@@ -121,47 +121,47 @@ def figures_of(
     known_K2 = truth.known_K2
     starts_R = np.array([*truth.offsets.values()])
     frames_N = frames_in(known_K2)
-    predicted = [holding(found_F2, frames_N) >= 0 for found_F2 in found]
-    found = [in_annotated_time(found_F2, known_K2) for found_F2 in found]
+    predicted = [holding(events_F2, frames_N) >= 0 for events_F2 in found]
+    detections = [in_annotated_time(events_F2, known_K2) for events_F2 in found]
     hours = len(frames_N) * FRAME / 3600
     right_N = np.ones(len(frames_N), bool)
     rows = []
     hits_O = np.zeros(len(OVERLAPS))
     false_N = np.zeros(len(frames_N), bool)
-    for label, point, true_E2, found_F2, predicted_N, scores_N in zip(
-        truth.classes, truth.points, truth.events, found, predicted, scores_NC.T, strict=True
+    for label, point, true_E2, detections_F2, predicted_N, scores_N in zip(
+        truth.classes, truth.points, truth.events, detections, predicted, scores_NC.T, strict=True
     ):
         margin = FRAME if point else 0
         true_N = holding(true_E2 + np.array([-margin, margin]), frames_N) >= 0
         false_N |= predicted_N & ~true_N
         if point:
-            pairs = [matched_points(true_E2, found_F2, NEAR_SECONDS)] * len(OVERLAPS)
-            errors = nearest(found_F2.mean(1), true_E2[pairs[0][:, 0]].mean(1))
+            pairs = [matched_points(true_E2, detections_F2, NEAR_SECONDS)] * len(OVERLAPS)
+            errors = nearest(detections_F2.mean(1), true_E2[pairs[0][:, 0]].mean(1))
         else:
             right_N &= true_N == predicted_N
-            pairs = [matched_events(true_E2, found_F2, known_K2, overlap) for overlap in OVERLAPS]
-            errors = _boundary_errors(true_E2[pairs[0][:, 0]], found_F2[pairs[0][:, 1]], known_K2)
+            pairs = [matched_events(true_E2, detections_F2, known_K2, overlap) for overlap in OVERLAPS]
+            errors = _boundary_errors(true_E2[pairs[0][:, 0]], detections_F2[pairs[0][:, 1]], known_K2)
         hits_O += [len(matches_M2) for matches_M2 in pairs]
         frame_f1 = _share(2 * (predicted_N & true_N).sum(), predicted_N.sum() + true_N.sum())
         rows.append(
             ClassFigures(
                 label=label,
                 events=len(true_E2),
-                found=len(found_F2),
-                precision=_share(len(pairs[-1]), len(found_F2)),
+                found=len(detections_F2),
+                precision=_share(len(pairs[-1]), len(detections_F2)),
                 recall=_share(len(pairs[-1]), len(true_E2)),
-                f1=_share(2 * len(pairs[-1]), len(true_E2) + len(found_F2)),
+                f1=_share(2 * len(pairs[-1]), len(true_E2) + len(detections_F2)),
                 frame_f1=None if point else frame_f1,
                 frame_ap=_average_precision(true_N, scores_N),
                 boundary_error=float(np.median(errors)) if len(errors) else None,
-                false_alarms_per_hour=float(untouched(found_F2, true_E2, point).sum() / hours),
+                false_alarms_per_hour=float(untouched(detections_F2, true_E2, point).sum() / hours),
                 false_seconds_per_hour=3600 * float((predicted_N & ~true_N).mean()),
-                points=_point_figures(true_E2, found_F2, truth, frame) if point else None,
+                points=_point_figures(true_E2, detections_F2, truth, frame) if point else None,
             )
         )
     precisions = [row.frame_ap for row in rows if row.frame_ap is not None]
     frame_f1s = [row.frame_f1 for row in rows if row.frame_f1 is not None and row.events]
-    orders = zip(_sequences(truth.events, starts_R), _sequences(found, starts_R), strict=True)
+    orders = zip(_sequences(truth.events, starts_R), _sequences(detections, starts_R), strict=True)
     return Figures(
         seconds=3600 * hours,
         frame_accuracy=float(right_N.mean()),
@@ -186,12 +186,12 @@ def _point_figures(
     hits = len(matched_points(true_E2, found_F2, (NEAR_FRAMES + 0.5) * frames_F - 2e-3))
     borders = np.r_[starts_R, np.inf]
     true_R, _ = np.histogram(true_E2[:, 0], borders)
-    found_R, _ = np.histogram(found_F2[:, 0], borders)
+    predicted_R, _ = np.histogram(found_F2[:, 0], borders)
     return PointFigures(
         precision=_share(hits, len(found_F2)),
         recall=_share(hits, len(true_E2)),
         f1=_share(2 * hits, len(true_E2) + len(found_F2)),
-        count_error=_share(np.abs(true_R - found_R).sum(), len(true_E2)),
+        count_error=_share(np.abs(true_R - predicted_R).sum(), len(true_E2)),
     )
 
 

@@ -1,6 +1,7 @@
 """Measures the classifiers of timelines on held-out time, while those of the model are trained."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import cache, partial
 from pathlib import Path
@@ -86,10 +87,12 @@ def train(
     tasks: list[Callable[[], Any]] = [full.probe_with_curve, partial(full.learn, FULL)]
     tasks += [partial(full.test, FULL, fold) for fold in range(tested.folds)]
     tasks += [partial(full.probe, views) for views in cheap_sets]
-    (full_probe, curve), model, *results = _side_by_side(tasks, threads)
+    with _one_blas_thread():
+        (full_probe, curve), model, *results = results_of(tasks, threads)
+        probes = dict(zip(cheap_sets, results[tested.folds :], strict=True))
+        probes[tuple(features)] = full_probe
+        compared, fast = _choose_fast(full, costs, probes)
     fold_predictions = results[: tested.folds]
-    probes = dict(zip(cheap_sets, results[tested.folds :], strict=True)) | {tuple(features): full_probe}
-    ((compared, fast),) = _side_by_side([partial(_choose_fast, full, costs, probes)], workers=1)
     prediction, *without = (joined(tested, folds) for folds in zip(*fold_predictions, strict=True))
     groups = {row.recording: row.group for row in rows}
     default = full.described(prediction, costs)
@@ -202,13 +205,14 @@ def _choose_fast(
     return tuple(sorted(compared, key=lambda each: each.cost)), fast
 
 
-def _side_by_side(tasks: Sequence[Callable[[], Any]], workers: int) -> list[Any]:
-    """Run tasks in parallel with one thread each, so that they round alike on any number of cores."""
+@contextmanager
+def _one_blas_thread() -> Iterator[None]:
+    """Give each task a single thread, so that it rounds alike on any number of cores."""
     import scipy.linalg  # noqa: F401 - only libraries that are loaded can be limited
     from threadpoolctl import threadpool_limits
 
     with threadpool_limits(1, "blas"):
-        return results_of(tasks, workers)
+        yield
 
 
 def _view_sets(views: Sequence[str], framing: str) -> dict[Views, float]:

@@ -103,9 +103,8 @@ def stored_features(
             _, start, end = chunk_of(chunk)
             times[chunk] = times_of_steps(Span(start, max(start, min(end, recording_end))), step)
             steps_T = np.rint(times[chunk][:-1] / step).astype(int)
-            features[chunk] = features_of_view(view, shard.measures, parts, steps_T, layers).astype(
-                np.float16
-            )
+            x_TD = features_of_view(view, shard.measures, parts, steps_T, layers)
+            features[chunk] = x_TD.astype(np.float16)
 
     def of_chunk(chunk: str) -> np.ndarray:
         return features[chunk].astype(np.float32)

@@ -10,8 +10,8 @@ from cocon.classifiers.timelines.annotated import Annotated, Stretch
 from cocon.classifiers.timelines.fit import FULL, PROBE, fit
 from cocon.classifiers.timelines.intervals import covered, within
 from cocon.classifiers.timelines.self_training import (
-    gains_from_surroundings,
-    with_predicted_surroundings,
+    suits_self_training,
+    with_pseudo_labels,
 )
 from cocon.datasets.own.untrimmed.events import Event
 from cocon.evaluation.timelines.held_out import HeldOut
@@ -27,7 +27,7 @@ MARKED = WHOLE.part([Stretch(start, start + 4, 0) for start in (8, 23, 48, 63, 8
 
 
 def extended(data: Annotated) -> Annotated:
-    return with_predicted_surroundings(data, fit(data, PROJECTIONS, PROBE))
+    return with_pseudo_labels(data, fit(data, PROJECTIONS, PROBE))
 
 
 def test_the_model_learns_durations_that_no_excerpt_shows() -> None:
@@ -37,9 +37,15 @@ def test_the_model_learns_durations_that_no_excerpt_shows() -> None:
     assert not learned.has_background
 
 
+def test_the_regressions_learn_from_more_than_the_marked_steps() -> None:
+    marked_steps = np.diff(MARKED.known_K2).sum() / MARKED.step
+    assert len(fit(MARKED, PROJECTIONS, FULL).heads[0].kernel.landmarks_MD) > marked_steps
+
+
 def test_marked_time_keeps_its_events_even_against_the_teacher() -> None:
     contrary = replace(MARKED, events=MARKED.events[::-1])
-    data = with_predicted_surroundings(contrary, fit(MARKED, PROJECTIONS, PROBE))
+    data = with_pseudo_labels(contrary, fit(MARKED, PROJECTIONS, PROBE))
+    assert data.known_K2.tolist() == [[0, 240]]
     for true_E2, all_E2 in zip(contrary.events, data.events, strict=True):
         assert within(all_E2, MARKED.known_K2).tolist() == true_E2.tolist()
 
@@ -51,10 +57,10 @@ def test_only_marked_recordings_are_labelled_and_only_near_excerpts(monkeypatch:
 
 
 def test_whole_recordings_and_many_excerpts_need_none(monkeypatch: pytest.MonkeyPatch) -> None:
-    assert gains_from_surroundings(MARKED)
-    assert not gains_from_surroundings(WHOLE)
+    assert suits_self_training(MARKED)
+    assert not suits_self_training(WHOLE)
     monkeypatch.setattr(constants, "FEW_MARKED_STEPS", 100)
-    assert not gains_from_surroundings(MARKED)
+    assert not suits_self_training(MARKED)
 
 
 @pytest.mark.parametrize("last_split", ["train", "test"])
@@ -72,11 +78,11 @@ def test_tested_time_of_the_same_recording_is_not_learned_from(last_split: str) 
 @pytest.mark.parametrize(("seconds", "expected"), [(0, False), (0.6, False), (2, True)])
 def test_points_and_brief_events_are_not_blurred_by_it(seconds: float, expected: bool) -> None:
     data = annotated({"x": [(start + 9, start + 9 + seconds, "a") for start in range(0, 240, 20)]}, 240)
-    assert gains_from_surroundings(data.part(MARKED.stretches)) == expected
+    assert suits_self_training(data.part(MARKED.stretches)) == expected
 
 
-def test_a_remnant_at_the_edge_of_an_excerpt_does_not_make_the_decoder_nervous() -> None:
+def test_a_remnant_at_the_edge_of_an_excerpt_does_not_raise_the_rate() -> None:
     data = annotated({"x": [(0, 120, "a"), (120, 240, "b")]}, 240)
     marked = data.part([Stretch(start, start + 4, 0) for start in (20, 116.2, 200)])
-    (plain,), (calmed,) = (fit(marked, PROJECTIONS, effort).decoding.exclusive for effort in (PROBE, FULL))
-    assert calmed.rate <= 4.5 < plain.rate
+    (plain,), (capped,) = (fit(marked, PROJECTIONS, effort).decoding.exclusive for effort in (PROBE, FULL))
+    assert capped.rate <= 4.5 < plain.rate
