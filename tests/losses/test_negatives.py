@@ -47,7 +47,7 @@ def test_the_presets_of_the_paper_ignore_both_keys(preset: str) -> None:
 
 def test_what_is_constant_in_a_recording_is_not_predicted() -> None:
     rows = [*range(6)]
-    measures_BNC = torch.randn(6, 3, 5)
+    measures_BNC = torch.randn(6, 3, 5, generator=torch.Generator().manual_seed(0))
     shifted_BNC = measures_BNC + torch.tensor([0, 0, 0, 5, 5, 5])[:, None, None]
     for recordings, is_equal in [("aaabbb", True), ("aaaaaa", False), ("abcdef", False)]:
         plain, shifted = (

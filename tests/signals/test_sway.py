@@ -5,6 +5,7 @@ from collections.abc import Sequence
 import numpy as np
 import pytest
 
+from cocon.config.schema import FolderDataset
 from cocon.errors import ConfigError
 from cocon.features.steps.observed import features_of_view
 from cocon.signals.measures import Measures
@@ -53,3 +54,9 @@ def test_keypoints_have_none() -> None:
     measures = Measures.fit([wandering()], 0.2)
     with pytest.raises(ConfigError, match="needs a sensor"):
         features_of_view("tracks.sway", measures, measures(wandering()), np.arange(5), ())
+
+
+def test_the_sway_of_an_unknown_sensor_is_refused() -> None:
+    keys = {"kind": "folder", "recipe": "signals", "shards": 1, "videos": "imu", "untrimmed": True}
+    with pytest.raises(ValueError, match=r"has 'acc\.sway', but may only have .*imu\.sway"):
+        FolderDataset(**keys, observed={"imu": {}}, extra_views=["acc.sway"])

@@ -3,7 +3,10 @@
 import numpy as np
 import pytest
 
+from cocon.classifiers.motifs.embedding import embed_steps
+from cocon.classifiers.motifs.pieces import Piece
 from cocon.classifiers.motifs.routine import routine_phase
+from cocon.features.steps.tracks import Track
 from cocon.signals.sampling import smoothed
 
 LENGTHS = [300] * 20
@@ -37,3 +40,14 @@ def test_without_a_fixed_order_there_is_none(columns: list[np.ndarray]) -> None:
 def test_too_little_time_shows_no_routine(lengths: list[int]) -> None:
     z_NC = among_slow_noise(np.cos(ANGLES_N), np.sin(ANGLES_N))[: sum(lengths)]
     assert routine_phase(z_NC, lengths).size == 0
+
+
+def test_the_embedding_has_the_phase_only_without_distinct_states() -> None:
+    track = Track(np.arange(300) / 5, 60, {})
+    pieces = [Piece("day", track, np.arange(length)) for length in LENGTHS]
+    diffuse_NC = among_slow_noise(np.cos(ANGLES_N), np.sin(ANGLES_N))
+    distinct_NC = np.eye(4, 62)[np.arange(len(ANGLES_N)) // 40 % 4]
+    distinct_NC -= distinct_NC.mean(0)
+    assert routine_phase(distinct_NC, LENGTHS).size
+    assert embed_steps([distinct_NC], pieces).shape[1] == 16
+    assert embed_steps([diffuse_NC], pieces).shape[1] == 26
