@@ -6,7 +6,7 @@ not continued. Finished results note their version and stay: nothing is computed
 
 from cocon.registry.backends import BACKENDS
 
-__version__ = "0.10.0"
+__version__ = "0.11.0"
 
 STAGES: dict[str, int] = {
     "get": 1,

@@ -25,6 +25,9 @@
 0.9.0
     The same two projects, shorter and at a time step of 0.2 s, and a project of signals made by ``cocon run
     tracks/ --table events.csv --rate 10``. The models of recordings and of signals have format 4.
+0.10.0
+    The same three projects with models of format 5, and one of motifs made by ``cocon run unmarked/ --rate 10
+    --motifs 4``. ``motifs.csv`` is what its model predicted, and ``next.csv`` what ``cocon suggest`` gave.
 """
 
 import atexit
@@ -34,7 +37,7 @@ import tarfile
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-RELEASES = ("0.1.0", "0.2.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0")
+RELEASES = ("0.1.0", "0.2.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0")
 
 
 def unpacked(release: str, folder: Path) -> Path:

@@ -79,6 +79,7 @@ def test_fine_tuned_classifiers_give_the_same_labels(tmp_path: Path) -> None:
         ("0.7.0", "predict scores.npz --timeline", "timeline.csv"),
         ("0.8.0", "predict scores.npz --timeline", "timeline.csv"),
         ("0.9.0", "predict scores.npz --timeline", "timeline.csv"),
+        ("0.10.0", "predict scores.npz --timeline", "timeline.csv"),
     ],
 )
 def test_a_model_gives_the_same_table(tmp_path: Path, release: str, command: str, then: str) -> None:
@@ -94,7 +95,7 @@ def test_a_model_of_ranges_gives_the_same_timeline(tmp_path: Path) -> None:
     assert_the_same_table(folder / "today.csv", folder / "timeline.csv", "score")
 
 
-@pytest.mark.parametrize("release", ["0.6.0", "0.7.0", "0.8.0", "0.9.0"])
+@pytest.mark.parametrize("release", ["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"])
 def test_a_model_of_recordings_gives_the_same_scores_timeline_and_bouts(tmp_path: Path, release: str) -> None:
     folder = unpacked(release, tmp_path)
     video = "new/day5.mp4" if release == "0.6.0" else "new/day.mp4"
@@ -108,7 +109,7 @@ def test_a_model_of_recordings_gives_the_same_scores_timeline_and_bouts(tmp_path
         assert_the_same_table(folder / "summary.csv", folder / "bouts.csv")
 
 
-@pytest.mark.parametrize("release", ["0.6.0", "0.7.0", "0.8.0", "0.9.0"])
+@pytest.mark.parametrize("release", ["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0"])
 def test_a_program_that_annotates_recordings_prints_the_same(
     release: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

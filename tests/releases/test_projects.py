@@ -139,6 +139,10 @@ def test_nothing_is_to_be_done_without_snakemake_s_folder(
         ("0.9.0", "clips/ --published-models none"),
         ("0.9.0", "rec/ --table events.csv --recipe recordings"),
         ("0.9.0", "tracks/ --table events.csv --rate 10"),
+        ("0.10.0", "clips/ --published-models none"),
+        ("0.10.0", "rec/ --table events.csv --recipe recordings"),
+        ("0.10.0", "tracks/ --table events.csv --rate 10"),
+        ("0.10.0", "unmarked/ --rate 10 --motifs 4"),
     ],
 )
 def test_the_command_that_made_a_project_with_a_model_has_nothing_to_do(
