@@ -11,17 +11,17 @@ from pathlib import Path
 
 import numpy as np
 
-from cocon.classifiers.timelines.annotated import Annotated, classes_in
-from cocon.classifiers.timelines.fit import FULL, Effort, fit
-from cocon.classifiers.timelines.intervals import merged
+from cocon.datasets.chunks import range_id
 from cocon.datasets.manifest import TRAIN
-from cocon.datasets.own.untrimmed.chunks import range_id
-from cocon.datasets.own.untrimmed.events import Event, read_events
-from cocon.evaluation.timelines.prediction import predict
-from cocon.evaluation.timelines.result import Figures, measure
-from cocon.features.steps.components import StepFeatures, recordings_in
-from cocon.labelling.excerpts import EXCERPT_SECONDS, ExcerptChooser
-from cocon.labelling.recordings import read_features
+from cocon.timelines.classifier.annotated import Annotated, classes_in
+from cocon.timelines.classifier.fit import FULL, Effort, fit
+from cocon.timelines.classifier.intervals import merged
+from cocon.timelines.evaluation.prediction import predict
+from cocon.timelines.evaluation.result import Figures, measure
+from cocon.timelines.features.components import StepFeatures, recordings_in
+from cocon.timelines.marking.excerpts import EXCERPT_SECONDS, ExcerptChooser
+from cocon.timelines.marking.recordings import read_features
+from cocon.timelines.recordings.events import Event, read_events
 from cocon.video import Span
 
 #: Excerpts of a round, as on the page by default.

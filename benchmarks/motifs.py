@@ -16,15 +16,15 @@ import numpy as np
 from scipy.optimize import linear_sum_assignment
 from sklearn.metrics import confusion_matrix, normalized_mutual_info_score
 
-from cocon.classifiers.timelines.annotated import Annotated, classes_in
-from cocon.classifiers.timelines.intervals import holding, merged
-from cocon.datasets.own.untrimmed.events import read_events
-from cocon.evaluation.motifs.discovery import find_motifs
-from cocon.evaluation.motifs.result import Motifs
-from cocon.evaluation.timelines.metrics import frames_in
-from cocon.evaluation.timelines.prediction import nothing
-from cocon.evaluation.timelines.result import measure
-from cocon.features.steps.components import StepFeatures, recordings_in
+from cocon.timelines.classifier.annotated import Annotated, classes_in
+from cocon.timelines.classifier.intervals import holding, merged
+from cocon.timelines.evaluation.metrics import frames_in
+from cocon.timelines.evaluation.prediction import nothing
+from cocon.timelines.evaluation.result import measure
+from cocon.timelines.features.components import StepFeatures, recordings_in
+from cocon.timelines.motifs.discovery import find_motifs
+from cocon.timelines.motifs.result import Motifs
+from cocon.timelines.recordings.events import read_events
 
 _LEAST_BACKGROUND = 0.02
 

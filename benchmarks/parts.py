@@ -19,22 +19,22 @@ from unittest.mock import patch
 
 import numpy as np
 
-from cocon.classifiers.timelines import constants, fit, ridge
-from cocon.classifiers.timelines.annotated import Annotated
-from cocon.classifiers.timelines.classifier import StepClassifier
-from cocon.classifiers.timelines.decoding import Decoding
-from cocon.classifiers.timelines.fit import FULL, PROBE, Effort, readers_of
-from cocon.classifiers.timelines.stillness import UNVISITED
-from cocon.classifiers.timelines.tuning import decoding_of
 from cocon.datasets.manifest import TEST
-from cocon.datasets.own.untrimmed.events import read_events
-from cocon.evaluation.timelines.held_out import HeldOut
-from cocon.evaluation.timelines.prediction import Prediction, joined, predict
-from cocon.evaluation.timelines.result import measure
-from cocon.features.steps.components import StepFeatures
-from cocon.features.steps.sources import by_source
 from cocon.registry.views import PHOTOGRAPH, SPARSE_SILHOUETTE
 from cocon.text.terminal import aligned
+from cocon.timelines.classifier import constants, fit, ridge
+from cocon.timelines.classifier.annotated import Annotated
+from cocon.timelines.classifier.classifier import StepClassifier
+from cocon.timelines.classifier.decoding import Decoding
+from cocon.timelines.classifier.fit import FULL, PROBE, Effort, readers_of
+from cocon.timelines.classifier.stillness import UNVISITED
+from cocon.timelines.classifier.tuning import decoding_of
+from cocon.timelines.evaluation.held_out import HeldOut
+from cocon.timelines.evaluation.prediction import Prediction, joined, predict
+from cocon.timelines.evaluation.result import measure
+from cocon.timelines.features.components import StepFeatures
+from cocon.timelines.features.sources import by_source
+from cocon.timelines.recordings.events import read_events
 
 MEASURES = "frame accuracy", "F1@0.5", "frame F1"
 

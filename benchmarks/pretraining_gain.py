@@ -15,11 +15,11 @@ from pathlib import Path
 import numpy as np
 
 from benchmarks.marked_minutes import Simulation, at_budgets
-from cocon.classifiers.timelines.fit import PROBE
-from cocon.datasets.own.untrimmed.events import Event, read_events
-from cocon.evaluation.timelines.held_out import HeldOut
-from cocon.evaluation.timelines.result import measure
-from cocon.features.steps.components import StepFeatures
+from cocon.timelines.classifier.fit import PROBE
+from cocon.timelines.evaluation.held_out import HeldOut
+from cocon.timelines.evaluation.result import measure
+from cocon.timelines.features.components import StepFeatures
+from cocon.timelines.recordings.events import Event, read_events
 
 
 def probe(

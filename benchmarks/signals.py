@@ -22,19 +22,19 @@ from sklearn.ensemble import RandomForestClassifier
 from threadpoolctl import threadpool_limits
 
 from benchmarks.waiting import timed
-from cocon.classifiers.timelines.annotated import Annotated
-from cocon.classifiers.timelines.curve import Curve, TrackScores
-from cocon.classifiers.timelines.fit import FULL
-from cocon.classifiers.timelines.intervals import holding, merged
 from cocon.datasets.manifest import TEST, TRAIN
-from cocon.datasets.own.untrimmed.events import Event, read_events
-from cocon.evaluation.timelines.held_out import HeldOut
-from cocon.evaluation.timelines.prediction import Prediction, joined
-from cocon.evaluation.timelines.result import measure
-from cocon.features.steps.components import StepFeatures
-from cocon.features.steps.tracks import Track
 from cocon.inference.outputs.results import Results
 from cocon.registry.views import view_named
+from cocon.timelines.classifier.annotated import Annotated
+from cocon.timelines.classifier.curve import Curve, TrackScores
+from cocon.timelines.classifier.fit import FULL
+from cocon.timelines.classifier.intervals import holding, merged
+from cocon.timelines.evaluation.held_out import HeldOut
+from cocon.timelines.evaluation.prediction import Prediction, joined
+from cocon.timelines.evaluation.result import measure
+from cocon.timelines.features.components import StepFeatures
+from cocon.timelines.features.tracks import Track
+from cocon.timelines.recordings.events import Event, read_events
 
 TREES = 60
 #: most time steps that the forest learns from

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from cocon.api import VideoClassifier, load, search, zero_shot
     from cocon.inference.encoder import load_encoder
     from cocon.inference.outputs.results import Results
-    from cocon.labelling import suggest
+    from cocon.labelling.suggestions import suggest
 
 __all__ = [
     "Results",
@@ -29,7 +29,7 @@ __all__ = [
 _MODULES = dict.fromkeys(("VideoClassifier", "load", "search", "zero_shot"), "cocon.api") | {
     "Results": "cocon.inference.outputs.results",
     "load_encoder": "cocon.inference.encoder",
-    "suggest": "cocon.labelling",
+    "suggest": "cocon.labelling.suggestions",
 }
 
 if sys.platform == "win32":  # it has no fcntl, no resource and no SIGUSR1

@@ -1,6 +1,7 @@
 """Every option that a message advises is one of the commands that show it, and its commands can be typed.
 
-``tests/annotations/test_advice.py`` and ``tests/inference/test_predict.py`` follow hints to their results.
+``tests/timelines/annotations/test_advice.py`` and ``tests/inference/test_predict.py`` follow
+hints to their results.
 """
 
 import argparse
@@ -23,13 +24,16 @@ from tests.test_documented_commands import wrong_with
 #: ``cocon/commands`` speaks for its own command
 SHOWN_BY = {
     "cocon/": "run",
-    "cocon/annotations/": "run predict embed",
-    "cocon/annotations/rates.py": "run predict",
+    "cocon/timelines/annotations/": "run predict embed",
+    "cocon/timelines/annotations/rates.py": "run predict",
     "cocon/cli.py": "predict",
+    "cocon/datasets/columns.py": "run predict embed",
     "cocon/datasets/own/ranges.py": "run predict",  # embed reads no tracks, so it never advises --rate
     "cocon/datasets/public/": "data",
+    "cocon/datasets/time_columns.py": "run predict embed",
     "cocon/export/": "export",
     "cocon/features/clips/": "features",
+    "cocon/files/written.py": "run predict embed",
     "cocon/inference/": "predict",
     "cocon/inference/retrieval/": "search",
     "cocon/inference/views/published.py": "embed",
@@ -39,6 +43,8 @@ SHOWN_BY = {
     "cocon/planning/notice.py": "run",
     "cocon/report/contact_sheet.py": "shards",
     "cocon/signals/": "run predict",
+    "cocon/timelines/marking/": "suggest",
+    "cocon/timelines/prediction/": "predict",
     "cocon/datasets/given_views.py": "run predict",
     "cocon/datasets/video_table.py": "predict embed",
     "cocon/training/": "pretrain",

@@ -69,9 +69,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Embed the videos and write the rows."""
-    from cocon.annotations.written import replacing
     from cocon.datasets.manifest import read_manifest
     from cocon.export.embeddings import check_output, write_embeddings
+    from cocon.files.written import replacing
 
     if bool(args.videos) == bool(args.manifest):
         raise ConfigError("give either videos or --manifest")

@@ -7,16 +7,16 @@ from pathlib import Path
 from cocon.commands.ensemble import parse_inputs
 from cocon.config.load import parse_settings
 from cocon.config.schema import FolderDataset
-from cocon.datasets.own.untrimmed.events import read_events
 from cocon.datasets.registry import listing_of
-from cocon.evaluation.timelines.agreement import agreement_of
-from cocon.evaluation.timelines.protocol import train, write_trained
-from cocon.evaluation.timelines.summary import format_evaluation
-from cocon.features.steps.components import StepFeatures
 from cocon.files import output_folder
 from cocon.registry.protocols import STEP
 from cocon.text.terminal import say
-from cocon.workflow.time_step import frames_of
+from cocon.timelines.evaluation.agreement import agreement_of
+from cocon.timelines.evaluation.protocol import train, write_trained
+from cocon.timelines.evaluation.summary import format_evaluation
+from cocon.timelines.features.components import StepFeatures
+from cocon.timelines.recordings.events import read_events
+from cocon.timelines.workflow.time_step import frames_of
 
 log = logging.getLogger(__name__)
 

@@ -6,11 +6,11 @@ import logging
 from cocon.config.load import parse_settings
 from cocon.config.schema import AnyDataset
 from cocon.datasets.manifest import glance, write_manifest
-from cocon.datasets.own.untrimmed.events import write_events
 from cocon.datasets.registry import listing_of
 from cocon.datasets.splits import limited_to, with_labels_to_choose_by
 from cocon.errors import ConfigError, DatasetError
 from cocon.files import output_file
+from cocon.timelines.recordings.events import write_events
 from cocon.workflow.lists import as_text, members_of, states_of, table_of, tracked
 
 log = logging.getLogger(__name__)

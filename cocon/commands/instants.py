@@ -13,17 +13,17 @@ from cocon.datasets.manifest import TRAIN, Video, read_manifest
 from cocon.errors import ConfigError
 from cocon.evaluation.settings import StepSettings
 from cocon.features.clips.selection import videos_to_encode
-from cocon.features.steps.components import StepFeatures
-from cocon.features.steps.encode import source_of, step_features
-from cocon.features.steps.frames import step_times
-from cocon.features.steps.observed import stored_features
-from cocon.features.steps.presence import presence_of
-from cocon.features.steps.thumbnails import thumbnails_of
 from cocon.files import fingerprint, output_file
 from cocon.registry.views import DIFFERENCES, VIEWS, shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.shards.ranges import chunk_of, range_of
 from cocon.shards.signals import SignalShard
+from cocon.timelines.features.components import StepFeatures
+from cocon.timelines.features.encode import source_of, step_features
+from cocon.timelines.features.frames import step_times
+from cocon.timelines.features.observed import stored_features
+from cocon.timelines.features.presence import presence_of
+from cocon.timelines.features.thumbnails import thumbnails_of
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -60,7 +60,7 @@ def run(args: argparse.Namespace) -> None:
     with contextlib.ExitStack() as stack:
         network = encoder = None
         if args.checkpoint:
-            from cocon.features.steps.network import StepNetwork
+            from cocon.timelines.features.network import StepNetwork
             from cocon.training.devices import world
             from cocon.training.network_file import load_network
 

@@ -74,10 +74,10 @@ def run(args: argparse.Namespace) -> None:
 
 def _add_onnx(args: argparse.Namespace) -> None:
     """Add the ONNX files to the existing model in ``--output``."""
-    from cocon.classifiers.timelines.files import EVENTS
     from cocon.inference.saved_model.config import read_config
     from cocon.inference.saved_model.load import model_folder
     from cocon.inference.saved_model.onnx_export import write_onnx
+    from cocon.timelines.classifier.files import EVENTS
 
     unread = "--frozen --features --split --summary --metrics --events --motifs --settings --shard-count"
     warn_if_given(args, f"{unread} --device --threads", "without --encoders no model is fitted")

@@ -6,12 +6,12 @@ from cocon.commands.arguments import motif_count
 from cocon.commands.ensemble import parse_inputs
 from cocon.config.load import parse_settings
 from cocon.config.schema import FolderDataset
-from cocon.datasets.own.untrimmed.listing import list_untrimmed
-from cocon.evaluation.motifs.discovery import find_motifs, write_motifs
-from cocon.evaluation.motifs.result import format_motifs
-from cocon.features.steps.components import StepFeatures
 from cocon.files import output_file
 from cocon.text.terminal import say
+from cocon.timelines.features.components import StepFeatures
+from cocon.timelines.motifs.discovery import find_motifs, write_motifs
+from cocon.timelines.motifs.result import format_motifs
+from cocon.timelines.recordings.listing import list_untrimmed
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

@@ -110,7 +110,7 @@ def run(args: argparse.Namespace) -> None:
 def _check(args: argparse.Namespace) -> None:
     """Refuse options that contradict each other, and warn of those that nothing will read."""
     from cocon.inference.outputs.summary import check_bins
-    from cocon.inference.scores import check_decoding
+    from cocon.timelines.prediction.scores import check_decoding
 
     if not args.videos:
         raise ConfigError(
@@ -225,8 +225,8 @@ def _evaluation(
 ) -> Callable[[Results], str]:
     """Return a function that scores results. The true labels are read now, so a fault shows at once."""
     from cocon.inference.metrics import classification_metrics, describe, true_labels
-    from cocon.inference.timeline_metrics import timeline_metrics
-    from cocon.inference.true_events import true_events
+    from cocon.timelines.prediction.timeline_metrics import timeline_metrics
+    from cocon.timelines.prediction.true_events import true_events
 
     if args.timeline:
         annotated = true_events(Path(args.videos[0]), args.table, training, columns_of(args), args.unmarked)
@@ -302,11 +302,11 @@ def _from_shards(args: argparse.Namespace) -> None:
         f"{unread} --unmarked --bin-duration --view --rate --read-as",
         "it is no option of --classifiers",
     )
-    from cocon.annotations.written import replacing
     from cocon.commands.ensemble import parse_inputs
     from cocon.config.load import parse_settings
     from cocon.evaluation.classifier import predict
     from cocon.evaluation.settings import EnsembleSettings
+    from cocon.files.written import replacing
     from cocon.training.devices import world
 
     with world(args.device, args.threads) as process:

@@ -35,7 +35,6 @@ from cocon.config.compat.releases import FILE, keep_release
 from cocon.config.load import first_file, load_settings
 from cocon.config.schema import Config
 from cocon.datasets.manifest import TRAIN, read_manifest
-from cocon.datasets.own.readings import read_once
 from cocon.datasets.own.unlabelled import is_untrimmed, uses_unlabelled
 from cocon.errors import CoConError, ConfigError
 from cocon.installation import require_training
@@ -43,7 +42,8 @@ from cocon.machine.preloader import preload_jobs
 from cocon.machine.storage import keep_cache_in_reach
 from cocon.text.messages import level
 from cocon.text.terminal import say
-from cocon.workflow.motifs import USUAL_MOTIFS
+from cocon.timelines.recordings.readings import read_once
+from cocon.timelines.workflow.motifs import USUAL_MOTIFS
 from cocon.workflow.recipe_choice import PUBLISHED_MODELS
 
 log = logging.getLogger(__name__)

@@ -17,14 +17,14 @@ from cocon.config.schema import Config, Dataset, FolderDataset
 from cocon.config.schema.datasets import ONLY_FOR_RECORDINGS
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.own.unlabelled import takes_any_table
-from cocon.datasets.own.untrimmed.rows import has_times
 from cocon.datasets.registry import listing_of
 from cocon.errors import ConfigError
 from cocon.text.terminal import say
-from cocon.workflow.motifs import motifs_to_find
+from cocon.timelines.recordings.rows import has_times
+from cocon.timelines.workflow.motifs import motifs_to_find
+from cocon.timelines.workflow.time_step import finer_step_keys
 from cocon.workflow.new_project import check_motifs_possible, start_project, targets_of
 from cocon.workflow.subjects import Subjects
-from cocon.workflow.time_step import finer_step_keys
 
 
 @dataclass(frozen=True)

@@ -16,10 +16,6 @@ from cocon.datasets.own.layout import layout_to_train
 from cocon.datasets.own.likely_files import with_likely_file
 from cocon.datasets.own.unlabelled import takes_any_table, uses_unlabelled
 from cocon.datasets.own.unobeyed import refuse_unobeyed
-from cocon.datasets.own.untrimmed.events import NONE, Event, read_events
-from cocon.datasets.own.untrimmed.listing import Untrimmed
-from cocon.datasets.own.untrimmed.observed_review import describe_view, doubts_about_view
-from cocon.datasets.own.untrimmed.recording import length
 from cocon.datasets.preview import preview
 from cocon.datasets.registry import Listing
 from cocon.errors import DatasetError
@@ -27,8 +23,12 @@ from cocon.machine.host import available_cores
 from cocon.registry.protocols import STEP
 from cocon.text.terminal import aligned, duration, printable, say
 from cocon.text.words import counted
-from cocon.workflow.motifs import motifs_to_find
-from cocon.workflow.time_step import finer_step_keys, frame_of, needed_step
+from cocon.timelines.recordings.events import NONE, Event, read_events
+from cocon.timelines.recordings.listing import Untrimmed
+from cocon.timelines.recordings.observed_review import describe_view, doubts_about_view
+from cocon.timelines.recordings.recording import length
+from cocon.timelines.workflow.motifs import motifs_to_find
+from cocon.timelines.workflow.time_step import finer_step_keys, frame_of, needed_step
 
 log = logging.getLogger(__name__)
 
@@ -102,8 +102,8 @@ def _by_class(events: Sequence[Event]) -> str:
 
 def _agreement(section: FolderDataset, listed: Untrimmed) -> str:
     """Return how well the observers agree, as a table or a sentence."""
-    from cocon.evaluation.timelines.agreement import agreement_of
-    from cocon.evaluation.timelines.summary import format_agreement
+    from cocon.timelines.evaluation.agreement import agreement_of
+    from cocon.timelines.evaluation.summary import format_agreement
 
     agreement = agreement_of(section, frame_of(listed))
     return format_agreement(agreement) if agreement else "The observers have watched no time in common"

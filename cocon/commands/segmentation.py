@@ -4,13 +4,13 @@ import argparse
 from pathlib import Path
 
 from cocon.commands.ensemble import parse_inputs
-from cocon.datasets.own.untrimmed.events import read_events
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import write_result
-from cocon.features.steps.components import StepFeatures
 from cocon.files import output_file
 from cocon.registry.protocols import PROTOCOLS, SEGMENTATION
 from cocon.registry.views import ENSEMBLE
+from cocon.timelines.features.components import StepFeatures
+from cocon.timelines.recordings.events import read_events
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

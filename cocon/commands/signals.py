@@ -5,13 +5,13 @@ import logging
 
 from cocon.config.load import parse_settings
 from cocon.config.schema import FolderDataset
-from cocon.datasets.own.untrimmed.listing import list_untrimmed
 from cocon.errors import ConfigError
 from cocon.files import fingerprint, output_file
 from cocon.registry.protocols import STEP
 from cocon.shards.signals import write_signals
 from cocon.signals.measures import Measures
 from cocon.text.words import counted
+from cocon.timelines.recordings.listing import list_untrimmed
 
 log = logging.getLogger(__name__)
 

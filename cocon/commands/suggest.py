@@ -32,7 +32,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Print the suggestions, or write them and say how to go on."""
-    from cocon.labelling import suggest
+    from cocon.labelling.suggestions import suggest
 
     found = suggest(args.results, args.n, args.output, shards=args.shards)
     if not args.output:

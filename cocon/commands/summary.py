@@ -15,7 +15,6 @@ from cocon.config.schema import Config
 from cocon.datasets.own.unlabelled import is_untrimmed
 from cocon.errors import ConfigError
 from cocon.evaluation.audit import Audit, Duplicates, read_audit
-from cocon.evaluation.motifs.result import current_motifs, format_motifs
 from cocon.evaluation.paper import Setting, whole_table
 from cocon.evaluation.summary import (
     Summary,
@@ -29,6 +28,7 @@ from cocon.evaluation.summary import (
 )
 from cocon.files import output_file, write_csv, write_json
 from cocon.text.terminal import say
+from cocon.timelines.motifs.result import current_motifs, format_motifs
 
 
 class Seen(RootModel[dict[str, tuple[int, int]]]):
@@ -123,9 +123,9 @@ def say_results(config: Config, targets: Collection[str]) -> bool:
         if motifs := current_motifs(folder):
             tables = format_motifs(motifs)
         elif is_untrimmed(config.datasets[name]):
-            from cocon.classifiers.timelines.files import EVALUATION
-            from cocon.evaluation.timelines.result import read_evaluation
-            from cocon.evaluation.timelines.summary import format_evaluation
+            from cocon.timelines.classifier.files import EVALUATION
+            from cocon.timelines.evaluation.result import read_evaluation
+            from cocon.timelines.evaluation.summary import format_evaluation
 
             tables = format_evaluation(read_evaluation(folder / "events" / EVALUATION))
         else:

@@ -5,9 +5,9 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from cocon.annotations.columns import to_type
-from cocon.annotations.time_columns import RangeColumns, by_side, range_columns
 from cocon.config.schema import Columns
+from cocon.datasets.columns import to_type
+from cocon.datasets.time_columns import RangeColumns, by_side, range_columns
 from cocon.errors import DatasetError
 from cocon.text.tables import Table
 from cocon.text.words import listed
@@ -32,7 +32,7 @@ _MIN_SIDE = 8
 def open_range_columns(table: Table, columns: Columns) -> RangeColumns | None:
     """Return the columns of a time range that may be open on one side, or None if there are none.
 
-    This extends :func:`~cocon.annotations.time_columns.range_columns`. A side without a column gets an empty
+    This extends :func:`~cocon.datasets.time_columns.range_columns`. A side without a column gets an empty
     name.
 
     Raises:

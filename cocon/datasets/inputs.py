@@ -7,8 +7,8 @@ from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
 
-from cocon.annotations.columns import known_names, usual_column
 from cocon.config.schema import Columns
+from cocon.datasets.columns import known_names, usual_column
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.layout import LAYOUTS, other_files, read_layout
 from cocon.datasets.video_table import read_videos

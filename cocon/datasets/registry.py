@@ -18,7 +18,7 @@ from cocon.errors import DatasetError
 from cocon.text.words import counted
 
 if TYPE_CHECKING:
-    from cocon.datasets.own.untrimmed.listing import Untrimmed
+    from cocon.timelines.recordings.listing import Untrimmed
 
 SOURCES = {
     "demo": "cocon.datasets.demo",
@@ -65,7 +65,7 @@ def listing_of(settings: Any) -> Listing:
     if not is_untrimmed(settings):
         videos = list_videos(settings)
         return Listing(videos, videos, videos)
-    from cocon.datasets.own.untrimmed.listing import list_untrimmed
+    from cocon.timelines.recordings.listing import list_untrimmed
 
     untrimmed = list_untrimmed(settings)
     return Listing(

@@ -8,14 +8,14 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from cocon.annotations.columns import Row, check_found, known_names, named, read_rows, to_type, usual_column
-from cocon.annotations.time_columns import RangeColumns
 from cocon.config.schema import Columns
+from cocon.datasets.chunks import extent_of
+from cocon.datasets.columns import Row, check_found, known_names, named, read_rows, to_type, usual_column
 from cocon.datasets.cut_columns import RegionColumns, open_range_columns, refuse_packed_region, region_columns
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.folder import place_of
 from cocon.datasets.own.ranges import check_ends, with_ranges
-from cocon.datasets.own.untrimmed.chunks import extent_of
+from cocon.datasets.time_columns import RangeColumns
 from cocon.errors import DatasetError
 from cocon.files.videos import refuse_url
 from cocon.text.tables import Table, open_table

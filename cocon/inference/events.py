@@ -8,28 +8,11 @@ from typing import ClassVar
 
 import numpy as np
 
-from cocon.classifiers.compat.read import read_decoding
-from cocon.classifiers.timelines.classifier import StepClassifier
-from cocon.classifiers.timelines.curve import Curve, TrackScores
-from cocon.classifiers.timelines.intervals import interpolated
 from cocon.data.framing import zoom_of
+from cocon.datasets.chunks import chunks_of, extent_of, within
 from cocon.datasets.manifest import OK, REPAIRED, SKIPPED, Video
-from cocon.datasets.own.untrimmed.chunks import chunks_of, extent_of, within
-from cocon.datasets.own.untrimmed.recording import length
-from cocon.datasets.own.untrimmed.unmarked import gaps
 from cocon.errors import DatasetError
 from cocon.export.embeddings import video_status
-from cocon.features.steps.encode import source_of
-from cocon.features.steps.frames import step_times
-from cocon.features.steps.observed import times_of_steps
-from cocon.features.steps.presence import ABSENT, MOVING, SEEN, in_any_view, presence_of
-from cocon.features.steps.sources import VIDEO, by_source
-from cocon.features.steps.thumbnails import thumbnails_of
-from cocon.features.steps.tracks import Chunk
-from cocon.inference.doubts import about_frames, about_scene, about_subject
-from cocon.inference.scores import Scores, Segment
-from cocon.inference.spooled import SpooledRecording
-from cocon.inference.subject import outlines_of, showing_subject
 from cocon.inference.views.features import FeatureExtractor, Windows
 from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, reasons_of, resumed_chunks
 from cocon.inference.views.observed import MeasuredRecording, ObservedModel
@@ -37,6 +20,23 @@ from cocon.registry.views import shards_of
 from cocon.shards import ShardSet
 from cocon.shards.codecs import without_numba
 from cocon.text.terminal import printable
+from cocon.timelines.classifier.classifier import StepClassifier
+from cocon.timelines.classifier.curve import Curve, TrackScores
+from cocon.timelines.classifier.intervals import interpolated
+from cocon.timelines.compat.read import read_decoding
+from cocon.timelines.features.encode import source_of
+from cocon.timelines.features.frames import step_times
+from cocon.timelines.features.observed import times_of_steps
+from cocon.timelines.features.presence import ABSENT, MOVING, SEEN, in_any_view, presence_of
+from cocon.timelines.features.sources import VIDEO, by_source
+from cocon.timelines.features.thumbnails import thumbnails_of
+from cocon.timelines.features.tracks import Chunk
+from cocon.timelines.prediction.doubts import about_frames, about_scene, about_subject
+from cocon.timelines.prediction.scores import Scores, Segment
+from cocon.timelines.prediction.spooled import SpooledRecording
+from cocon.timelines.prediction.subject import outlines_of, showing_subject
+from cocon.timelines.recordings.recording import length
+from cocon.timelines.recordings.unmarked import gaps
 from cocon.video import Span
 from cocon.video.subject import Subject
 

@@ -10,8 +10,8 @@ from itertools import islice
 import numpy as np
 
 from cocon.data.windows import stride_of
+from cocon.datasets.chunks import chunks_of, extent_of
 from cocon.datasets.manifest import OK, Video
-from cocon.datasets.own.untrimmed.chunks import chunks_of, extent_of
 from cocon.errors import ConfigError
 from cocon.inference.timeline import WindowScores
 from cocon.inference.views.features import FeatureExtractor, Windows

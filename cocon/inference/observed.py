@@ -10,8 +10,8 @@ from pathlib import Path
 
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.untrimmed.observed import FilesByView, align_views, files_beside
-from cocon.datasets.own.untrimmed.offsets import Offsets, offset_in
+from cocon.datasets.own.observed import FilesByView, align_views, files_beside
+from cocon.datasets.own.offsets import Offsets, offset_in
 from cocon.errors import ConfigError, DatasetError
 from cocon.inference.saved_model.load import Model
 from cocon.shards.ranges import range_of

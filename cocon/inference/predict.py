@@ -5,15 +5,15 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
+from cocon.datasets.chunks import extent_of, within
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.untrimmed.chunks import extent_of, within
 from cocon.inference.events import EventSegmenter
 from cocon.inference.labeller import Labeller
 from cocon.inference.outputs.result import Result
 from cocon.inference.saved_model.load import Model
-from cocon.inference.scores import Scores, Segmenter
 from cocon.inference.views.kept_chunks import KeptChunks
 from cocon.shards.format import FileState
+from cocon.timelines.prediction.scores import Scores, Segmenter
 
 _GROWING = "the file was still being written during the prediction, so its end may be missing"
 #: A complete timeline may be this many seconds shorter than its file declares.

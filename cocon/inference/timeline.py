@@ -9,9 +9,9 @@ from itertools import pairwise
 
 import numpy as np
 
-from cocon.classifiers.timelines.intervals import interpolated
-from cocon.inference.scores import Scores
-from cocon.inference.scores import Segment as Segment
+from cocon.timelines.classifier.intervals import interpolated
+from cocon.timelines.prediction.scores import Scores
+from cocon.timelines.prediction.scores import Segment as Segment
 
 Classify = Callable[[int, int], np.ndarray]
 """A function that classifies the mean features of the windows [start, stop), and returns (C,)."""

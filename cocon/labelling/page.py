@@ -8,7 +8,7 @@ from urllib.parse import quote
 
 import numpy as np
 
-from cocon.annotations.columns import EMPTY
+from cocon.datasets.columns import EMPTY
 from cocon.datasets.manifest import Video
 from cocon.files import fingerprint, write_text
 from cocon.labelling.table import LabelTable, name_of

@@ -18,15 +18,15 @@ from cocon.errors import CoConError, ConfigError, DatasetError
 from cocon.files import write_json
 from cocon.files.checked import as_type, read_object
 from cocon.labelling.choice import RANDOM, SKIPPED, TEST_EVERY, most_useful
-from cocon.labelling.excerpts import EXCERPT_SECONDS, ExcerptChooser
-from cocon.labelling.marking_page import write_marking_page
 from cocon.labelling.page import write_page
-from cocon.labelling.playback import stored_pictures
 from cocon.labelling.pool import Pool, pool_of, read_views
-from cocon.labelling.recordings import read_recordings
 from cocon.labelling.table import LabelTable, name_of
 from cocon.registry.views import PHOTOGRAPH
 from cocon.shards import ShardSet
+from cocon.timelines.marking.excerpts import EXCERPT_SECONDS, ExcerptChooser
+from cocon.timelines.marking.marking_page import write_marking_page
+from cocon.timelines.marking.playback import stored_pictures
+from cocon.timelines.marking.recordings import read_recordings
 
 #: Length of an excerpt in a table, s. Its row gets one class, so it is shorter than on the page.
 _ROW_SECONDS = 2.4

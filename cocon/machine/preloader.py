@@ -50,7 +50,7 @@ _INDIRECT = {
     "finetune": ["torch._dynamo", "numba", "cv2", "tensorboard.summary.writer.record_writer"],
     "features": ["numba", "cv2"],
     "evaluate": ["sklearn.linear_model"],
-    "segmentation": ["sklearn.model_selection", "cocon.evaluation.timelines.probe"],
+    "segmentation": ["sklearn.model_selection", "cocon.timelines.evaluation.probe"],
     "events": ["sklearn.model_selection"],
     "report": ["numba", "cv2", "sklearn.manifold"],
 }

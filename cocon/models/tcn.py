@@ -2,7 +2,7 @@
 
 In training they have a stride of 2, which computes only what the middle step needs. With dilations of 1, 2
 and 4 the same weights encode every step of a recording (Pavllo et al. 2019, arXiv 1811.11742), which
-:mod:`cocon.features.steps.observed` does without torch.
+:mod:`cocon.timelines.features.observed` does without torch.
 """
 
 import numpy as np

@@ -14,15 +14,15 @@ from cocon.config.schema import Config, Finetune, Linear, Recipe, Stage
 from cocon.data.windows import eval_windows
 from cocon.errors import ConfigError
 from cocon.features.clips.table import ARRAYS
-from cocon.features.steps.components import COMPONENTS
 from cocon.planning.amount import Roles
 from cocon.planning.costs import ExtractionCosts, Rate, Rates
 from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.registry.protocols import FEATURES, PROTOCOLS
 from cocon.registry.views import ENSEMBLES
+from cocon.timelines.features.components import COMPONENTS
+from cocon.timelines.workflow.events import views_of_steps
 from cocon.training.memory import Need, need_of
 from cocon.workflow.evaluated import Cell, cells_of, with_starts
-from cocon.workflow.events import views_of_steps
 from cocon.workflow.extraction import passes
 from cocon.workflow.project import Paths
 

@@ -107,7 +107,7 @@ PROTOCOLS: dict[str, Protocol] = {
         "Temporal segmentation by a probe",
         "probe accuracy",
         "Segmentation",
-        "cocon.evaluation.timelines.probe:evaluate",
+        "cocon.timelines.evaluation.probe:evaluate",
         reads=STEPS,
     ),
 }

@@ -9,7 +9,7 @@ from typing import NamedTuple
 import numpy as np
 
 from cocon.data.framing import Box, box_of_clip
-from cocon.datasets.own.untrimmed.chunks import range_id
+from cocon.datasets.chunks import range_id
 from cocon.report import pictures, signal_pictures
 from cocon.report.inputs import Inputs
 from cocon.shards import ShardSet

@@ -18,7 +18,6 @@ from cocon.report.sections import (
     duplicates,
     feature_space,
     labels,
-    motifs,
     nearest_classes,
     nearest_videos,
     observed,
@@ -26,12 +25,12 @@ from cocon.report.sections import (
     setup,
     sheets,
     status,
-    timelines,
     truth,
 )
 from cocon.report.style import asset, style_sheet
 from cocon.text.terminal import duration
 from cocon.text.words import counted, listed
+from cocon.timelines.report import motifs, timelines
 
 #: in their order on the page: module, anchor, title, and title in the list of sections
 _SECTIONS = (

@@ -9,16 +9,13 @@ from typing import Any
 
 import numpy as np
 
-from cocon.classifiers.timelines.files import EVALUATION
 from cocon.datasets.labelled_split import Split, labelled_split
 from cocon.datasets.manifest import TEST, Video, in_order, read_manifest
 from cocon.errors import CoConError, DatasetError
 from cocon.evaluation.accuracy_table import Accuracy, is_published, ordered
 from cocon.evaluation.audit import Audit, read_audit
-from cocon.evaluation.motifs.result import Motifs, current_motifs
 from cocon.evaluation.scores import read_scores
 from cocon.evaluation.summary import Summary, read_summary
-from cocon.evaluation.timelines.result import Evaluation, read_evaluation
 from cocon.features.clips.table import Features, read_features
 from cocon.files.checked import in_short
 from cocon.registry.pretrainings import main_of
@@ -30,6 +27,9 @@ from cocon.shards import ShardSet
 from cocon.shards.ranges import range_of
 from cocon.shards.signals import SignalShard
 from cocon.signals.sketch import Sketch
+from cocon.timelines.classifier.files import EVALUATION
+from cocon.timelines.evaluation.result import Evaluation, read_evaluation
+from cocon.timelines.motifs.result import Motifs, current_motifs
 
 log = logging.getLogger(__name__)
 

@@ -4,8 +4,9 @@ import os
 from functools import cache
 
 from cocon.datasets.public.get import is_lacking
+from cocon.timelines.workflow import events
 from cocon.wiring.session import Session
-from cocon.workflow import backend_check, events, extraction, model, one_pass
+from cocon.workflow import backend_check, extraction, model, one_pass
 
 
 def lost_videos(session: Session, dataset: str) -> list[str]:

@@ -19,6 +19,7 @@ from cocon.machine.slurm import cancel_orphans, keep_configuration
 from cocon.machine.storage import keep_bucket, why_no_room
 from cocon.text import messages
 from cocon.text.terminal import printable
+from cocon.timelines.compat.signals import warn_of_misreading
 from cocon.wiring import checked
 from cocon.wiring.downloads import Downloads
 from cocon.wiring.machine import Machine
@@ -27,7 +28,6 @@ from cocon.wiring.reruns import Reruns
 from cocon.wiring.settings import read_settings
 from cocon.workflow import extraction
 from cocon.workflow.backend_choice import choose_backends
-from cocon.workflow.compat.signals import warn_of_misreading
 from cocon.workflow.locks import RunLocks
 from cocon.workflow.plain_errors import PlainErrors
 from cocon.workflow.project import Project

@@ -3,13 +3,13 @@
 from cocon.config.keys_read import clip_settings, mirror_settings, protocol_settings
 from cocon.datasets.manifest import TRAIN
 from cocon.datasets.own.unlabelled import has_classes, has_report, is_untrimmed, uses_unlabelled
+from cocon.timelines.workflow import events
+from cocon.timelines.workflow.motifs import motif_files
 from cocon.versions import STAGES
-from cocon.workflow import events
 from cocon.workflow.encoders import check_training
 from cocon.workflow.evaluated import cells_of, features_read, joined_views
 from cocon.workflow.evaluation import classifier_keys, features_of_all
 from cocon.workflow.jobs import Job, changed_keys
-from cocon.workflow.motifs import motif_files
 from cocon.workflow.project import Project
 
 

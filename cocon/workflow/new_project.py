@@ -16,11 +16,8 @@ from cocon.config.schema.datasets import ONLY_FOR_RECORDINGS, ObservedView
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import TRAIN, Video
 from cocon.datasets.own.folder_table import FolderTable, table_from_folder, table_from_videos
+from cocon.datasets.own.observed import with_own_files
 from cocon.datasets.own.unlabelled import has_report
-from cocon.datasets.own.untrimmed.listing import Untrimmed
-from cocon.datasets.own.untrimmed.observed import with_own_files
-from cocon.datasets.own.untrimmed.rows import has_times, read_table
-from cocon.datasets.own.untrimmed.time_step import TimeStep
 from cocon.datasets.registry import Listing, listing_of
 from cocon.errors import ConfigError
 from cocon.files import write_text
@@ -30,8 +27,12 @@ from cocon.registry.protocols import STEP
 from cocon.registry.views import SWAY, WHOLE
 from cocon.signals.matching import signal_files
 from cocon.text.words import counted
-from cocon.workflow.compat.choices import former_choice
-from cocon.workflow.motifs import USUAL_MOTIFS, motifs_to_find
+from cocon.timelines.compat.choices import former_choice
+from cocon.timelines.recordings.listing import Untrimmed
+from cocon.timelines.recordings.rows import has_times, read_table
+from cocon.timelines.recordings.time_step import TimeStep
+from cocon.timelines.workflow.motifs import USUAL_MOTIFS, motifs_to_find
+from cocon.timelines.workflow.time_step import keys_of_step, step_for
 from cocon.workflow.new_settings import NewSettings
 from cocon.workflow.observed import OF_SIGNALS, holds_signals, name_of_view
 from cocon.workflow.recipe_choice import (
@@ -43,7 +44,6 @@ from cocon.workflow.recipe_choice import (
     without_persons,
 )
 from cocon.workflow.subjects import Subjects, share_of_subject, subjects_in
-from cocon.workflow.time_step import keys_of_step, step_for
 
 
 def start_project(

@@ -8,7 +8,6 @@ from pathlib import Path
 from cocon.config.schema.datasets import check_name_of_view
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import TEST
-from cocon.datasets.own.untrimmed.listing import Untrimmed
 from cocon.errors import DatasetError
 from cocon.files import fingerprint
 from cocon.files.videos import videos_below
@@ -16,6 +15,7 @@ from cocon.shards.signals import SHARD
 from cocon.signals.clock import SignalFile
 from cocon.signals.matching import is_overlay
 from cocon.signals.recordings import files_in
+from cocon.timelines.recordings.listing import Untrimmed
 from cocon.versions import STAGES
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project

@@ -8,7 +8,6 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from cocon.classifiers.timelines.files import EVALUATION
 from cocon.config.keys_read import Document
 from cocon.config.schema import EACH, Config, DemoDataset
 from cocon.datasets.splits import ANY
@@ -16,6 +15,7 @@ from cocon.files import sha256_of
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
 from cocon.registry.views import shards_of, view_named
 from cocon.shards.signals import SHARD
+from cocon.timelines.classifier.files import EVALUATION
 from cocon.workflow.jobs import GIVEN_ENCODERS, Inputs, Job, Records, cli_options
 from cocon.workflow.lists import VideoLists
 

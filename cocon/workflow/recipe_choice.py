@@ -12,12 +12,12 @@ from cocon.config.compat.releases import is_chosen
 from cocon.config.keys_read import defaults_of
 from cocon.config.load import load_config
 from cocon.config.schema import Config, FolderDataset, Recipe
+from cocon.datasets.chunks import extent_of
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.untrimmed.chunks import extent_of
-from cocon.datasets.own.untrimmed.recording import length
-from cocon.datasets.own.untrimmed.rows import has_times
 from cocon.datasets.registry import Listing, list_videos
 from cocon.errors import DatasetError
+from cocon.timelines.recordings.recording import length
+from cocon.timelines.recordings.rows import has_times
 from cocon.workflow.subjects import Subjects, short_side
 
 log = logging.getLogger(__name__)

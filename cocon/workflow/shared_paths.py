@@ -11,7 +11,8 @@ from cocon.config.sweeps import subsets, variant_name
 from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.registry.protocols import FRAMES, PROTOCOLS
 from cocon.registry.views import ENSEMBLES
-from cocon.workflow import ablations, encoders, evaluation, events, extraction, observed
+from cocon.timelines.workflow import events
+from cocon.workflow import ablations, encoders, evaluation, extraction, observed
 from cocon.workflow.jobs import Job
 from cocon.workflow.project import Paths, Project
 

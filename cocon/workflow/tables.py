@@ -9,16 +9,16 @@ from typing import Any
 from cocon.config.keys_read import protocol_settings, shown_in_report
 from cocon.datasets.own.unlabelled import has_classes, why_no_accuracy
 from cocon.errors import DatasetError
-from cocon.evaluation.motifs.result import NO_ACCURACY
 from cocon.evaluation.paper import TESTED_ON
 from cocon.registry.protocols import FEATURES, PROTOCOLS
 from cocon.registry.views import PHOTOGRAPH
+from cocon.timelines.motifs.result import NO_ACCURACY
+from cocon.timelines.workflow import events
+from cocon.timelines.workflow.motifs import motif_files
 from cocon.versions import STAGES
-from cocon.workflow import events
 from cocon.workflow.encoders import check_training
 from cocon.workflow.evaluated import Cell, cells_of, cells_of_paper, joined_views, setting_of
 from cocon.workflow.jobs import Job, changed_keys
-from cocon.workflow.motifs import motif_files
 from cocon.workflow.paper_differences import paper_differences
 from cocon.workflow.project import Project
 

@@ -4,9 +4,9 @@ from pathlib import Path
 import pytest
 
 from benchmarks import parts
-from cocon.classifiers.timelines.fit import Effort
-from cocon.datasets.own.untrimmed.events import write_events
-from tests.evaluation.timelines.test_protocol import made_up
+from cocon.timelines.classifier.fit import Effort
+from cocon.timelines.recordings.events import write_events
+from tests.timelines.evaluation.test_protocol import made_up
 
 
 def test_a_view_of_noise_adds_nothing(

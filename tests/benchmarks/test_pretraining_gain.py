@@ -4,8 +4,8 @@ from pathlib import Path
 import pytest
 
 from benchmarks.pretraining_gain import main
-from cocon.datasets.own.untrimmed.events import Event, write_events
-from tests.evaluation.motifs.test_discovery import BOUT, SCRIPTS, features_for
+from cocon.timelines.recordings.events import Event, write_events
+from tests.timelines.motifs.test_discovery import BOUT, SCRIPTS, features_for
 
 
 def test_clear_features_beat_noisy_ones(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

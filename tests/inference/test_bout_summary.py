@@ -5,7 +5,7 @@ import numpy as np
 import pytest
 
 from cocon.inference.outputs.results import Results
-from cocon.inference.scores import Segment
+from cocon.timelines.prediction.scores import Segment
 from tests.inference.test_timeline import results_of
 from tests.tables import read_csv
 

@@ -8,9 +8,9 @@ import pytest
 from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.signal_player import played
 from cocon.inference.outputs.timeline_files import write_page
-from cocon.inference.scores import Segment
 from cocon.inference.timeline import WindowScores
 from cocon.signals.clock import SignalFile
+from cocon.timelines.prediction.scores import Segment
 
 
 @pytest.fixture

@@ -9,11 +9,9 @@ import numpy as np
 import pytest
 from scipy.special import softmax
 
-from cocon.annotations import read_annotations
 from cocon.classifiers.clips.model import choose_threshold
 from cocon.config.schema import Clip
 from cocon.datasets.inputs import videos_from
-from cocon.datasets.own.untrimmed.listing import annotated_time
 from cocon.errors import ConfigError
 from cocon.inference.labeller import Labeller
 from cocon.inference.outputs.result import Result
@@ -21,6 +19,8 @@ from cocon.inference.outputs.results import Results
 from cocon.inference.timeline import Segment, WindowScores, segments_of
 from cocon.inference.views.features import FeatureExtractor, Windows
 from cocon.inference.views.times import frame_times
+from cocon.timelines.annotations import read_annotations
+from cocon.timelines.recordings.listing import annotated_time
 from tests.inference.project import CLASSES, write_video
 from tests.tables import read_csv
 

@@ -8,9 +8,9 @@ import pytest
 
 from benchmarks.few_labels import CURVES, SUGGESTED, main
 from benchmarks.marked_minutes import Simulation, at_budgets
-from cocon.datasets.own.untrimmed.events import write_events
-from tests.evaluation.timelines.test_protocol import made_up
+from cocon.timelines.recordings.events import write_events
 from tests.labelling.conftest import TRUTH, Results
+from tests.timelines.evaluation.test_protocol import made_up
 
 
 def test_it_prints_and_draws_the_curves(

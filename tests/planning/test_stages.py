@@ -6,14 +6,14 @@ import pytest
 from cocon.config.schema import Config
 from cocon.data.clips import eval_windows
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.untrimmed import recording
-from cocon.datasets.own.untrimmed.listing import list_untrimmed
 from cocon.errors import ConfigError, DatasetError
 from cocon.planning.amount import Roles, count, roles_of
 from cocon.planning.document import document_of, tables
 from cocon.planning.extraction import ExtractionCosts, ViewCost
 from cocon.planning.rates import Rate, Rates
 from cocon.planning.stages import Plan, PlannedJobs, hours
+from cocon.timelines.recordings import recording
+from cocon.timelines.recordings.listing import list_untrimmed
 from cocon.training.memory import Footprint
 from cocon.video import Span
 from tests.workflow.conftest import MINE, VIEWS, config_with

@@ -5,13 +5,13 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from cocon.classifiers.timelines.fit import PROBE
-from cocon.datasets.own.untrimmed.events import NONE, Event
-from cocon.evaluation.timelines.held_out import HeldOut
-from cocon.evaluation.timelines.result import measure
-from cocon.features.steps.observed import stored_features
 from cocon.shards.signals import SignalShard, write_signals
 from cocon.signals.measures import Measures
+from cocon.timelines.classifier.fit import PROBE
+from cocon.timelines.evaluation.held_out import HeldOut
+from cocon.timelines.evaluation.result import measure
+from cocon.timelines.features.observed import stored_features
+from cocon.timelines.recordings.events import NONE, Event
 from tests.signals.animals import wandering
 
 

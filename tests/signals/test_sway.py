@@ -7,10 +7,10 @@ import pytest
 
 from cocon.config.schema import FolderDataset
 from cocon.errors import ConfigError
-from cocon.features.steps.observed import features_of_view
 from cocon.signals.measures import Measures
 from cocon.signals.signal import Signal
 from cocon.signals.sway import sway
+from cocon.timelines.features.observed import features_of_view
 from tests.signals.animals import wandering
 
 TIMES_N = np.arange(80 * 50) / 50

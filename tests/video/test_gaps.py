@@ -5,7 +5,7 @@ import numpy as np
 import pytest
 
 from benchmarks.video_files import write
-from cocon.datasets.own.untrimmed.time_step import frame_seconds
+from cocon.timelines.recordings.time_step import frame_seconds
 from cocon.video import Span, open_video
 
 

@@ -20,9 +20,9 @@ from cocon.cli import main
 from cocon.files import write_csv
 from cocon.renderer.clip import write_video
 from tests.releases.archives import unpacked
+from tests.timelines.workflow.test_events import film
 from tests.tiny import RECIPE
 from tests.workflow import test_observed
-from tests.workflow.test_events import film
 
 #: what a wheel is made of
 SOURCES = ("cocon", "view_extractors", "config", "workflow", "profiles")
@@ -221,7 +221,7 @@ def test_the_small_installation_draws_a_timeline_and_says_how_to_train(
     assert "rear" in (project / "day.html").read_text()
     imported = set(re.findall(r"^import time:.* (\S+)$", said, re.M))
     assert "onnxruntime" in imported
-    assert not imported & {"numba", "scipy", "sklearn", "cocon.annotations.read", "cocon.files.hub"}
+    assert not imported & {"numba", "scipy", "sklearn", "cocon.timelines.annotations.read", "cocon.files.hub"}
 
     code = "import cocon; print([each.label for each in cocon.load('results/rec').timeline('new/day.mp4')])"
     assert "'rear'" in ended(programs / "python", "-c", code, folder=project)

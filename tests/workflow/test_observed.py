@@ -20,7 +20,7 @@ from benchmarks import signals as benchmark
 from cocon.cli import main
 from tests.commands.test_run import cocon_run
 from tests.signals.animals import wandering
-from tests.workflow.test_events import film
+from tests.timelines.workflow.test_events import film
 
 pytestmark = [pytest.mark.e2e, pytest.mark.usefixtures("warm_python")]
 

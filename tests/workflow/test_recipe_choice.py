@@ -12,7 +12,7 @@ from cocon.config.compat.defaults import recipe_as_of
 from cocon.config.compat.releases import keep_release
 from cocon.config.load import load_config, load_settings
 from cocon.config.under_snakemake import as_snakemake_reads
-from cocon.workflow.events import views_of_steps
+from cocon.timelines.workflow.events import views_of_steps
 from cocon.workflow.new_project import start_project
 from cocon.workflow.recipe_choice import PUBLISHED_MODELS
 

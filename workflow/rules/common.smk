@@ -6,7 +6,7 @@
 
 from cocon.config.schema.jobs import GpuJob
 from cocon.machine.host import code_for_others
-from cocon.evaluation.motifs.result import MOTIFS
+from cocon.timelines.motifs.result import MOTIFS
 from cocon.registry.pretrainings import PRESETS, PRETRAININGS
 from cocon.registry.protocols import FEATURES, FRAMES, STEPS
 from cocon.registry.views import ENSEMBLES, SKELETON
@@ -16,8 +16,8 @@ from cocon.wiring.bindings import Bindings, output_folder, shards_folder, snakem
 from cocon.wiring.session import Session
 from cocon.wiring.targets import inputs_by_target
 from cocon.workflow import ablations, backend_check, encoders, evaluation, extraction, model, observed, tables
-from cocon.workflow import events as event_jobs
-from cocon.workflow import motifs as motif_jobs
+from cocon.timelines.workflow import events as event_jobs
+from cocon.timelines.workflow import motifs as motif_jobs
 from cocon.workflow import wildcards as values
 from cocon.workflow.input_folders import common_folder
 from cocon.workflow.jobs import cli_options

@@ -13,7 +13,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path, PurePosixPath
 
-from cocon.annotations.columns import (
+from cocon.config.schema import Columns, FolderDataset
+from cocon.datasets.columns import (
     COLUMNS,
     Row,
     check_found,
@@ -24,8 +25,6 @@ from cocon.annotations.columns import (
     to_type,
     usual_column,
 )
-from cocon.annotations.time_columns import RangeColumns, range_columns
-from cocon.config.schema import Columns, FolderDataset
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, role_of
 from cocon.datasets.own.folder_table import deal_splits, on_both_sides, table_from_folder
 from cocon.datasets.own.labels import check_one_label
@@ -33,6 +32,7 @@ from cocon.datasets.own.ranges import with_ranges
 from cocon.datasets.own.unlabelled import with_unlabelled
 from cocon.datasets.published import Source
 from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
+from cocon.datasets.time_columns import RangeColumns, range_columns
 from cocon.errors import DatasetError
 from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES, left_out_in_words
 from cocon.signals.recordings import recording_id

@@ -8,8 +8,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path, PurePosixPath
 
-from cocon.annotations.columns import EMPTY
 from cocon.config.schema import FolderDataset
+from cocon.datasets.columns import EMPTY
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video, role_of
 from cocon.errors import DatasetError
 from cocon.files import prepare_for_spreadsheets, write_csv

@@ -4,7 +4,7 @@ import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
-from cocon.annotations.columns import EMPTY
+from cocon.datasets.columns import EMPTY
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
 

@@ -8,15 +8,15 @@ from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path, PurePosixPath
 
-from cocon.annotations.columns import known_names, usual_column
-from cocon.annotations.layout import LaidOut
 from cocon.config.schema import Columns
+from cocon.datasets.columns import known_names, usual_column
 from cocon.datasets.cut_columns import region_columns
 from cocon.datasets.manifest import Video
 from cocon.datasets.video_table import read_videos
 from cocon.errors import DatasetError
 from cocon.files.videos import video_id
 from cocon.text.tables import open_table
+from cocon.timelines.annotations.layout import LaidOut
 from cocon.video import Footage, VideoError, file_starts
 
 LAYOUTS = ("layout.csv", "layout.xlsx")

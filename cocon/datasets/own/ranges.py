@@ -10,8 +10,8 @@ from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
-from cocon.annotations.time_columns import FRAMES, RangeColumns, in_seconds, times_of_frames, value_of
 from cocon.datasets.manifest import Video
+from cocon.datasets.time_columns import FRAMES, RangeColumns, in_seconds, times_of_frames, value_of
 from cocon.errors import DatasetError
 
 log = logging.getLogger(__name__)

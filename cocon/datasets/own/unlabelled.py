@@ -4,10 +4,10 @@ import os
 from collections.abc import Callable, Sequence
 from pathlib import Path, PurePath
 
-from cocon.annotations.columns import Row, is_total
-from cocon.annotations.time_columns import RangeColumns
 from cocon.config.schema import Dataset, FolderDataset
+from cocon.datasets.columns import Row, is_total
 from cocon.datasets.manifest import TEST, TRAIN, Video, role_of
+from cocon.datasets.time_columns import RangeColumns
 from cocon.files.videos import video_id, videos_below
 
 FEWEST_TESTED = 20

@@ -2,8 +2,8 @@
 
 import contextlib
 
-from cocon.annotations.columns import known_names, usual_column
 from cocon.config.schema import FolderDataset
+from cocon.datasets.columns import known_names, usual_column
 from cocon.datasets.cut_columns import open_range_columns, region_columns
 from cocon.datasets.own.layout import read_layout
 from cocon.errors import DatasetError

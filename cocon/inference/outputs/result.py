@@ -5,8 +5,8 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Self
 
-from cocon.inference.scores import Scores, Segment
 from cocon.signals.clock import SignalFile
+from cocon.timelines.prediction.scores import Scores, Segment
 
 
 @dataclass(frozen=True)

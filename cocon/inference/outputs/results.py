@@ -6,16 +6,16 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any, Self, overload
 
-from cocon.annotations.written import refuse_corrected, replacing
 from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError, DatasetError
 from cocon.files import prepare_for_spreadsheets, write_csv
+from cocon.files.written import refuse_corrected, replacing
 from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.scores_file import read_scores, write_scores
 from cocon.inference.outputs.summary import Row, summary_of
 from cocon.inference.outputs.timeline_files import write_elan, write_label_studio, write_page, write_subtitles
-from cocon.inference.scores import NONE, check_decoding
 from cocon.text.terminal import aligned, printable
+from cocon.timelines.prediction.scores import NONE, check_decoding
 from cocon.video import Footage
 
 log = logging.getLogger(__name__)

@@ -13,8 +13,8 @@ from cocon.files import atomic_path
 from cocon.files.checked import parse_object, read_npz, reading
 from cocon.inference.events import StepScores
 from cocon.inference.outputs.result import Result
-from cocon.inference.scores import Scores
 from cocon.inference.timeline import WindowScores
+from cocon.timelines.prediction.scores import Scores
 
 FORMAT = "cocon-scores"
 VERSION = 1

@@ -6,9 +6,9 @@ from typing import Any
 
 import numpy as np
 
-from cocon.classifiers.timelines.intervals import covered, merged
 from cocon.errors import ConfigError
 from cocon.inference.outputs.result import Result
+from cocon.timelines.classifier.intervals import covered, merged
 
 Row = dict[str, Any]
 _MEASURES = ("count", "total_duration", "mean_duration", "latency", "observed_duration", "share")

@@ -7,13 +7,13 @@ from collections.abc import Sequence
 from pathlib import Path
 from urllib.parse import quote
 
-from cocon.annotations.written import replacing
 from cocon.files import write_text
+from cocon.files.written import replacing
 from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.signal_player import played
-from cocon.inference.scores import NONE, Segment
 from cocon.text.terminal import printable
 from cocon.text.times import timestamp
+from cocon.timelines.prediction.scores import NONE, Segment
 from cocon.video import Footage, VideoError, browser_offset, duration, file_starts, picture_start
 
 log = logging.getLogger(__name__)
@@ -24,7 +24,7 @@ _UNSEEN = 1.0
 
 def write_subtitles(path: Path, result: Result) -> None:
     """Write WebVTT with a cue for every segment that has a class; players stack those that overlap."""
-    from cocon.annotations import subtitles
+    from cocon.timelines.annotations import subtitles
 
     subtitles.write_subtitles(path, result.path, _annotation_segments([result]), result.warnings)
 
@@ -36,7 +36,7 @@ def write_page(path: Path, result: Result) -> None:
     """
     from jinja2 import Environment, PackageLoader
 
-    from cocon.annotations import subtitles
+    from cocon.timelines.annotations import subtitles
 
     assert result.over_time is not None
     footage = Footage.of(result.path)
@@ -88,7 +88,7 @@ def _video_sources(footage: Footage, folder: Path) -> list[dict[str, object]]:
 
 def write_elan(path: Path, result: Result) -> None:
     """Write an ELAN file with a tier per class, in which the timeline can be corrected for training."""
-    from cocon.annotations import elan
+    from cocon.timelines.annotations import elan
 
     (file,), region = Footage.of(result.path)
     subject = result.video if region else ""
@@ -97,8 +97,8 @@ def write_elan(path: Path, result: Result) -> None:
 
 def write_label_studio(path: Path, results: Sequence[Result]) -> None:
     """Write a Label Studio task per video file, and beside them the labeling configuration."""
-    from cocon.annotations import label_studio_writer
-    from cocon.annotations.label_studio import configuration_of
+    from cocon.timelines.annotations import label_studio_writer
+    from cocon.timelines.annotations.label_studio import configuration_of
 
     by_file: dict[Path, list[Result]] = {}
     for result in results:

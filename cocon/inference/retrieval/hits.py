@@ -10,9 +10,9 @@ from urllib.parse import quote
 
 import cv2
 
-from cocon.annotations.written import replacing
 from cocon.errors import ConfigError
 from cocon.files import write_text
+from cocon.files.written import replacing
 from cocon.inference.outputs.results import write_table
 from cocon.inference.outputs.timeline_files import clock
 from cocon.inference.retrieval.index import Hit

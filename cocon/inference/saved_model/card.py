@@ -6,16 +6,7 @@ from statistics import mean
 
 from cocon.classifiers.costs import COST_IN_WORDS, DELIVERED, FAST, cost_of, followed
 from cocon.evaluation.metrics import TRADEOFFS, Result
-from cocon.evaluation.motifs.result import NO_ACCURACY, Motifs
 from cocon.evaluation.summary import Summary, seen_sentence
-from cocon.evaluation.timelines.result import Evaluation
-from cocon.evaluation.timelines.summary import (
-    caveat,
-    class_tables,
-    held_out_in_words,
-    overview,
-    self_training_in_words,
-)
 from cocon.export.card import labels_used
 from cocon.inference.saved_model.config import ModelConfig
 from cocon.registry.pretrainings import RANDOM
@@ -28,6 +19,15 @@ from cocon.registry.views import (
     view_named,
 )
 from cocon.text.terminal import printable
+from cocon.timelines.evaluation.result import Evaluation
+from cocon.timelines.evaluation.summary import (
+    caveat,
+    class_tables,
+    held_out_in_words,
+    overview,
+    self_training_in_words,
+)
+from cocon.timelines.motifs.result import NO_ACCURACY, Motifs
 from cocon.training.network_file import EncoderInfo
 
 

@@ -5,13 +5,13 @@ from typing import Any, Final, Literal
 
 from pydantic import Field
 
-from cocon.classifiers.timelines.files import EVENTS, FAST_EVENTS
 from cocon.config.schema import Clip, PositiveInt, Section
 from cocon.config.schema.datasets import ObservedName
 from cocon.errors import CheckpointError
 from cocon.export.folder import FolderFormat
 from cocon.files import fingerprint, write_json
 from cocon.registry.views import view_named
+from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
 from cocon.video.subject import Subject
 
 NAME = "model.json"

@@ -11,7 +11,6 @@ from cocon.config.schema import Clip
 from cocon.errors import CheckpointError, DatasetError
 from cocon.export.parameters import settings_of
 from cocon.features.clips.table import Features, check_view, read_features, write_features
-from cocon.features.steps.sources import VIDEO, by_source
 from cocon.files import fingerprint, sha256_of
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor, stored_views
@@ -19,6 +18,7 @@ from cocon.inference.views.observed import ObservedModel
 from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters
 from cocon.shards.signals import SignalShard
+from cocon.timelines.features.sources import VIDEO, by_source
 from cocon.training.network_file import load_layers, load_network
 from cocon.versions import STAGES
 

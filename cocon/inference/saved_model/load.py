@@ -11,8 +11,6 @@ from typing import Self, TypeVar
 import numpy as np
 
 from cocon.classifiers.clips.fitted import LinearEnsemble, Similarity
-from cocon.classifiers.compat.read import read_classifier
-from cocon.classifiers.timelines.files import EVENTS, FAST_EVENTS
 from cocon.errors import CheckpointError, ConfigError
 from cocon.files.checked import read_npz, reading
 from cocon.inference.events import EventSegmenter
@@ -28,12 +26,14 @@ from cocon.inference.saved_model.config import (
     read_config,
 )
 from cocon.inference.saved_model.onnx_files import verified_onnx
-from cocon.inference.scores import Segmenter
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.kept_chunks import KeptChunks
 from cocon.inference.views.observed import ObservedModel
 from cocon.registry.views import view_named
+from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
+from cocon.timelines.compat.read import read_classifier
+from cocon.timelines.prediction.scores import Segmenter
 
 log = logging.getLogger(__name__)
 

@@ -12,13 +12,13 @@ import torch
 from cocon.data.cropping import crop_size
 from cocon.errors import CheckpointError
 from cocon.export.onnx_operations import ExportableOperations
-from cocon.features.steps.network import StepNetwork
 from cocon.files import atomic_path, sha256_of, write_json
 from cocon.inference.saved_model.config import ModelConfig, encoder_file
 from cocon.inference.saved_model.onnx_files import INDEX, onnx_file, source_checksum, verified_onnx
 from cocon.inference.views.onnx_encoder import INPUT, OUTPUT, OnnxEncoder
 from cocon.machine.gpu_errors import first_line
 from cocon.registry.views import VIEWS, view_named
+from cocon.timelines.features.network import StepNetwork
 from cocon.training.network_file import load_network
 
 _OPSET = 17

@@ -11,7 +11,6 @@ from pydantic import Field
 
 from cocon.classifiers.clips.fitted import LinearEnsemble, Similarity
 from cocon.classifiers.clips.model import Examples, fit_weighted
-from cocon.classifiers.timelines.files import EVENTS, FAST_EVENTS
 from cocon.config.schema import Clip, Linear, PositiveInt, Retrieval
 from cocon.config.schema.datasets import ObservedView
 from cocon.config.schema.evaluation import ClassifierSwitches, EnsembleViews
@@ -19,9 +18,7 @@ from cocon.datasets.labelled_split import dataset_name
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import CheckpointError, DatasetError
 from cocon.evaluation.fusion import fit_classifier, fit_similarity
-from cocon.evaluation.motifs.result import Motifs, read_motifs
 from cocon.evaluation.summary import read_results, read_summary
-from cocon.evaluation.timelines.result import Evaluation, read_evaluation
 from cocon.export.write import replaced_folder
 from cocon.features.clips.table import Features, in_all
 from cocon.files import sha256_of, write_text
@@ -41,8 +38,11 @@ from cocon.inference.saved_model.config import (
 )
 from cocon.inference.saved_model.ingredients import Ingredients
 from cocon.inference.saved_model.onnx_export import write_onnx
-from cocon.inference.subject import subject_of
 from cocon.inference.views.extraction import Machine
+from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
+from cocon.timelines.evaluation.result import Evaluation, read_evaluation
+from cocon.timelines.motifs.result import Motifs, read_motifs
+from cocon.timelines.prediction.subject import subject_of
 from cocon.training.provenance import provenance
 
 log = logging.getLogger(__name__)

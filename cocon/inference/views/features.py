@@ -16,8 +16,6 @@ from cocon.config.schema import Clip
 from cocon.datasets.manifest import SKIPPED, Video
 from cocon.errors import CheckpointError, ConfigError
 from cocon.export.embeddings import video_status
-from cocon.features.steps.blocks import BlockEncoder
-from cocon.features.steps.encode import step_features
 from cocon.inference.views.extraction import Extractor, Machine, Parameters
 from cocon.inference.views.onnx_encoder import OnnxEncoder
 from cocon.inference.views.times import frame_times, window_times
@@ -26,6 +24,8 @@ from cocon.machine.host import available_cores, is_forked
 from cocon.registry.views import shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.shards.codecs import without_numba
+from cocon.timelines.features.blocks import BlockEncoder
+from cocon.timelines.features.encode import step_features
 from cocon.video.subject import Subject
 
 if TYPE_CHECKING:
@@ -275,7 +275,7 @@ class FeatureExtractor:
         return partial(self._encode_blocks, view)
 
     def _encode_blocks(self, view: str, x_BKHWC: np.ndarray) -> np.ndarray:
-        from cocon.features.steps.network import StepNetwork
+        from cocon.timelines.features.network import StepNetwork
 
         with borrowed_torch(self.machine.threads):
             return StepNetwork(self.networks[view], view, self.clip, self.mirror).encode(x_BKHWC)

@@ -5,13 +5,13 @@ from typing import NamedTuple, Self
 
 import numpy as np
 
-from cocon.features.steps.components import Projection
-from cocon.features.steps.observed import Layers, features_of_view
 from cocon.registry.views import shards_of
 from cocon.signals.clock import SignalFile
 from cocon.signals.measures import Measures
 from cocon.signals.missing import describe_missing
 from cocon.signals.sampling import Parts
+from cocon.timelines.features.components import Projection
+from cocon.timelines.features.observed import Layers, features_of_view
 
 #: A file with less than this share of the training's rate lacks its quickest movements.
 _SLOWER = 0.55

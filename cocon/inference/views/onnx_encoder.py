@@ -14,7 +14,7 @@ _HARMFUL = ["TransposeOptimizer", "TransposeOptimizer_CPUExecutionProvider"]
 
 
 class OnnxEncoder:
-    """Maps blocks of frames to features, as a :data:`~cocon.features.steps.blocks.BlockEncoder`.
+    """Maps blocks of frames to features, as a :data:`~cocon.timelines.features.blocks.BlockEncoder`.
 
     Its threads end with each call. Those of ONNX Runtime would stay, and be missing in a forked process.
 

@@ -2,7 +2,7 @@
 
 import numpy as np
 
-from cocon.datasets.own.untrimmed.chunks import range_id
+from cocon.datasets.chunks import range_id
 from cocon.registry.views import PHOTOGRAPH
 from cocon.report import pictures, signal_pictures
 from cocon.report.inputs import Inputs, Missing, Values

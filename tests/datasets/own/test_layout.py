@@ -5,13 +5,13 @@ import numpy as np
 import pytest
 
 from benchmarks.video_files import write
-from cocon.annotations import NONE
 from cocon.config.schema import FolderDataset
 from cocon.datasets.check import facts_of
 from cocon.datasets.findings import without_file
 from cocon.datasets.own.unobeyed import refuse_unobeyed
-from cocon.datasets.own.untrimmed.listing import list_untrimmed
 from cocon.errors import DatasetError
+from cocon.timelines.annotations import NONE
+from cocon.timelines.recordings.listing import list_untrimmed
 
 LAYOUT = """video,id,x,y,width,height,animal,group
 a.mp4,left,0,0,16,16,m1,litter

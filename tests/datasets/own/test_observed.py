@@ -6,12 +6,12 @@ import numpy as np
 import pytest
 
 from benchmarks.arena import Arena
-from cocon.annotations import NONE
 from cocon.config.load import load_config
 from cocon.config.schema import FolderDataset
 from cocon.datasets.given_views import GivenViews
-from cocon.datasets.own.untrimmed.listing import Untrimmed, list_untrimmed
 from cocon.errors import CoConError, DatasetError
+from cocon.timelines.annotations import NONE
+from cocon.timelines.recordings.listing import Untrimmed, list_untrimmed
 from cocon.workflow.new_project import start_project
 
 NET = "DLC_resnet50_miceMay1shuffle1_500"

@@ -8,7 +8,6 @@ import cocon
 from cocon.cli import main
 from cocon.config.schema import Clip, Network
 from cocon.errors import CheckpointError
-from cocon.features.steps.network import StepNetwork
 from cocon.inference.saved_model.config import read_config
 from cocon.inference.saved_model.load import Model
 from cocon.inference.saved_model.onnx_export import converted
@@ -16,6 +15,7 @@ from cocon.inference.saved_model.onnx_files import verified_onnx
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.onnx_encoder import OnnxEncoder
 from cocon.registry.views import VIEWS
+from cocon.timelines.features.network import StepNetwork
 from cocon.training.initialise import initial_network
 from tests.releases.archives import unpacked
 

@@ -1,8 +1,8 @@
 import numpy as np
 import pytest
 
+from cocon.datasets.chunks import chunks_of
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.untrimmed.chunks import chunks_of
 from cocon.inference.views.extraction import _in_batches, _short_ones_joined
 from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, resumed_chunks
 from cocon.video import Span

@@ -1,1 +1,0 @@
-"""Finds the motifs of unlabelled recordings, and describes them for the report and the model."""

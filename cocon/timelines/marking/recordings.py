@@ -1,0 +1,167 @@
+"""Reads what is known about the recordings of a project, and writes it as a table of events again."""
+
+import math
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from cocon.config.load import load_settings
+from cocon.config.schema import Columns, FolderDataset
+from cocon.datasets.chunks import range_id
+from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
+from cocon.datasets.own.observed import with_own_files
+from cocon.errors import CoConError, DatasetError
+from cocon.labelling.table import LabelTable
+from cocon.shards.ranges import range_of
+from cocon.timelines.annotations.read import SAVED_TIME_COLUMNS, annotation_files
+from cocon.timelines.features.components import StepFeatures
+from cocon.timelines.marking.excerpts import Excerpt
+from cocon.timelines.recordings.background import events_of, watched_parts
+from cocon.timelines.recordings.events import Event, read_events
+from cocon.timelines.recordings.recording import recordings_of
+from cocon.timelines.recordings.rows import read_table
+from cocon.timelines.recordings.unmarked import gaps
+from cocon.video import Span
+
+
+@dataclass(frozen=True)
+class Recordings:
+    """The recordings of a project and their annotation.
+
+    Attributes:
+        paths: the file of each recording, by its id.
+        groups: the group of each recording; without one, its id.
+        test_only: the recordings that the table keeps out of training and pretraining.
+        events: all annotated time, including the background.
+        features: the stored features of all time steps, by view.
+        has_own_columns: whether the project's settings name the columns or the unit of its table.
+    """
+
+    paths: Mapping[str, Path]
+    groups: Mapping[str, str]
+    test_only: frozenset[str]
+    events: Sequence[Event]
+    features: Mapping[str, StepFeatures]
+    has_own_columns: bool = False
+
+    def row(self, recording: str, span: Span | None, label: str, split: str) -> Video:
+        """Return one row of a table.
+
+        Args:
+            recording: its id.
+            span: the time of the row; None for the whole recording.
+            label: the class; empty for unknown time.
+            split: "train" or "test".
+        """
+        row_id = range_id(recording, span) if span else recording
+        return Video(row_id, self.paths[recording], label, self.groups[recording], {"1": split}, span=span)
+
+    def table(self, excerpts: Sequence[Excerpt]) -> LabelTable:
+        """Return the annotation as a table that needs no option, with an empty row for each excerpt."""
+        events_by_recording = defaultdict(list)
+        for event in self.events:
+            events_by_recording[event.recording].append(event)
+        rows = []
+        for recording in self.paths:
+            events = events_by_recording[recording]
+            rows += self._unknown_rows(recording, events)
+            for event in events:
+                rows.append(self.row(recording, Span(event.start, event.end), event.label, event.split))
+        suggested = [self.row(excerpt.recording, excerpt.span, "", excerpt.split) for excerpt in excerpts]
+        table = LabelTable.of(rows, suggested)
+        return table.renamed(SAVED_TIME_COLUMNS) if self.has_own_columns else table
+
+    def _unknown_rows(self, recording: str, events: Sequence[Event]) -> list[Video]:
+        """Return the rows which say that the rest of a recording is unknown.
+
+        They also keep the recording in or out of pretraining, so that a round does not repeat it.
+        """
+        if recording not in self.test_only:
+            return [self.row(recording, None, "", TRAIN)]
+        annotated = [Span(event.start, event.end) for event in events]
+        return [self.row(recording, gap, "", TEST) for gap in gaps(annotated, Span(0.0, math.inf))]
+
+
+def read_features(results: Path) -> dict[str, StepFeatures]:
+    """Return the features of all time steps by view; raises DatasetError if there are none."""
+    files = sorted((results / "instants").glob("[!.]*.npz"))
+    if not files:
+        raise DatasetError(f"there are no features in {results / 'instants'}", "run `cocon run` first")
+    return {path.stem: StepFeatures.read(path) for path in files}
+
+
+def read_recordings(results: Path) -> Recordings:
+    """Read ``results/<name>`` and, from within the project's working folder, its table as it is now.
+
+    A table that has just been saved therefore counts without another run.
+
+    Raises:
+        CoConError: a file is missing or damaged, or the table has been given a fault since the last run.
+    """
+    recordings = _read_results(results)
+    settings = _read_settings(results)
+    if settings is None or settings.table is None:
+        return recordings
+    recordings = replace(recordings, has_own_columns=settings.columns != Columns())
+    try:
+        return _with_current_table(recordings, settings)
+    except CoConError:
+        if _is_newer(settings.table, results / "events.csv"):
+            raise
+        # The table or the recordings have been moved, and the results still say the same.
+        return recordings
+
+
+def _read_results(results: Path) -> Recordings:
+    """Return the recordings as the last run saw them."""
+    stretches = read_manifest(results / "pretraining.csv")
+    chunks = read_manifest(results / "manifest.csv") if (results / "manifest.csv").exists() else []
+    events = read_events(results / "events.csv") if (results / "events.csv").exists() else []
+    paths = {range_of(video.id)[0]: video.path for video in (*stretches, *chunks)}
+    groups = {recording: recording for recording in paths}
+    groups |= {event.recording: event.group for event in events}
+    with_role = {stretch.group for stretch in stretches} | {event.recording for event in events}
+    trained = {stretch.group for stretch in stretches if TRAIN in stretch.splits.values()}
+    trained |= {event.recording for event in events if event.split == TRAIN}
+    return Recordings(paths, groups, frozenset(with_role - trained), events, read_features(results))
+
+
+def _read_settings(results: Path) -> FolderDataset | None:
+    """Return the settings that ``cocon run`` wrote for these results, if they are in the working folder."""
+    name = results.resolve().name
+    file = Path(f"{name}.yaml")
+    if not file.is_file():
+        return None
+    config = load_settings(files=[file], lenient=True)
+    settings = config.datasets.get(name)
+    if isinstance(settings, FolderDataset) and (config.results / name).resolve() == results.resolve():
+        return settings
+    return None
+
+
+def _with_current_table(stored: Recordings, settings: FolderDataset) -> Recordings:
+    """Return the recordings with all rows of the user's table, also those of time that is not stored."""
+    with with_own_files(settings):
+        rows = read_table(settings).rows
+        listed = recordings_of(settings, rows)
+    for name, recording in listed.items():
+        if recording.extent is None and any(row.label for row in recording.rows):
+            raise DatasetError(
+                f"{settings.table} has labels of {name}, which cannot be read",
+                f"put its file into {settings.videos}, or delete these rows",
+            )
+    split = settings.first_split
+    events = []
+    for name, watched in watched_parts(settings, listed).items():
+        events += events_of(listed[name], watched, [], split)
+    paths = {name: recording.video.path for name, recording in listed.items()}
+    groups = {name: name for name in paths} | {row.id: row.group for row in rows if row.group != row.id}
+    test_only = frozenset(name for name, recording in listed.items() if recording.is_tested(split))
+    return replace(stored, paths=paths, groups=groups, test_only=test_only, events=events)
+
+
+def _is_newer(table: Path, result: Path) -> bool:
+    """Return whether a table, or any file of a folder of annotations, was written after a result."""
+    written = result.stat().st_mtime if result.exists() else 0
+    return any(file.exists() and file.stat().st_mtime > written for file in annotation_files(table))

@@ -1,0 +1,57 @@
+"""Chooses the chunks that are extracted, where there are more hours than the budget."""
+
+import math
+from collections import Counter, defaultdict
+from collections.abc import Mapping, Sequence
+
+import numpy as np
+
+from cocon.datasets.manifest import Video
+from cocon.files import fingerprint
+from cocon.timelines.recordings.recording import Recording, length
+
+
+def within_budget(
+    recordings: Mapping[str, Recording],
+    chunks: Mapping[str, Sequence[Video]],
+    budget: float,
+    by_rows: bool = False,
+) -> tuple[set[str], set[str]]:
+    """Return the ids of the chunks that are pretrained on, and of all chunks that are stored.
+
+    One half is a sample that no label changes. The other goes to chunks with events, to each class in turn,
+    so that rare ones keep all theirs.
+
+    Args:
+        recordings: the recordings by id.
+        chunks: the chunks of each recording, in order.
+        budget: the seconds that may be stored.
+        by_rows: whether the class with the fewest rows gets all its chunks before the next gets any.
+    """
+    spans = {chunk.id: recordings[name].span_of(chunk) for name in chunks for chunk in chunks[name]}
+    if sum(map(length, spans.values())) <= budget:
+        return set(spans), set(spans)
+    counts = Counter(row.label for recording in recordings.values() for row in recording.marked)
+    labels: dict[str, set[str]] = defaultdict(set)
+    for name, recording in recordings.items():
+        ends_P = np.array([spans[chunk.id].end for chunk in chunks[name]])
+        for row in recording.marked:
+            first, last = np.searchsorted(ends_P, recording.span_of(row))
+            for chunk in chunks[name][first : last + 1]:
+                labels[chunk.id].add(row.label)
+
+    def filling(ids: list[str], seconds: float) -> list[str]:
+        """Return the first chunks that fit into so many seconds, and at least one."""
+        fitting = np.cumsum([length(spans[chunk_id]) for chunk_id in ids]) <= seconds
+        return ids[: max(1, int(fitting.sum()))]
+
+    shuffled = sorted(spans, key=fingerprint)
+    sample = filling(shuffled, budget / 2)
+    turns: Counter[str] = Counter()
+    ranks = {}
+    for chunk_id in shuffled:
+        turns.update(labels[chunk_id])
+        class_ranks = counts if by_rows else turns
+        ranks[chunk_id] = min((class_ranks[label] for label in labels[chunk_id]), default=math.inf)
+    others = sorted(shuffled[len(sample) :], key=ranks.__getitem__)
+    return set(sample), set(filling([*sample, *others], budget))

@@ -1,0 +1,213 @@
+"""The videos of a data set of recordings: the stored chunks, and the ranges that are read from them."""
+
+import logging
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+import numpy as np
+
+from cocon.config.schema import Columns, FolderDataset
+from cocon.datasets.chunks import chunks_of, range_id, stretches_of
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, splits_of
+from cocon.datasets.own.folder import with_dealt_roles
+from cocon.datasets.own.observed import ObservedFiles, observed_files, with_own_files
+from cocon.datasets.own.ranges import by_file, overlapping
+from cocon.datasets.splits import pretraining_videos
+from cocon.errors import DatasetError
+from cocon.signals.clock import SignalFile
+from cocon.text.words import counted
+from cocon.timelines.annotations import NONE
+from cocon.timelines.annotations.observers import SecondOpinion
+from cocon.timelines.recordings.background import describe, events_of, watched_parts
+from cocon.timelines.recordings.budget import within_budget
+from cocon.timelines.recordings.events import Event
+from cocon.timelines.recordings.recording import Recording, length, recordings_of
+from cocon.timelines.recordings.rows import Rows, read_table
+from cocon.video import Span
+
+log = logging.getLogger(__name__)
+
+#: Marked ranges may overlap by this many seconds and still show one class each.
+_CARELESS = 0.25
+#: A recording without a row of this many seconds has no frame to compare.
+_SHORTEST = 0.1
+
+
+@dataclass(frozen=True)
+class Untrimmed:
+    """The lists of a data set of recordings.
+
+    Attributes:
+        ranges: the marked ranges that show one class, with their roles.
+        chunks: the parts of the recordings that are extracted.
+        stretches: the short ranges that are pretrained on, with their roles.
+        events: all annotated time of the chunks.
+        seconds: the total duration of the recordings, and that of the chunks.
+        summary: one line on what the unmarked time was taken for.
+        second_opinions: what further observers say; it is not learned from.
+        observed: the files of tracks and sensors, by the name of their view.
+        groups: the group of each recording to which the table gives one.
+    """
+
+    ranges: list[Video]
+    chunks: list[Video]
+    stretches: list[Video]
+    events: list[Event]
+    seconds: tuple[float, float]
+    summary: str
+    second_opinions: Sequence[SecondOpinion] = ()
+    observed: Mapping[str, ObservedFiles] = field(default_factory=dict)
+    groups: Mapping[str, str] = field(default_factory=dict)
+
+    @property
+    def signal_files(self) -> list[SignalFile]:
+        """The files of all tracks and sensors."""
+        return [file for view in self.observed.values() for file in view.files.values()]
+
+    def pretrained_on(self, split: str) -> set[str]:
+        """Return the ids of the recordings that the pretraining of a split sees."""
+        return {stretch.group for stretch in pretraining_videos(self.stretches, split)}
+
+    @property
+    def has_events(self) -> bool:
+        """Whether there is an event to learn from."""
+        return any(event.label != NONE and event.split == TRAIN for event in self.events)
+
+
+def list_untrimmed(settings: FolderDataset) -> Untrimmed:
+    """List the recordings of the folder, and label them with the table; only the files' headers are read.
+
+    Raises:
+        DatasetError: the folder or the table is missing or has a fault, with its line.
+    """
+    if not settings.videos.is_dir():
+        raise DatasetError(f"there is no folder {settings.videos}", "correct 'videos:' of this data set")
+    with with_own_files(settings):
+        table = read_table(settings, needs_event=True)
+        recordings = recordings_of(settings, table.rows)
+        if not recordings:
+            raise DatasetError(f"{settings.videos} has no videos", "put the recordings there")
+        paths = {name: recording.video.path for name, recording in recordings.items()}
+        observed = observed_files(settings, paths, classes={row.label for row in table.rows})
+    chunks = {name: chunks_of(recording.video, recording.extent) for name, recording in recordings.items()}
+    pretrained, stored = within_budget(recordings, chunks, 3600 * settings.max_hours, settings.budget_by_rows)
+    missing = {
+        name: [recording.span_of(chunk) for chunk in chunks[name] if chunk.id not in stored]
+        for name, recording in recordings.items()
+    }
+    ranges = _marked_ranges(settings, table, recordings, missing)
+    splits = splits_of([*ranges, *table.rows]) or ["1"]
+    parts = watched_parts(settings, recordings)
+    events = [
+        event
+        for name, part in parts.items()
+        for event in events_of(recordings[name], part, missing[name], settings.first_split)
+    ]
+    if table.rows and all(TRAIN not in row.splits.values() for row in table.rows) and table.has_split:
+        raise DatasetError(f"{settings.table} has no row to learn from", "give some the split 'train'")
+    roles = {
+        name: {split: UNUSED if recording.is_tested(split) else TRAIN for split in splits}
+        for name, recording in recordings.items()
+    }
+    stretches = []
+    for name, recording in recordings.items():
+        for chunk in chunks[name]:
+            if recording.extent and chunk.id in pretrained:
+                for stretch in stretches_of(name, chunk, recording.extent):
+                    stretches.append(replace(stretch, group=name, splits=roles[name]))
+    for view, (files, _) in observed.items():
+        if not any(stretch.group in files and TRAIN in stretch.splits.values() for stretch in stretches):
+            raise DatasetError(
+                f"no training recording has the view '{view}'", "add its files, or leave it out"
+            )
+    kept = [(name, chunk) for name in recordings for chunk in chunks[name] if chunk.id in stored]
+    seconds = (
+        sum(length(recording.extent) for recording in recordings.values()),
+        sum(length(recordings[name].span_of(chunk)) for name, chunk in kept),
+    )
+    listed = [replace(chunk, splits=dict.fromkeys(splits, UNUSED)) for _, chunk in kept]
+    summary = describe(settings, recordings, parts, events, seconds[1])
+    groups = {row.id: row.group for row in table.rows if row.group != row.id}
+    return Untrimmed(
+        ranges, listed, stretches, events, seconds, summary, table.second_opinions, observed, groups
+    )
+
+
+def annotated_time(
+    folder: Path, table: Path, columns: Columns | None = None, unmarked: str = "auto"
+) -> dict[Path, list[Event]]:
+    """Return the events and background of each annotated recording of a folder, by its resolved path.
+
+    Rows count whatever their split.
+
+    Args:
+        folder: the folder of the recordings.
+        table: their annotations.
+        columns: unusual names in that table.
+        unmarked: what its unmarked time is: "auto", "background" or "unknown".
+
+    Raises:
+        DatasetError: the folder or the table has a fault, or nothing in the folder is annotated.
+    """
+    if not folder.is_dir():
+        raise DatasetError(
+            f"{folder} is no folder", "a table of events goes with the folder of its recordings"
+        )
+    settings = FolderDataset(kind="folder", recipe="", shards=1, videos=folder, table=table, untrimmed=True)
+    settings = settings.model_copy(update={"columns": columns or Columns(), "unmarked": unmarked})
+    recordings = recordings_of(settings, read_table(settings).rows)
+    if lost := [name for name, recording in recordings.items() if recording.rows and not recording.extent]:
+        log.warning("%s of %s cannot be read, such as %s", counted(len(lost), "recording"), table, lost[0])
+    annotated = {}
+    for name, part in watched_parts(settings, recordings).items():
+        events = events_of(recordings[name], part, [], settings.first_split)
+        if any(event.end - event.start >= _SHORTEST for event in events):
+            annotated[recordings[name].video.path.resolve()] = events
+    if not annotated:
+        raise DatasetError(f"{table} labels no time of the recordings in {folder}")
+    return annotated
+
+
+def _marked_ranges(
+    settings: FolderDataset,
+    table: Rows,
+    recordings: Mapping[str, Recording],
+    missing: Mapping[str, Sequence[Span]],
+) -> list[Video]:
+    """Return the rows that can serve as clips: no points, and none that overlaps another or is missing."""
+    ranges: dict[str, Video] = {}
+    for name, recording in recordings.items():
+        distinct_rows = {
+            (row.span, row.label): replace(row, span=row.span or Span(0.0, math.inf))
+            for row in recording.marked
+        }
+        rows = sorted(
+            (row for row in distinct_rows.values() if length(row.span)), key=lambda row: row.span or ()
+        )
+        spans_R2 = np.reshape([row.span for row in rows], (-1, 2))
+        previous_end_R = np.maximum.accumulate(np.append(-math.inf, spans_R2[:, 1]))[:-1]
+        next_start_R = np.append(spans_R2[:, 0], math.inf)[1:]
+        alone_R = (previous_end_R - _CARELESS <= spans_R2[:, 0]) & (
+            spans_R2[:, 1] <= next_start_R + _CARELESS
+        )
+        for row, (start, end), alone in zip(rows, spans_R2.tolist(), alone_R, strict=True):
+            if alone and not any(gap.start < end and start < gap.end for gap in missing[name]):
+                video_id = range_id(name, Span(start, end))
+                ranges[video_id] = replace(row, id=video_id)
+    videos = list(ranges.values())
+    if not videos or table.has_split:
+        return videos
+    return _without_leaks(with_dealt_roles(settings, videos, table.has_groups))
+
+
+def _without_leaks(videos: Sequence[Video]) -> list[Video]:
+    """Return the ranges, after taking the role from test ranges that overlap a training range."""
+    for file_ranges in by_file(videos).values():
+        for split in splits_of(file_ranges):
+            trained = [video for video in file_ranges if video.splits[split] == TRAIN]
+            tested = [video for video in file_ranges if video.splits[split] == TEST]
+            for video, _ in overlapping(tested, trained):
+                video.splits[split] = UNUSED
+    return list(videos)

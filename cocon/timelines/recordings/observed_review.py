@@ -1,0 +1,207 @@
+"""Describes how the files of a tracker or a sensor were read, and what may be wrong with that."""
+
+import math
+import statistics
+from collections import Counter, defaultdict
+from collections.abc import Iterator
+from pathlib import Path
+
+from cocon.config.schema import FolderDataset
+from cocon.datasets.own.layout import LAYOUTS
+from cocon.datasets.own.observed import with_own_files
+from cocon.datasets.own.offsets import Offsets
+from cocon.errors import DatasetError
+from cocon.shards.ranges import chunk_of
+from cocon.signals.alignment import offset_hint
+from cocon.signals.clock import SignalFile
+from cocon.signals.layout import Layout
+from cocon.signals.matching import files_but_videos, is_newer, unfiltered_stem
+from cocon.signals.options import read_as_option
+from cocon.signals.outline import outline_of
+from cocon.signals.read import SUFFIXES
+from cocon.signals.recordings import signal_at
+from cocon.text.words import counted, listed
+from cocon.timelines.annotations import NONE
+from cocon.timelines.recordings.listing import Untrimmed
+from cocon.timelines.recordings.readings import annotations_of
+
+#: So many names of columns, and so many of files, are listed in one line.
+_MOST_COLUMNS = 60
+_MOST_FILES = 5
+#: A file that begins within so many seconds of its recording begins with it.
+_SAME_START = 0.05
+
+
+def describe_view(view: str, settings: FolderDataset, listing: Untrimmed) -> list[str]:
+    """Return lines that name a view's animals, its points or channels, its clock, and what is left out.
+
+    Args:
+        view: the name of the tracks or the sensor.
+        settings: its data set.
+        listing: the recordings of that data set.
+    """
+    files, layout = listing.observed[view]
+    content = counted(
+        len(layout.columns), "channel" if layout.dimensions == 1 else f"{layout.dimensions}D point"
+    )
+    if len(animals := layout.individuals.keys() - {"single"}) > 1:
+        content += f" of {len(animals)} individuals"
+    rate = statistics.median(file.usual_rate for file in files.values())
+    head = f"View {view}: {content} at {rate:.4g} Hz, in {counted(len(files), 'file')}"
+    if lacking := sorted({chunk_of(chunk.id)[0] for chunk in listing.chunks} - files.keys()):
+        head += (
+            f"; there is none for {counted(len(lacking), 'recording')} ({listed(lacking, 3, quoted=False)})"
+        )
+
+    lines = list(_describe_layout(layout))
+    clocks = Counter(map(_describe_clock, files.values()))
+    for clock, count in clocks.most_common():
+        lines.append(f"clock: {clock}" + (f", in {counted(count, 'file')}" if len(clocks) > 1 else ""))
+    if placed := [f"{name} {text}" for name, file in files.items() if (text := _describe_placement(file))]:
+        lines.append(f"against the recording: {listed(placed, _MOST_FILES, quoted=False)}")
+    if columns := dict.fromkeys(name for file in files.values() for name in file.outline.details.left_out):
+        lines.append(f"columns left out: {listed(columns, _MOST_COLUMNS)} (--read-as changes this)")
+    if paths := _files_left_out(view, settings, listing):
+        lines.append(f"files left out: {listed((path.name for path in paths), _MOST_FILES, quoted=False)}")
+    return [head, *(f"  {line}" for line in lines)]
+
+
+def doubts_about_view(view: str, settings: FolderDataset, listing: Untrimmed) -> list[str]:
+    """Return a warning for each thing that may be misread in a view, with the files that it concerns.
+
+    Args:
+        view: the name of the tracks or the sensor.
+        settings: its data set.
+        listing: the recordings of that data set.
+    """
+    other_forms = defaultdict(list)
+    for path in _files_left_out(view, settings, listing):
+        if path.suffix.lower() in SUFFIXES:
+            other_forms[unfiltered_stem(path)].append(path)
+    paths_by_doubt = defaultdict(list)
+    for recording, file in listing.observed[view].files.items():
+        siblings = [other.files[recording] for other in listing.observed.values() if recording in other.files]
+        for doubt in (
+            *file.doubts(),
+            *_doubts_about_columns(file),
+            *_doubts_about_alignment(view, file, siblings),
+            *_doubts_about_forms(file, other_forms[unfiltered_stem(file.path)]),
+        ):
+            paths_by_doubt[doubt].append(str(file.path))
+    warnings = [f"{listed(paths, 2, quoted=False)}: {doubt}" for doubt, paths in paths_by_doubt.items()]
+    if view == settings.in_place_of_videos and any(file.extent.start for file in listing.signal_files):
+        warnings += _events_before_samples(view, settings)
+    for column in Offsets(settings.videos).unread_columns(settings.observed):
+        warnings.append(f"the layout's column '{column}' is not read; that of {view} is called {view}_offset")
+    return warnings
+
+
+def _describe_layout(layout: Layout) -> Iterator[str]:
+    if layout.dimensions == 1:
+        names = sorted(layout.names, key=lambda name: name.zfill(6) if name.isdecimal() else name)
+        yield f"channels: {listed(names, _MOST_COLUMNS, quoted=False)}"
+        return
+    individuals_by_parts = defaultdict(list)
+    for individual, parts in layout.individuals.items():
+        individuals_by_parts[parts].append(individual)
+    for parts, individuals in individuals_by_parts.items():
+        title = {"": "points", "single": "other points"}.get("".join(individuals))
+        title = title or f"points of {listed(individuals, _MOST_COLUMNS)}"
+        yield f"{title}: {listed(sorted(parts), _MOST_COLUMNS, quoted=False)}"
+
+
+def _describe_clock(file: SignalFile) -> str:
+    if column := file.outline.details.time_column:
+        return f"'{column.name}', read as {column.unit}"
+    if file.video_times() is not None:
+        return "the frames of the video"
+    return f"{file.rate:g} rows per second, as given"
+
+
+def _describe_placement(file: SignalFile) -> str:
+    """Return how much earlier or later than its recording a file begins and ends; "" if it does not."""
+    differences = {
+        "begins": file.extent.start if file.offset is None else file.offset,
+        "ends": 0.0 if file.until is None else file.extent.end - file.until,
+    }
+    return " and ".join(
+        f"{verb} {round(abs(seconds), 2):g} s {'later' if seconds > 0 else 'earlier'}"
+        for verb, seconds in differences.items()
+        if abs(seconds) > _SAME_START
+    )
+
+
+def _files_left_out(view: str, settings: FolderDataset, listing: Untrimmed) -> list[Path]:
+    folder = settings.observed[view].files or settings.videos
+    if not folder.is_dir():
+        return []
+    read = {file.path for file in listing.signal_files}
+    paths = [path for path in files_but_videos(folder) if path not in read and path.name not in LAYOUTS]
+    if settings.table:
+        paths = [path for path in paths if not path.resolve().is_relative_to(settings.table.resolve())]
+    return sorted(paths, key=lambda path: path.suffix.lower() not in SUFFIXES)
+
+
+def _doubts_about_columns(file: SignalFile) -> Iterator[str]:
+    details = file.outline.details
+    column = details.time_column
+    if column and column.alternative:
+        yield (
+            f"'{column.name}' does not say its unit, and is read as {column.unit}; if that is wrong, give "
+            f"the unit of its last digits, as in {read_as_option(column.name, column.alternative)}"
+        )
+    if column and file.rate and not math.isclose(file.rate, file.usual_rate, rel_tol=0.05):
+        rounded = float(f"{file.usual_rate:.2g}")  # Files of nearly one rate share their warning.
+        yield f"the times in '{column.name}' give {rounded:g} Hz, so the rate {file.rate:g} is not used"
+    for name, changes in details.labels.items():
+        is_channel = name in file.outline.layout.names and name not in details.left_out
+        if is_channel and len(changes) > 1 and name not in dict(file.options.roles):
+            yield (
+                f"the channel '{name}' has only a few whole numbers; if these are labels, add "
+                f"{read_as_option(name, 'ignore')}, and otherwise {read_as_option(name, 'channel')}"
+            )
+
+
+def _doubts_about_alignment(view: str, file: SignalFile, siblings: list[SignalFile]) -> Iterator[str]:
+    if file.until and file.offset is None and file.extent.end < 0.9 * file.until:
+        yield "its tracks end long before its video; check that they are of this very video"
+    if not (file.origin and file.offset):
+        return
+    for origin in filter(None, (sibling.origin for sibling in siblings)):
+        is_aligned_by_date = abs(file.origin.seconds_since(origin)) < _SAME_START
+        if is_aligned_by_date and file.origin.may_differ_in_zone(origin) and abs(file.offset) > 900:
+            yield f"it is aligned as if all clocks showed UTC; if they do not, {offset_hint(view)}"
+            return
+
+
+def _doubts_about_forms(file: SignalFile, others: list[Path]) -> Iterator[str]:
+    """Yield a sentence on each other form of a file that may be the corrected one."""
+    for other in others:
+        if other.stem != file.path.stem:
+            if is_newer(other, file.path):
+                yield f"its unfiltered {other.suffix} file is newer, and not read; filter that one again"
+            continue
+        try:
+            differs = outline_of(other, file.options).checksum != file.outline.checksum
+        except DatasetError:
+            continue
+        if differs:
+            yield f"its {other.suffix} file differs, and is not read; move away the one that is out of date"
+
+
+def _events_before_samples(view: str, settings: FolderDataset) -> list[str]:
+    with with_own_files(settings):
+        reading = annotations_of(settings)
+        early = []
+        for event in reading.annotations if reading else ():
+            file = signal_at(settings.videos / event.video)
+            if file and event.label not in ("", NONE) and (event.start + event.end) / 2 < file.extent.start:
+                early.append((event, file))
+    if not early:
+        return []
+    event, file = early[0]
+    return [
+        f"{event.origin}: this event lies before the first sample of {file.path}, at "
+        f"{file.extent.start:g} s, and is lost ({len(early):,} in all); if events count from that sample, "
+        f"give each recording a 0 in {settings.videos / 'layout.csv'}, under video,{view}_offset"
+    ]

@@ -1,0 +1,74 @@
+"""The recordings of a folder, each with its rows of the table."""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import dataclass
+from itertools import filterfalse
+from pathlib import PurePosixPath
+
+from cocon.config.schema import FolderDataset
+from cocon.datasets.chunks import extent_of, within
+from cocon.datasets.manifest import TRAIN, Video
+from cocon.datasets.own.layout import layout_to_train, other_files
+from cocon.errors import DatasetError
+from cocon.files.videos import videos_below
+from cocon.signals.matching import is_overlay
+from cocon.signals.recordings import recording_id, signals_below
+from cocon.timelines.annotations import NONE
+from cocon.video import Span
+
+
+@dataclass(frozen=True)
+class Recording:
+    """One file, or what the folder's layout makes of files.
+
+    Attributes:
+        video: the whole recording as a video.
+        extent: when it begins and ends; None if it cannot be read.
+        rows: its rows of the table; a row of the whole file has no span.
+    """
+
+    video: Video
+    extent: Span | None
+    rows: Sequence[Video]
+
+    @property
+    def marked(self) -> list[Video]:
+        """The rows that have a class."""
+        return [row for row in self.rows if row.label not in ("", NONE)]
+
+    def span_of(self, row: Video) -> Span:
+        """Return the span of a row or a chunk, cut to the recording."""
+        return within(row, self.extent or Span(0.0, 0.0))
+
+    def is_tested(self, split: str) -> bool:
+        """Return whether the table keeps all of it for a split's test, so that it is not pretrained on."""
+        rest_is_unknown = any(not row.label and not row.span for row in self.rows)
+        roles = {row.splits.get(split, TRAIN) for row in self.rows}
+        return bool(roles) and TRAIN not in roles and not (rest_is_unknown and self.marked)
+
+
+def recordings_of(settings: FolderDataset, rows: Sequence[Video]) -> dict[str, Recording]:
+    """Return all recordings of the folder, and those outside it that the table names, by id."""
+    layout = layout_to_train(settings.videos)
+    files = {video.id: video.path for video in layout}
+    below = signals_below(settings.videos) or videos_below(settings.videos, all_formats=settings.all_formats)
+    for path in other_files(filterfalse(is_overlay, below) if settings.observed else below, layout):
+        name = recording_id(PurePosixPath(path.relative_to(settings.videos)), path)
+        if files.setdefault(name, path) != path:
+            raise DatasetError(
+                f"2 videos have the id '{name}': {files[name]}, {path}", "rename or remove one of them"
+            )
+    rows_of: dict[str, list[Video]] = defaultdict(list)
+    for row in rows:
+        files.setdefault(row.id, row.path)
+        rows_of[row.id].append(row)
+    return {
+        name: Recording(Video(name, files[name], "", name, {}), extent_of(files[name]), rows_of[name])
+        for name in sorted(files)
+    }
+
+
+def length(span: Span | None) -> float:
+    """Return the seconds of a span, or 0 for None."""
+    return span.end - span.start if span else 0.0

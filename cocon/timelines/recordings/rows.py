@@ -1,0 +1,131 @@
+"""Reads a table of events, or what an annotation tool has exported, as rows of recordings."""
+
+import math
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from cocon.config.schema import FolderDataset
+from cocon.datasets.columns import Row
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video
+from cocon.datasets.own import folder
+from cocon.datasets.own.labels import combined_labels
+from cocon.datasets.own.layout import layout_to_train, of_recordings
+from cocon.datasets.own.ranges import check_ends
+from cocon.errors import DatasetError
+from cocon.timelines.annotations import NONE, VideoNames
+from cocon.timelines.annotations.annotation import as_meant
+from cocon.timelines.annotations.observers import SecondOpinion
+from cocon.timelines.annotations.read import Reading
+from cocon.timelines.recordings.readings import annotations_of
+from cocon.video import Span
+
+_WHOLE = Span(0.0, math.inf)
+
+
+class Rows(NamedTuple):
+    """The rows, with the ids of their recordings; and whether the table names splits, and groups."""
+
+    rows: list[Video]
+    has_split: bool
+    has_groups: bool
+    second_opinions: Sequence[SecondOpinion] = ()
+
+
+def read_table(settings: FolderDataset, *, needs_event: bool = False, reading: Reading | None = None) -> Rows:
+    """Read a data set's table. A row of a whole file has no span, and a point ends when it starts.
+
+    Args:
+        settings: the settings of the data set.
+        needs_event: whether annotations without any event are refused.
+        reading: annotations to use in place of the table's.
+
+    Raises:
+        DatasetError: the table is missing or has a fault, with its line.
+    """
+    if not settings.table:
+        return Rows([], False, False)
+    if reading := reading or annotations_of(settings):
+        if needs_event:
+            _check_event(settings, reading)
+        columns, cells, spans = _of_annotations(settings, reading)
+    else:
+        columns, cells, _ = folder.in_table(settings, settings.table)
+        names = VideoNames(settings.videos)
+        spans = [_WHOLE] * len(cells)
+        for where, row in cells:
+            row |= {
+                "video": names.match(row["video"], where) or row["video"],
+                "label": as_meant(row["label"]),
+            }
+    column_of = folder.columns_of_splits(settings, columns)
+    for column in ("label", "group"):
+        folder.spell_alike(cells, column, settings.table)
+    rows = []
+    for (where, row), span in zip(cells, spans, strict=True):
+        roles = {column: row.get(column) or TRAIN for column in column_of.values() if not settings.folds}
+        # Unlike a clip, a row may be one to test and have no label.
+        video = folder.video_of(settings, row | roles | {"label": row["label"] or NONE}, where, column_of)
+        splits = _roles(settings, video)
+        rows.append(replace(video, label=row["label"], splits=splits, span=None if span == _WHOLE else span))
+    rows = of_recordings(rows, layout_to_train(settings.videos))
+    # The rest of a recording may be unknown from its very end on.
+    check_ends(row for row in rows if row.label or (row.span or _WHOLE).end < math.inf)
+    combined = {} if settings.literal_labels else combined_labels(row.label for row in rows)
+    combined = {
+        label: parts for label, parts in combined.items() if not (reading and label in reading.classes)
+    }
+    rows = [replace(row, label=label) for row in rows for label in combined.get(row.label, [row.label])]
+    opinions = reading.second_opinions if reading else ()
+    return Rows(rows, column_of["1"] in columns and not settings.folds, "group" in columns, opinions)
+
+
+def has_times(settings: FolderDataset) -> bool:
+    """Return whether a data set's table says when something happens; raises like :func:`read_table`."""
+    return annotations_of(settings) is not None
+
+
+def _check_event(settings: FolderDataset, reading: Reading) -> None:
+    """Raise DatasetError if the annotations have no event, unless a table says that nothing happens."""
+    labels = {annotation.label for annotation in reading.annotations} - {""}
+    if not labels or (labels == {NONE} and not reading.is_table):
+        raise DatasetError(
+            f"{settings.table} has no event",
+            "mark one, or name the column or tier that has them: --column label=NAME",
+        )
+
+
+def _of_annotations(settings: FolderDataset, reading: Reading) -> tuple[list[str], list[Row], list[Span]]:
+    """Return annotations as the columns, cells and spans of a table.
+
+    A timeline was predicted from end to end, so all time between its events is background.
+    """
+    annotations = list(reading.annotations)
+    if settings.unmarked == "auto":
+        first = {
+            annotation.video: annotation
+            for annotation in reversed(annotations)
+            if annotation.video in reading.timelines
+        }
+        annotations += [
+            annotation._replace(start=0.0, end=math.inf, label=NONE) for annotation in first.values()
+        ]
+    columns = [
+        "video",
+        "label",
+        *dict.fromkeys(column for annotation in annotations for column in annotation.cells),
+    ]
+    # A recording keeps the split and the group that a table gives it when another file adds events.
+    usual = {annotation.video: annotation.cells for annotation in reversed(annotations) if annotation.cells}
+    cells = []
+    for annotation in annotations:
+        row = dict.fromkeys(columns, "") | {"video": annotation.video, "label": annotation.label}
+        row.update(annotation.cells or usual.get(annotation.video, {}))
+        cells.append((annotation.origin, row))
+    return columns, cells, [Span(annotation.start, annotation.end) for annotation in annotations]
+
+
+def _roles(settings: FolderDataset, video: Video) -> dict[str, str]:
+    """Return a row's role in each split; with ``evaluate_on: validation``, validation rows are tested."""
+    tested = {VALIDATION: TEST, TEST: UNUSED} if settings.evaluate_on == VALIDATION else {}
+    return {split: tested.get(role, role) for split, role in video.splits.items()}

@@ -1,0 +1,1 @@
+"""The jobs of recordings, and the choices for a new project of them."""

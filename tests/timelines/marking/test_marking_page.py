@@ -1,0 +1,187 @@
+"""The page for marking events, in a browser: from keys and drags to the events that a run reads."""
+
+import json
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import numpy as np
+import pytest
+
+import cocon
+from benchmarks.video_files import write
+from cocon.cli import main
+from cocon.timelines.annotations import NONE
+from cocon.timelines.marking.excerpts import Excerpt
+from cocon.timelines.marking.marking_page import write_marking_page
+from cocon.timelines.marking.recordings import Recordings
+from cocon.timelines.recordings.events import Event
+from cocon.timelines.recordings.listing import annotated_time
+from cocon.video import Span
+from tests.labelling.test_page import HOSTILE
+from tests.workflow.test_observed import SETTINGS, write_tracks
+
+if TYPE_CHECKING:
+    from playwright.sync_api import Browser, Page
+
+pytestmark = [pytest.mark.browser, pytest.mark.skipif(not shutil.which("chromium"), reason="needs Chromium")]
+
+RATE = 25
+EARLIER = [(20, 21, "007"), (21, 22, "walk")]
+
+
+def events(rows: Sequence[tuple[float, float, str]], split: str = "train") -> list[Event]:
+    return [Event("a", *row, split, "a") for row in rows]
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A recording whose brightness counts its frames, and a page of three excerpts of it."""
+    folder = tmp_path_factory.mktemp("marking")
+    frames = [np.full((32, 48, 3), 60 + 20 * (number % 8), np.uint8) for number in range(24 * RATE)]
+    video = write(folder / "a.mp4", frames, times=[40 * number for number in range(len(frames))])
+    excerpts = [
+        Excerpt("a", Span(4, 8), "unsure", events([(4, 6.01, "007"), (6.01, 8, "walk")])),
+        Excerpt("a", Span(12, 16), "random"),
+        Excerpt("a", Span(0, 4), "typical", events([(1, 2, "walk")])),
+    ]
+    recordings = Recordings({"a": video}, {"a": "a"}, frozenset(), events(EARLIER), {})
+    write_marking_page(folder / "label.html", "<a>", recordings, excerpts, folder / "shards")
+    return folder
+
+
+@pytest.fixture(scope="module")
+def browser() -> Iterator["Browser"]:
+    from playwright.sync_api import sync_playwright
+
+    with sync_playwright() as driver:
+        yield driver.chromium.launch(executable_path=shutil.which("chromium"))
+
+
+@pytest.fixture
+def page(browser: "Browser", folder: Path) -> Iterator["Page"]:
+    with browser.new_page() as page:
+        errors: list[object] = []
+        page.on("pageerror", lambda error: errors.append(error))
+        page.goto((folder / "label.html").as_uri())
+        yield page
+        assert not errors
+
+
+def press(page: "Page", keys: str) -> None:
+    """Press keys in turn; ``>`` stands for ten frames forward."""
+    for key in keys.split():
+        page.keyboard.press("Shift+ArrowRight" if key == ">" else key)
+
+
+def drag(page: "Page", lane: int, start: float, end: float) -> None:
+    """Drag between two times of the first excerpt, whose timeline goes from 3 to 9 s."""
+    box = page.locator("#lanes .track").nth(lane).bounding_box()
+    assert box
+    page.mouse.move(box["x"] + box["width"] * (start - 3) / 6, box["y"] + 8)
+    page.mouse.down()
+    page.mouse.move(box["x"] + box["width"] * (end - 3) / 6, box["y"] + 8, steps=2)
+    page.mouse.up()
+
+
+def saved(page: "Page", folder: Path) -> list[Event]:
+    """Save, and return the new annotated time as a run reads it without any option."""
+    with page.expect_download() as download:
+        page.locator("#save").click()
+    download.value.save_as(folder / "labels.csv")
+    (found,) = annotated_time(folder, folder / "labels.csv").values()
+    assert found[-2:] == events(EARLIER)
+    return found[:-2]
+
+
+def test_only_accepted_excerpts_are_saved_and_those_of_the_test_start_empty(
+    page: "Page", folder: Path
+) -> None:
+    press(page, "Enter Enter 1")
+    assert saved(page, folder) == events([(4, 6, "007"), (6, 8, "walk")]) + events([(12, 16, NONE)], "test")
+    assert "not saved: excerpt 3." in page.inner_text("#saved")
+    press(page, "Enter PageUp u Enter PageUp PageUp - Enter")
+    assert saved(page, folder) == events([(0, 4, "007"), (4, 8, NONE)])
+
+
+def test_keys_mark_to_the_frame_and_a_reload_loses_nothing(page: "Page", folder: Path) -> None:
+    press(page, "Home > ArrowRight m > Shift+Digit2 > Shift+Digit1 n")
+    page.keyboard.type(HOSTILE)
+    press(page, "Enter > p > Shift+U 2")
+    page.reload()
+    press(page, "z Enter")
+    expected = [(4, 4.44, "007"), (4.44, 4.84, "walk"), (4.84, 5.24, NONE), (5.24, 6.04, "007")]
+    assert saved(page, folder) == events([*expected, (5.64, 5.64, HOSTILE)])
+    assert not page.locator("img").count()
+
+
+def test_dragging_moves_boundaries_and_marks_overlaps(page: "Page", folder: Path) -> None:
+    drag(page, 0, 6, 5)
+    drag(page, 2, 7.6, 8.5)
+    press(page, "o")
+    drag(page, 0, 7, 6.4)
+    press(page, "Enter")
+    assert saved(page, folder) == events([(4, 5, "007"), (5, 7.6, "walk"), (6.4, 7, "007"), (7.6, 8, NONE)])
+
+
+def test_the_picture_is_the_frame_that_the_clock_names(page: "Page") -> None:
+    shows = """([clock, brightness]) => {
+        const pen = document.createElement("canvas").getContext("2d");
+        pen.drawImage(document.querySelector("video"), 0, 0);
+        const isRight = Math.abs(pen.getImageData(9, 9, 1, 1).data[1] - brightness) < 8;
+        return isRight && document.getElementById("clock").textContent === clock;
+    }"""
+    press(page, "s")
+    page.wait_for_function("player.element.playbackRate === 0.25 && player.frame > 0")
+    for key, frame in (("Home", 100), ("ArrowRight", 101), (">", 111), ("ArrowLeft", 110)):
+        press(page, key)
+        page.wait_for_function(shows, arg=[f"{frame / RATE:.3f} s", 60 + 20 * (frame % 8)])
+
+
+def mark_shaking(page: "Page", starts: Sequence[int]) -> None:
+    """Drag over the 3 s from each of the starts in every excerpt of a page without classes, and accept it."""
+    press(page, "n s h a k e Enter")
+    for excerpt in json.loads(page.inner_text("#data"))["excerpts"]:
+        press(page, "-")
+        edges = excerpt["edges"]
+        for onset in starts:
+            start = max(onset, edges[excerpt["first"]])
+            end = min(onset + 3, edges[excerpt["stop"]])
+            if end - start > 0.3:
+                drag(page, 0, *np.interp([start, end], [edges[0], edges[-1]], [3, 9]))
+        press(page, "Enter")
+
+
+@pytest.mark.usefixtures("warm_python")
+def test_a_whole_round_gives_a_model_and_a_prefilled_page(
+    browser: "Browser", tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("short.yaml").write_text(SETTINGS.replace("[cocon]", "[cmc]"))
+    Path("rec").mkdir()
+    starts = [4, 13, 20, 30, 37]
+    for name in ("rec/a", "rec/b", "rec/c", "new"):
+        write_tracks(f"{name}.csv", starts, seconds=44)
+    # Snakemake cannot run inside the browser driver's event loop.
+    run = [sys.executable, "-m", "cocon", "run", "rec/", "--rate", "20", "--configfile", "short.yaml"]
+    suggest = ["suggest", "results/rec", "-n", "12", "--output", "label.html"]
+
+    subprocess.run(run, check=True)
+    assert main(suggest) == 0
+    with browser.new_page() as page:
+        page.goto((tmp_path / "label.html").as_uri())
+        mark_shaking(page, starts)
+        with page.expect_download() as download:
+            page.locator("#save").click()
+        download.value.save_as(tmp_path / "labels.csv")
+        subprocess.run([*run, "--table", "labels.csv"], check=True)
+        assert main(suggest) == 0
+        page.reload()
+        excerpts = json.loads(page.inner_text("#data"))["excerpts"]
+
+    assert {mark["name"] for excerpt in excerpts for mark in excerpt["marks"]} == {"shake"}
+    timeline = cocon.load("results/rec").timeline("new.csv")
+    assert [event.start for event in timeline if event.label == "shake"] == pytest.approx(starts, abs=0.5)

@@ -1,0 +1,106 @@
+"""How a project without labels begins, and goes on with its first ones. test_anywhere.py runs one."""
+
+import shutil
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from cocon.commands.run_folder import Choices, describe_folder
+from cocon.config.compat.releases import keep_release
+from cocon.config.load import load_config
+from cocon.config.schema import Config
+from cocon.datasets.given_views import GivenViews
+from cocon.errors import ConfigError
+from cocon.timelines.recordings.events import NONE, Event
+from cocon.timelines.recordings.time_step import time_step_of
+from cocon.timelines.workflow.motifs import motifs
+from cocon.workflow.project import Project
+from tests.timelines.workflow.test_time_step import CONFIG, recorded
+from tests.workflow.test_observed import write_tracks
+
+RATE = GivenViews.of(None, 20)
+
+
+@pytest.fixture(autouse=True)
+def in_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+def describe(**choices: Any) -> tuple[list[str], Config]:
+    """Return the targets and the settings of ``cocon run rec`` with these options."""
+    targets, files = describe_folder(
+        Path("rec"), Choices(subjects="other", **choices), load_config(CONFIG), [CONFIG]
+    )
+    return targets, load_config(CONFIG, *files)
+
+
+def test_tracks_without_a_table_get_motifs_whose_number_is_kept() -> None:
+    write_tracks("rec/a.csv", [])
+    targets, config = describe(views=RATE)
+    assert (targets, config.datasets["rec"].motifs) == (["eval_rec", "model_rec"], 12)
+    describe(motifs=5)
+    assert describe()[1].datasets["rec"].motifs == 5
+
+
+def test_results_of_an_earlier_release_get_motifs_only_on_request() -> None:
+    write_tracks("rec/a.csv", [])
+    keep_release(Path("results/rec"), "0.9.0")
+    assert describe(views=RATE)[0] == ["model_rec"]
+    assert describe(motifs=5)[0] == ["eval_rec", "model_rec"]
+
+
+def test_a_table_without_labels_names_the_individuals() -> None:
+    for name in "ab":
+        write_tracks(f"rec/{name}.csv", [])
+    Path("animals.csv").write_text("video,label,group\na.csv,,Ida\n")
+    project = Project(describe(views=RATE, table=Path("animals.csv"))[1])
+    assert project.lists.listing("rec").untrimmed.groups == {"a": "Ida"}
+    assert "--dataset" in motifs(project, "rec").options
+
+
+def test_with_motifs_short_videos_are_recordings_and_subfolders_no_classes() -> None:
+    recorded(30)
+    for animal in ("ida", "max"):
+        Path("rec", animal).mkdir()
+        shutil.copy("rec/a.mp4", f"rec/{animal}")
+    targets, config = describe(motifs=3)
+    assert targets == ["export_rec", "eval_rec", "model_rec"]
+    assert motifs(Project(config), "rec").depends["motifs"] == 3
+
+
+def test_motifs_beside_labels_are_refused_before_anything_is_written() -> None:
+    recorded(30)
+    with pytest.raises(
+        ConfigError, match=r"--motifs is for recordings without labels, and slow\.csv has some"
+    ):
+        describe(motifs=3, table=Path("slow.csv"))
+    assert not Path("rec.yaml").exists()
+
+
+@pytest.mark.parametrize("kind", ["videos", "tracks"])
+def test_quick_first_labels_are_told_the_command_for_a_finer_step(
+    kind: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    recorded(30)
+    if kind == "tracks":
+        Path("rec/a.mp4").unlink()
+        write_tracks("rec/a.csv", [], seconds=200)
+    describe(motifs=3, views=GivenViews.of(None, 25 if kind == "tracks" else None))
+    _, config = describe(table=Path("quick.csv"))
+    assert "\n  cocon run rec --table quick.csv --new-defaults\n" in capsys.readouterr().out
+    assert config.recipe_of("rec").evaluation.time_step == 0.2
+
+    _, config = describe(table=Path("quick.csv"), new_defaults=True)
+    assert "Time step: 0.04 s (one frame), since the events of 'hit' are points" in capsys.readouterr().out
+    assert kind == "tracks" or config.recipe_of("rec").extraction.fps == 25
+    assert describe(new_defaults=True)[1].recipe_of("rec") == config.recipe_of("rec")
+
+
+@pytest.mark.parametrize(("start", "seconds"), [(3.875, 0.2), (2.0, 0.04)])
+def test_an_event_that_an_excerpt_cuts_off_is_not_quick(start: float, seconds: float) -> None:
+    excerpt = [(0, start, NONE), (start, start + 0.125, "groom"), (start + 0.125, 4, NONE)]
+    rows = [
+        Event(name, 20 + a, 20 + b, label, "train", "") for name in "abcd" for a, b, label in excerpt if b > a
+    ]
+    assert time_step_of(rows, 0.04).seconds == pytest.approx(seconds)
