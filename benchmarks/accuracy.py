@@ -44,7 +44,7 @@ def data_set(folder: Path) -> dict[str, Any]:
 def figures(summary: Path) -> dict[str, dict[str, float]]:
     """Return the top-1 accuracy in per cent by row title and protocol, averaged over the splits."""
     accuracies: dict[str, dict[str, float]] = {}
-    for mean in means_over_splits(read_summary(summary).results):
+    for mean in means_over_splits(read_summary(summary).reported):
         for title, trained, view in ROWS:
             if (mean["pretraining"] != RANDOM, mean["view"]) == (trained, view):
                 accuracies.setdefault(title, {})[mean["protocol"]] = round(100 * mean["top1"], 1)

@@ -10,7 +10,7 @@ datasets:
     kind: hmdb51
     recipe: small
     shards: 16
-    splits: ["1", "2", "3"]      # the encoders are pretrained on the training videos of split 1
+    splits: ["1", "2", "3"]      # the result is of split 1: its pretraining sees test videos of the others
     published_models: [xclip, dinov2]
     videos: data/hmdb51/videos   # shared with the data set hmdb51
     lists: data/hmdb51/lists

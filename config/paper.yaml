@@ -61,7 +61,27 @@ recipes:
   #            ensemble 82.4, random initialisation 46.7; HMDB51 RGB 38.4, ensemble 52.0, random 20.6
   # All keys have their defaults. Masks and poses come from Detectron2 and MMPose where these can run; the authors took
   # both from Detectron2. A run begins by listing its differences from the paper.
+  # These are the main values. To change one, put it in place of the braces; config.default.yaml has all keys.
   r18_128: {}
+  #   clip:
+  #     blocks: 8                # N
+  #     frames_per_block: 5      # K
+  #     stride: 3                # every third frame
+  #     predicted_blocks: 3
+  #     crop: {rgb: 128, flow: 128, mask: 64, pose: 64}
+  #   network: {encoder: resnet2d3d, layers: [2, 2, 2, 2], features: 256}
+  #   pretraining:
+  #     stage1: {epochs: 100, global_batch_size: 64, learning_rate: 1.0e-3}   # each view alone: L_cpc
+  #     stage2: {epochs: 60, global_batch_size: 64, learning_rate: 1.0e-3}    # L_cpc + lambda (L_sync + alpha L_sim)
+  #     optimiser: adam
+  #     weight_decay: 1.0e-5
+  #     loss:
+  #       temperature: 0.005     # tau
+  #       cooperation: 10        # lambda
+  #       similarity: 1          # alpha
+  #   evaluation:
+  #     finetune: {epochs: 100, batch_size: 16, learning_rate: 1.0e-3, milestones: [0.5, 0.7, 0.9], dropout: 0.7}
+  #     ensemble: {rgb: 2, flow: 2, mask: 1, pose: 1}
 
   # ---- CoCon on Kinetics-400, ResNet-18 at 128 px.
   # Command:   snakemake --cores all eval_ucf101_by_kinetics eval_hmdb51_by_kinetics

@@ -4,8 +4,9 @@ from collections.abc import Iterator, Sequence
 from statistics import mean
 
 from cocon.classifiers.costs import ALL_VIEWS, DELIVERED
-from cocon.evaluation.accuracy_table import AccuracyTable, heading, is_ours, is_published, position
+from cocon.evaluation.accuracy_table import AccuracyTable, heading, is_ours, is_published, ordered, position
 from cocon.evaluation.metrics import Result
+from cocon.evaluation.paper import OURS, Published
 from cocon.registry.pretrainings import RANDOM, main_of
 from cocon.registry.views import (
     ENSEMBLE,
@@ -18,23 +19,31 @@ _NOTICEABLE = 0.01  # the accuracy that clips of one scene must add to be worth 
 
 
 class Headline:
-    """The accuracy of all views in the first protocol.
+    """The accuracy of all views in one protocol.
 
     Args:
         results: at least one row.
         pretraining: the pretraining to report. If it is empty or has no results, the main one is used.
+        published: the paper's figures of fine-tuning that these results can be compared with. If there are
+            any for the pretraining, fine-tuning is reported, and otherwise the first protocol.
 
     Attributes:
         title: what was measured.
         accuracy: the result.
         parts: the accuracies of its views by origin, if they are not all our encoders.
         baselines: the accuracies of untrained encoders, if they were evaluated, and of a guess.
+        paper: the paper's accuracies of this pretraining, and ours of the same views.
     """
 
-    def __init__(self, results: Sequence[Result], pretraining: str = "") -> None:
-        protocol = min(results, key=position).task.protocol
+    def __init__(
+        self, results: Sequence[Result], pretraining: str = "", published: Sequence[Published] = ()
+    ) -> None:
+        pretrainings = ordered("pretraining", (row.task.pretraining for row in results))
+        wanted = pretraining if pretraining in pretrainings else main_of(pretrainings)
+        figures = [figure for figure in published if OURS[figure.model] == wanted]
+        protocol = figures[0].protocol if figures else min(results, key=position).task.protocol
         self.table = table = AccuracyTable([row for row in results if row.task.protocol == protocol])
-        name = pretraining if pretraining in table.pretrainings else main_of(table.pretrainings)
+        name = wanted if wanted in table.pretrainings else main_of(table.pretrainings)
         cells = {view: row[name] for view, row in table.cells.items() if name in row}
         # An ensemble follows the views that it joins, so the last of some views stands for them all.
         *_, overall_view = cells
@@ -65,6 +74,12 @@ class Headline:
         untrained = table.cells[ours[-1]].get(RANDOM) if ours and name != RANDOM else None
         self.baselines = {"untrained encoders": untrained.value} if untrained else {}
         self.baselines[table.baseline] = self.accuracy.chance
+
+        self.paper = {}
+        for figure in figures:
+            judged = "all views" if figure.judged == ENSEMBLE else figure.judged
+            self.paper[f"{judged} here"] = cells[figure.judged].value
+            self.paper[f"{judged} published"] = figure.accuracy
 
     def warnings(self) -> Iterator[str]:
         """Yield sentences on why the result may mean less than it seems to."""

@@ -31,6 +31,7 @@ from cocon.evaluation.paper import OURS, SOURCES, PaperCell, Setting, cells_besi
 from cocon.evaluation.scores import hits_in, read_scores
 from cocon.files import write_csv, write_json
 from cocon.files.checked import as_type, parse_object, read_object, reading
+from cocon.registry.pretrainings import RANDOM
 from cocon.registry.published_models import published_model
 from cocon.registry.views import PHOTOGRAPH
 
@@ -63,9 +64,25 @@ class Summary:
     no_accuracy: str = ""
 
     @property
+    def reported(self) -> list[Result]:
+        """The rows of the headline and the tables.
+
+        Splits whose test videos the pretraining has seen would flatter a mean, so they are left out unless
+        there are no others.
+        """
+        if all(row.task.pretraining == RANDOM for row in self.results):
+            return self.results
+        return [row for row in self.results if row.task.split not in self.seen] or self.results
+
+    def headline(self, pretraining: str = "") -> Headline:
+        """Return the result of a pretraining, by default of the main one. There must be results."""
+        cells = cells_beside(self.reported, self.setting) if self.setting else []
+        return Headline(self.reported, pretraining, [cell.published for cell in cells])
+
+    @property
     def warnings(self) -> list[str]:
         """Sentences that belong beside the result: duplicates, no gain over a guess, a failed training."""
-        return self.warnings_on(Headline(self.results)) if self.results else []
+        return self.warnings_on(self.headline()) if self.results else []
 
     def warnings_on(self, headline: Headline) -> list[str]:
         """Return the warnings for the headline of any one pretraining."""
@@ -75,8 +92,18 @@ class Summary:
     def training_data(self) -> list[str]:
         """Sentences on what pretrained models were trained on, and on test videos in our pretraining."""
         views = ordered("view", (row.task.view for row in self.results if is_published(row.task.view)))
-        sentences = [*(published_model(view).trained_on for view in views), seen_sentence(self.seen)]
+        sentences = [*(published_model(view).trained_on for view in views), self.seen_note]
         return list(filter(None, sentences))
+
+    @property
+    def seen_note(self) -> str:
+        """The sentence on test videos in our pretraining, and another if splits are left out for them."""
+        note = seen_sentence(self.seen)
+        if len(self.reported) == len(self.results):
+            return note
+        splits = in_order({row.task.split for row in self.reported})
+        noun = "splits" if len(splits) > 1 else "split"
+        return f"{note} So the result is of {noun} {listed_splits(splits)} only; summary.csv has all splits."
 
     @property
     def published(self) -> list[PaperCell]:
@@ -260,13 +287,18 @@ def format_summary(summary: Summary) -> str:
     """Format a summary for the terminal. The result and its warnings come last, where people look."""
     if not summary.results:
         return _wrapped([summary.no_accuracy])
-    headline = Headline(summary.results)
+    headline = summary.headline()
     result = headline.accuracy
     interval = f"95 % interval {100 * result.low:.1f} to {100 * result.high:.1f}"
     lines = [f"{headline.title}: {100 * result.value:.1f} % ({interval})"]
     if result.mean_class is not None:
         lines.append(f"Mean accuracy per class: {100 * result.mean_class:.1f} %")
-    for name, figures in (("By origin", headline.parts), ("Baselines", headline.baselines)):
+    comparisons = {
+        "Beside the paper": headline.paper,
+        "By origin": headline.parts,
+        "Baselines": headline.baselines,
+    }
+    for name, figures in comparisons.items():
         if figures:
             lines.append(f"{name}: " + ", ".join(f"{what} {100 * x:.1f}" for what, x in figures.items()))
     lines += [f"Warning: {warning}" for warning in summary.warnings]
@@ -274,7 +306,7 @@ def format_summary(summary: Summary) -> str:
         noun = "labels" if count > 1 else "label"
         lines.append(f"The report shows {count:,} {noun} that the classifier disputes.")
     parts = (
-        format_tables(summary.results),
+        format_tables(summary.reported),
         format_cells(summary.published),
         _wrapped(summary.training_data),
         _wrapped(lines),

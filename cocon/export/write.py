@@ -183,7 +183,7 @@ def _card_results(summary: Path | None, pretraining: str, views: Sequence[str]) 
     """Return the summary's results of this pretraining, and those of random encoders for comparison."""
     if summary is None:
         return []
-    results = read_summary(summary).results
+    results = read_summary(summary).reported
     kept = []
     for name in dict.fromkeys(["random", pretraining]):
         rows = [result for result in results if result.task.pretraining == name]

@@ -2,8 +2,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import yaml
 
-from cocon.config.schema import Config
+from cocon.config.schema import Config, Recipe
 from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.paper import (
     SOURCES,
@@ -119,3 +120,12 @@ def test_figures_of_memdpc_are_credited_to_its_paper(dataset: str) -> None:
 def test_a_figure_belongs_to_one_data_set_and_protocol() -> None:
     assert {figure.accuracy for figure in published("hmdb51", "retrieval")} == {0.077, 0.232, 0.261}
     assert not any(figure.note for figure in published("hmdb51", "finetune"))
+
+
+def test_the_values_that_paper_yaml_shows_are_the_defaults(repository: Path) -> None:
+    # They are comments because a key that is set, such as epochs, excludes others that a user may set.
+    text = (repository / "config" / "paper.yaml").read_text()
+    comments = text.partition("r18_128: {}\n")[2].partition("\n\n")[0]
+    shown = yaml.safe_load("\n".join(line.removeprefix("  #") for line in comments.splitlines()))
+    assert list(shown) == ["clip", "network", "pretraining", "evaluation"]
+    assert Recipe.model_validate(shown).model_dump() == Recipe().model_dump()

@@ -143,6 +143,43 @@ def test_what_pretraining_has_seen_is_said(capsys: pytest.CaptureFixture[str]) -
     assert seen_sentence(ten).endswith(": all of splits 1 to 10.")
 
 
+@pytest.mark.parametrize(
+    ("pretraining", "seen", "table", "result"),
+    [
+        ("cocon", "{}", "mean of splits 1, 2, 3", "50.0"),
+        ("cocon", "{2: [50, 78], 3: [50, 78]}", "split 1", "30.0"),
+        ("cocon", "{1: [50, 78]}", "mean of splits 2, 3", "60.0"),
+        ("cocon", "{1: [78, 78], 2: [78, 78], 3: [78, 78]}", "mean of splits 1, 2, 3", "50.0"),
+        ("random", "{2: [50, 78], 3: [50, 78]}", "mean of splits 1, 2, 3", "50.0"),
+    ],
+)
+def test_splits_that_pretraining_has_seen_are_not_averaged_with_others(
+    pretraining: str, seen: str, table: str, result: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    by_split = {"1": 0.3, "2": 0.5, "3": 0.7}
+    results = [_result(pretraining, "rgb", "linear", top1, split) for split, top1 in by_split.items()]
+    words = " ".join(printed(capsys, "--seen", seen, results=results).split())
+    assert f"({table};" in words
+    assert f"pretraining {pretraining}: {result} %" in words
+    assert ("summary.csv has all splits" in words) == (result != "50.0")
+    assert len(read_csv(Path("summary.csv"))) == 3
+
+
+def test_fine_tuning_leads_where_the_paper_has_the_same_experiment(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    untrained = _result("random", "rgb", "finetune", 0.2)
+    tuned = [_result("cocon", "rgb", "finetune", 0.37), _result("cocon", "ensemble", "finetune", 0.51)]
+    setting = "{kind: hmdb51, pretrained_on: ucf101, layers: [2, 2, 2, 2], pixels: 128, views: 4}"
+    assert (
+        "Fine-tuning, top-1, all views, pretraining cocon: 51.0 % (95 % interval 41.0 to 61.0)\n"
+        "Beside the paper: rgb here 37.0, rgb published 38.4, all views here 51.0, all views published 52.0\n"
+    ) in printed(capsys, "--setting", setting, results=[*RESULTS, untrained, *tuned])
+    probe = "Linear probe, top-1, all views, pretraining cocon: 87.5 %"
+    assert probe in printed(capsys, "--setting", setting, results=[*RESULTS, untrained])
+    assert probe in printed(capsys, "--setting", setting.replace("128", "44"), results=[*RESULTS, *tuned])
+
+
 def test_a_training_that_taught_little_is_named(capsys: pytest.CaptureFixture[str]) -> None:
     finding = "L_cmc ends at 4.00, where chance is 4.16"
     for folder in ("pretrain/cocon", "split2/pretrain/cocon"):

@@ -5,8 +5,9 @@ from collections.abc import Mapping, Sequence
 from statistics import mean
 
 from cocon.classifiers.costs import COST_IN_WORDS, DELIVERED, FAST, cost_of, followed
+from cocon.evaluation.headline import Headline
 from cocon.evaluation.metrics import TRADEOFFS, Result
-from cocon.evaluation.summary import Summary, seen_sentence
+from cocon.evaluation.summary import Summary
 from cocon.export.card import labels_used
 from cocon.inference.saved_model.config import ModelConfig
 from cocon.registry.pretrainings import RANDOM
@@ -182,6 +183,8 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
     rows = [row for row in config.accuracy if row["protocol"] == "linear"]
     if summary is None or not rows:
         return "Not measured: no linear probe was tested."
+    splits = {result.task.split for result in summary.reported}
+    rows = [row for row in rows if row["split"] in splits]
     trained = tuple(view for view in config.views if view_named(view).is_encoded)
     local = tuple(view for view in config.views if view not in config.published)
     parts = {  # equal sets of views have the last name, as in the summary
@@ -208,8 +211,8 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
         f"These figures are of classifiers that were fitted without the {rows[0]['n']:,} test videos; "
         f"the most frequent class has {100 * rows[0]['chance']:.1f} % of these. This model has seen their "
         "labels too, so do not test it on them.",
-        seen_sentence(summary.seen),
-        *summary.warnings,
+        summary.seen_note,
+        *summary.warnings_on(Headline(summary.reported)),
     ]
     return "\n".join(lines) + "\n\n" + " ".join(map(_text, filter(None, sentences)))
 

@@ -13,7 +13,6 @@ from cocon.evaluation.accuracy_table import (
     ordered,
     what_is_tested,
 )
-from cocon.evaluation.headline import Headline
 from cocon.evaluation.metrics import TRADEOFFS, ranks_of
 from cocon.evaluation.paper import SOURCES, published
 from cocon.registry.pretrainings import PRETRAININGS
@@ -31,13 +30,13 @@ _LINE = 11.0
 def section(inputs: Inputs, missing: Missing) -> Values:
     """Return a table per protocol from the rows of ``summary.json``, and the figures of papers."""
     missing += inputs.missing["summary"]
-    rows = inputs.summary.results
+    rows = inputs.summary.reported
     if not rows:
         return {}
     by_protocol = grouped(rows, lambda row: row.task.protocol)
     tables = {name: AccuracyTable(by_protocol[name]) for name in ordered("protocol", by_protocol)}
     reported = [figure for protocol in tables for figure in published(inputs.settings.kind, protocol)]
-    headline = Headline(rows, inputs.pretraining)
+    headline = inputs.summary.headline(inputs.pretraining)
     return {
         "headline": headline,
         "tested": what_is_tested(headline.table.protocol),

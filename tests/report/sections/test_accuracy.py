@@ -38,10 +38,20 @@ def test_test_videos_in_pretraining_are_named(tmp_path: Path) -> None:
     (one_split,) = shown(accuracy, summarised(tmp_path, [{}])).texts(".prose")
     assert "means over the splits" not in one_split
     rows = [ROW | {"split": str(split)} for split in range(1, 11)]
-    write_json(tmp_path / "summary.json", {"rows": rows, "seen": {"2": [30, 60]}})
+    write_json(tmp_path / "summary.json", {"rows": rows, "seen": {"10": [30, 60]}})
     page = shown(accuracy, Inputs(tmp_path))
-    assert "means over the splits 1 to 10," in page.texts(".prose")[0]
-    assert page.texts(".origin")[0].endswith("without their labels (transductive): 30 of 60 of split 2.")
+    assert "means over the splits 1 to 9," in page.texts(".prose")[0]
+    assert "30 of 60 of split 10. So the result is of splits 1 to 9 only" in page.texts(".origin")[0]
+    assert len(page.rows(1)) == 10
+
+
+def test_the_papers_experiment_leads_with_fine_tuning(tmp_path: Path) -> None:
+    setting = {"kind": "hmdb51", "pretrained_on": "ucf101", "layers": [2, 2, 2, 2], "pixels": 128, "views": 4}
+    rows = [ROW, ROW | {"protocol": "finetune", "top1": 0.45}]
+    write_json(tmp_path / "summary.json", {"rows": rows, "setting": setting})
+    page = shown(accuracy, Inputs(tmp_path))
+    assert page.texts(".figure")[0].startswith("45.0 % Fine-tuning")
+    assert page.texts(".parts") == ["Beside the paper rgb here 45.0rgb published 38.4"]
 
 
 def test_the_delivered_result_stands_in_for_an_unknown_pretraining(tmp_path: Path) -> None:
