@@ -20,7 +20,7 @@ from benchmarks.video_files import write
 from cocon.datasets.manifest import Video
 from cocon.inference.outputs.result import Result
 from cocon.inference.saved_model.load import Model
-from cocon.timelines.prediction.timeline_metrics import timeline_metrics
+from cocon.inference.timeline_metrics import timeline_metrics
 from cocon.timelines.recordings.events import NONE
 from cocon.timelines.recordings.events import Event as Row
 from cocon.video import Span, open_video

@@ -24,7 +24,7 @@ import numpy as np
 from benchmarks.unchanged import filmed
 from cocon.inference.outputs.results import Results
 from cocon.inference.saved_model.config import read_config
-from cocon.timelines.prediction.timeline_metrics import timeline_metrics
+from cocon.inference.timeline_metrics import timeline_metrics
 from cocon.timelines.recordings.events import NONE, Event
 from cocon.timelines.recordings.listing import annotated_time
 from cocon.video import open_video

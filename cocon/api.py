@@ -29,6 +29,7 @@ from cocon.inference.retrieval.hits import Hits
 from cocon.inference.saved_model.config import read_config, write_config
 from cocon.inference.saved_model.copy import ModelCopy
 from cocon.inference.saved_model.load import Model, model_folder
+from cocon.inference.timeline_metrics import timeline_metrics
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.published import published_features
 from cocon.installation import require_training
@@ -37,7 +38,6 @@ from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.registry.views import ENSEMBLE
 from cocon.text.terminal import printable
 from cocon.timelines.prediction.scores import Segment, check_decoding
-from cocon.timelines.prediction.timeline_metrics import timeline_metrics
 from cocon.timelines.prediction.true_events import true_events
 from cocon.workflow.fit import origin_of, trained
 

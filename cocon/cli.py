@@ -10,61 +10,12 @@ from cocon.commands.arguments import with_joined_model_names
 from cocon.compat.names import typed_today
 from cocon.errors import CoConError
 from cocon.machine.exit_status import EXIT_STATUS, run
+from cocon.registry.commands import DAILY_USE, DATA_AND_HARDWARE, WORKFLOW_STEPS, all_commands
 from cocon.text.messages import Parser, of_command
 from cocon.versions import __version__
 
 log = logging.getLogger(__name__)
 
-#: The commands by the heading under which ``--help`` lists them.
-_GROUPS = {
-    "daily use": {
-        "run": "train on a folder of videos: writes a model and a report",
-        "predict": "label new videos; with --timeline, what happens when",
-        "search": "find moments in videos by an example or a text",
-        "suggest": "choose the videos to label next, and write a page to label them",
-    },
-    "data and hardware": {
-        "data": "download a public data set, or check a data set",
-        "download": "download a pretrained model and verify it",
-        "embed": "compute embeddings of videos",
-        "gpu": "check that the GPU works, or say what to install",
-        "plan": "estimate the hours, bytes and jobs of a run",
-        "render": "render the demo's videos, with their ground truth",
-        "shards": "verify, describe or show the HDF5 shards of extracted views",
-    },
-    "steps of the workflow, which `cocon run` starts": {
-        "index": "list the videos of a data set in one table",
-        "init": "write randomly initialised encoders",
-        "pretrain": "pretrain encoders (stage 1: one view; stage 2: all together)",
-        "features": "compute features of videos with a frozen encoder",
-        "evaluate": "evaluate features: linear probe, retrieval",
-        "finetune": "fine-tune an encoder with labels and test it",
-        "ensemble": "combine the views in an ensemble and evaluate it",
-        "summary": "collect metrics in one summary, or print a summary",
-        "ablation": "compare pretrainings over several seeds in one table",
-        "curves": "plot nearest-neighbour precision over the steps of trainings",
-        "audit": "find near duplicates and likely label errors",
-        "report": "write a self-contained HTML report of the results",
-        "model": "write the model folder, which predict and search read",
-        "export": "write encoders, their settings and a model card into one folder",
-    },
-}
-#: Internal commands, which only the manual lists: steps of the workflow, job wrappers and a developer tool.
-_UNLISTED = (
-    "relations",
-    "neighbours",
-    "sizes",
-    "signals",
-    "instants",
-    "events",
-    "motifs",
-    "segmentation",
-    "lease",
-    "launch",
-    "rank",
-    "schema",
-)
-COMMANDS = (*(name for group in _GROUPS.values() for name in group), *_UNLISTED)
 _ABOUT = "CoCon: action recognition, timelines and search, learned from your own videos."
 _START = """To begin, with a folder for each class in videos/:
   cocon run videos/
@@ -74,10 +25,15 @@ _START = """To begin, with a folder for each class in videos/:
 
 def _overview() -> str:
     """Return the help text that lists the commands by group, which argparse cannot do."""
-    width = max(map(len, COMMANDS))
+    commands = all_commands()
+    width = max(map(len, commands))
     sections = []
-    for heading, group in _GROUPS.items():
-        lines = [f"  {name:{width}} {description}" for name, description in group.items()]
+    for heading in (DAILY_USE, DATA_AND_HARDWARE, WORKFLOW_STEPS):
+        lines = [
+            f"  {name:{width}} {command.summary}"
+            for name, command in commands.items()
+            if command.heading == heading
+        ]
         sections.append("\n".join([f"{heading}:", *lines]))
     daily, *others = sections
     return "\n\n".join([_ABOUT, daily, _START, *others])
@@ -96,10 +52,11 @@ def build_parser(chosen: str | None) -> argparse.ArgumentParser:
     subparsers = parser.add_subparsers(
         prog="cocon", dest="command", required=True, metavar="COMMAND", help=argparse.SUPPRESS
     )
-    for name in [chosen] if chosen in COMMANDS else COMMANDS:
+    commands = all_commands()
+    for name in [chosen] if chosen in commands else commands:
         subparser = subparsers.add_parser(name)
         if name == chosen:
-            module = importlib.import_module(f"cocon.commands.{name}")
+            module = importlib.import_module(commands[name].module)
             subparser.description = module.__doc__
             module.add_arguments(subparser)
             subparser.set_defaults(run=module.run)
@@ -112,7 +69,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     arguments = with_joined_model_names(arguments)
     # -v and -q may stand before the command.
     first = next((argument for argument in arguments if not argument.startswith("-")), None)
-    chosen = first if first in COMMANDS else None
+    chosen = first if first in all_commands() else None
 
     def command() -> None:
         parser = build_parser(chosen)

@@ -1,13 +1,13 @@
 """What somebody sees who types ``cocon`` for the first time."""
 
-import pkgutil
 import re
+from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
 
-import cocon.commands
-from cocon.cli import COMMANDS, main
+from cocon.cli import main
+from cocon.registry.commands import all_commands
 
 
 def shown(capsys: pytest.CaptureFixture[str], *arguments: str) -> tuple[object, str]:
@@ -36,10 +36,10 @@ def test_the_help_begins_with_the_commands_of_daily_use(capsys: pytest.CaptureFi
 def test_every_command_is_in_the_help_or_in_the_manual(
     capsys: pytest.CaptureFixture[str], repository: Path
 ) -> None:
-    assert set(COMMANDS) <= {module.name for module in pkgutil.iter_modules(cocon.commands.__path__)}
+    assert all(find_spec(command.module) for command in all_commands().values())
     page = (repository / "docs" / "commands.md").read_text()
     in_manual = re.findall(r"`(?:cocon )?(\w+)", page)
-    assert set(COMMANDS) - {*listed(shown(capsys, "--help")[1]), *in_manual} == set()
+    assert set(all_commands()) - {*listed(shown(capsys, "--help")[1]), *in_manual} == set()
 
 
 @pytest.mark.parametrize("command", ["index", "schema"])

@@ -17,6 +17,7 @@ from snakemake.cli import get_argument_parser
 
 import cocon.cli
 import view_extractors.cli
+from cocon.registry.commands import all_commands
 from tests.conftest import REPOSITORY
 from tests.test_documented_commands import wrong_with
 
@@ -108,7 +109,7 @@ def options_of(command: str) -> set[str]:
 
 
 def commands_of(file: str) -> list[str]:
-    if file.startswith("cocon/commands/") and Path(file).stem in cocon.cli.COMMANDS:
+    if "/commands/" in file and Path(file).stem in all_commands():
         return [Path(file).stem]
     return SHOWN_BY[max(filter(file.startswith, SHOWN_BY), key=len)].split()
 

@@ -170,12 +170,13 @@ def test_help_and_lists_without_any_extra(repository: Path, tmp_path: Path) -> N
     code = """
     import contextlib, io
     from cocon import cli
+    from cocon.registry.commands import all_commands
     from view_extractors import cli as extractors
     settings = "{kind: folder, recipe: r, shards: 1, videos: videos, table: table.csv}"
     with open("config.yaml", "w") as file:
         file.write("{recipes: {r: {}}, datasets: {mine: " + settings + "}}")
     views = ("rgb", "flow", "mask", "pose", "estimate", "compare", "score", "backends")
-    for main, commands in ((cli.main, cli.COMMANDS), (extractors.main, views)):
+    for main, commands in ((cli.main, all_commands()), (extractors.main, views)):
         for arguments in ([], *([name] for name in commands)):
             with contextlib.redirect_stdout(io.StringIO()) as text, contextlib.suppress(SystemExit):
                 main([*arguments, "--help"])

@@ -22,7 +22,6 @@ if TYPE_CHECKING:
     from cocon.config.schema.training import Workers
     from cocon.datasets.given_views import GivenViews
     from cocon.datasets.manifest import Video
-    from cocon.inference.views.extraction import Machine
 
 log = logging.getLogger(__name__)
 
@@ -123,14 +122,6 @@ def add_interpreters(parser: argparse.ArgumentParser) -> None:
         help="Python of the environment of a backend; may be repeated",
     )
     parser.set_defaults(default_of=parser.get_default)
-
-
-def machine_of(args: argparse.Namespace) -> Machine:
-    """Return the choices of ``--device``, ``--threads`` and ``--interpreter``."""
-    from cocon.inference.views.extraction import Machine
-
-    interpreters = {name: Path(python) for name, python in args.interpreter}
-    return Machine(args.device, args.threads, interpreters, quiet=False)
 
 
 def warn_if_given(args: argparse.Namespace, options: str, reason: str) -> None:

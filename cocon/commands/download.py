@@ -5,9 +5,9 @@ import json
 
 from cocon.config.load import parse_settings
 from cocon.config.schema.published import PublishedExtraction
+from cocon.features.text import prepare
 from cocon.files import output_file, write_json
 from cocon.files.hub import check_available, model_files
-from cocon.inference.views.text import prepare
 from cocon.registry.published_models import PINNED, published_model
 from cocon.text.terminal import printable, say
 

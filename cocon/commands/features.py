@@ -20,10 +20,9 @@ from cocon.errors import ConfigError
 from cocon.evaluation.settings import FeaturesSettings
 from cocon.features.clips.frozen import frozen_features
 from cocon.features.clips.reuse import with_reused
-from cocon.features.clips.selection import labelled_ids, videos_to_encode
+from cocon.features.clips.selection import labelled_ids, stored_views, videos_to_encode
 from cocon.features.clips.table import Features, write_features
 from cocon.files import fingerprint, output_file, sha256_of
-from cocon.inference.views.features import stored_views
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.views import SKELETON, VIEWS, shards_of, view_named
 from cocon.shards import ShardSet

@@ -154,7 +154,7 @@ MODULES = {
     "cocon.inference.search_index": "cocon.inference.retrieval.index",
     "cocon.inference.search_project": "cocon.inference.retrieval.in_project",
     "cocon.inference.search_query": "cocon.inference.retrieval.query",
-    "cocon.inference.text": "cocon.inference.views.text",
+    "cocon.inference.text": "cocon.features.text",
     "cocon.inference.timeline_files": "cocon.inference.outputs.timeline_files",
     "cocon.inference.times": "cocon.inference.views.times",
     "cocon.inference.worker": "cocon.inference.views.worker",

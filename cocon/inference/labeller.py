@@ -147,14 +147,14 @@ def zero_shot_labeller(labels: Sequence[str], features: FeatureExtractor) -> Lab
     """Return a labeller in which a pretrained model compares videos with the names of the classes.
 
     Args:
-        labels: the class names, which :func:`~cocon.inference.views.text.prompt_of` turns into prompts.
+        labels: the class names, which :func:`~cocon.features.text.prompt_of` turns into prompts.
         features: an extractor that includes a pretrained model with a text encoder.
 
     Raises:
         CoConError: there are not two different names, or no pretrained model with a text encoder.
     """
+    from cocon.features.text import zero_shot
     from cocon.inference.views.published import text_view
-    from cocon.inference.views.text import zero_shot
 
     if len(set(labels)) < max(2, len(labels)) or not all(label.strip() for label in labels):
         raise ConfigError(

@@ -38,24 +38,13 @@ from typing import Any, NoReturn
 from cocon.machine import preloader_client
 from cocon.machine.gpu_lease import visible_devices
 from cocon.machine.host import available_cores
+from cocon.registry.commands import all_commands
 from cocon.text.messages import report
 
 log = logging.getLogger(__name__)
 
 #: finds the memory in the log of a job; Snakemake's benchmark file measures only the client
 PEAK_MEMORY = re.compile(r"\bused [\d.]+ CPU s and (\d+) MiB$", re.MULTILINE)
-#: slow imports that a command's own module does not name; the first optimiser imports torch._dynamo
-_INDIRECT = {
-    "pretrain": ["torch._dynamo", "numba", "cv2", "tensorboard.summary.writer.record_writer"],
-    "finetune": ["torch._dynamo", "numba", "cv2", "tensorboard.summary.writer.record_writer"],
-    "features": ["numba", "cv2"],
-    "evaluate": ["sklearn.linear_model"],
-    "segmentation": ["sklearn.model_selection", "cocon.timelines.evaluation.probe"],
-    "events": ["sklearn.model_selection"],
-    "report": ["numba", "cv2", "sklearn.manifold"],
-}
-#: commands whose modules are imported while the job before them runs, so that no core waits for that
-_FOLLOWED_BY = {"events": ["segmentation", "model", "report"]}
 #: the file descriptor of standard input, which becomes readable when the workflow ends
 _STDIN = 0
 #: the folder of this process's server, once it has one
@@ -139,9 +128,10 @@ def start_numba() -> None:
 
 @functools.cache
 def _modules_of(command: str) -> list[str]:
-    tree = ast.parse(inspect.getsource(importlib.import_module(f"cocon.commands.{command}")))
+    entry = all_commands()[command]
+    tree = ast.parse(inspect.getsource(importlib.import_module(entry.module)))
     named = [node.module or "" for node in ast.walk(tree) if isinstance(node, ast.ImportFrom)]
-    return [name for name in named if name.startswith("cocon.")] + _INDIRECT.get(command, [])
+    return [name for name in named if name.startswith("cocon.")] + list(entry.slow_imports)
 
 
 def serve(prepare: Callable[[Sequence[str]], Sequence[str] | None], expected: Sequence[str] = ()) -> NoReturn:
@@ -319,7 +309,7 @@ def _leave(status: Sequence[int]) -> None:
 
 def _prepare(command: Sequence[str]) -> Sequence[str]:
     import_command(command)
-    return _FOLLOWED_BY.get(command[1], ())
+    return all_commands()[command[1]].followed_by
 
 
 if __name__ == "__main__":

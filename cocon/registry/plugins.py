@@ -8,7 +8,7 @@ import importlib.util
 import sys
 
 #: Our own plugins. The pipeline also works if their packages have been deleted.
-BUILT_IN: tuple[str, ...] = ()
+BUILT_IN = ("cocon.timelines.plugin", "cocon.inference.plugin", "cocon.labelling.plugin")
 
 
 def load_built_in() -> None:

@@ -6,10 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from cocon.cli import COMMANDS, build_parser
+from cocon.cli import build_parser
 from cocon.commands.arguments import configuration
 from cocon.config.schema import Config
 from cocon.errors import ConfigError
+from cocon.registry.commands import all_commands
 from tests.config.written import VALID, write
 
 
@@ -39,7 +40,7 @@ def options(parser: argparse.ArgumentParser, command: str = "") -> Iterator[tupl
 def test_an_option_takes_the_same_in_all_commands(option: str, commands: set[str]) -> None:
     found = {
         name: action
-        for command in COMMANDS  # a parser has the options of one
+        for command in all_commands()  # a parser has the options of one
         for name, action in options(build_parser(command))
         if option in action.option_strings
     }

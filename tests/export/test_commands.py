@@ -151,5 +151,6 @@ def test_a_stopped_command_leaves_nothing_behind(data: Path, exported: Path, tmp
 
 
 def test_import_and_help_need_no_torch() -> None:
-    code = "import sys, cocon, cocon.commands.embed, cocon.commands.export; sys.exit('torch' in sys.modules)"
+    code = "import sys, cocon, cocon.inference.commands.embed, cocon.commands.export; "
+    code += "sys.exit('torch' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", code], check=False, cwd=ROOT).returncode == 0

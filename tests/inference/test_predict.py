@@ -15,12 +15,12 @@ from scipy.special import softmax
 from cocon.commands.arguments import with_joined_model_names
 from cocon.datasets.manifest import Video
 from cocon.features.clips.frozen import frozen_features
+from cocon.features.text import embed_texts
 from cocon.inference.labeller import Labeller
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views import published
 from cocon.inference.views.extraction import Extractor
 from cocon.inference.views.features import FeatureExtractor, Windows
-from cocon.inference.views.text import embed_texts
 from cocon.shards import ShardSet
 from cocon.training.class_similarity import unit_rows
 from tests.inference.project import CLASSES, CLIP, Project, cocon, write_video
@@ -208,7 +208,7 @@ def test_labels_are_compared_with_the_features_of_the_published_model(
             "--model",
             project.model(tmp_path / "m", ["rgb", "tiny"]),
         ]
-    monkeypatch.setattr("cocon.commands.predict.DEFAULT_TEXT_MODEL", source)
+    monkeypatch.setattr("cocon.inference.commands.predict.DEFAULT_TEXT_MODEL", source)
     videos = [project.folder / "videos" / f"{name}.mp4" for name in ids]
     assert cocon("predict", *videos, *options, "-k", 2, "--threads", 1, "--output", output) == 0
     shards, clip = ShardSet.of_folder(project.folder / "shards/tiny"), CLIP if with_model else published.CLIP
@@ -314,7 +314,7 @@ def test_mistakes_get_a_sentence(arguments: str, message: str, capsys: pytest.Ca
 
 
 def test_the_extraction_can_start_before_torch_is_imported() -> None:
-    code = "import sys, json, cocon.commands.predict, cocon.inference.saved_model.load as m\n"
+    code = "import sys, json, cocon.inference.commands.predict, cocon.inference.saved_model.load as m\n"
     code += "m.Model('model').labeller\n"
     code += "print(json.dumps([name for name in ('torch', 'sklearn') if name in sys.modules]))"
     assert json.loads(subprocess.run([sys.executable, "-c", code], capture_output=True).stdout) == []

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from cocon.cli import COMMANDS
 from cocon.machine import preloader
 from cocon.machine.host import available_cores
+from cocon.registry.commands import all_commands
 from tests import warm
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="jobs are forked on Linux only")
@@ -129,7 +129,7 @@ def test_a_job_has_its_own_number_of_blas_threads(
 
 def test_no_command_ends_the_forking_by_its_imports(tmp_path: Path) -> None:
     """A library that starts a thread when it is imported would, and runs and tests would only be slow."""
-    for command in COMMANDS:
+    for command in all_commands():
         with (tmp_path / "log").open("w") as log:
             subprocess.run([warm.folder() / "cocon", command, "-h"], stdout=subprocess.DEVNULL, stderr=log)
         assert preloader.PEAK_MEMORY.search((tmp_path / "log").read_text()), command

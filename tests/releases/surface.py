@@ -26,6 +26,7 @@ from cocon.config.compat.defaults import RECIPES, frozen_recipes
 from cocon.config.compat.releases import number
 from cocon.config.load import load_config
 from cocon.config.schema import Config
+from cocon.registry.commands import all_commands
 from cocon.versions import __version__
 from tests import warm
 from tests.releases.archives import RELEASES
@@ -37,7 +38,7 @@ REPOSITORY = Path(__file__).parents[2]
 def surface() -> dict[str, dict[str, Any]]:
     """What is offered today."""
     options = dict(_options(view_extractors.cli._parser(), "view-extractors"))
-    for command in cocon.cli.COMMANDS:  # a parser has the options of one
+    for command in all_commands():  # a parser has the options of one
         options |= dict(_options(cocon.cli.build_parser(command), "cocon"))
     listed = subprocess.run(
         [warm.folder() / "snakemake", "--list-rules"],

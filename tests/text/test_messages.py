@@ -17,6 +17,7 @@ import view_extractors.cli
 from cocon.data.loader import Loader
 from cocon.datasets.progress import RENDERING, progress_of
 from cocon.machine.workers import worker_pool
+from cocon.registry.commands import all_commands
 from cocon.text import messages
 from tests import warm
 
@@ -103,7 +104,7 @@ def parsers(parser: argparse.ArgumentParser) -> Iterator[argparse.ArgumentParser
 
 def test_every_command_has_the_options_but_takes_not_both(capsys: pytest.CaptureFixture[str]) -> None:
     found = [*parsers(cocon.cli.build_parser(None)), *parsers(view_extractors.cli._parser())]
-    assert len(found) > len(cocon.cli.COMMANDS) + 5
+    assert len(found) > len(all_commands()) + 5
     for parser in found:
         assert {"-v", "--verbose", "-q", "--quiet"} <= parser._option_string_actions.keys(), parser.prog
     with pytest.raises(SystemExit):
@@ -250,7 +251,7 @@ def faults(name: str, text: str) -> list[str]:
             found.append(f"{written}: use say or logging")
         if called == "say" and "file" in keywords and name not in WRITES_ERRORS:
             found.append(f"{written} with file: use logging")
-        prints = name in PRINTS | WRITES_ERRORS or name.startswith("cocon/commands/")
+        prints = name in PRINTS | WRITES_ERRORS or "/commands/" in name
         if called == "say" and not prints:
             found.append(f"{written}: use logging")
         categories = {"FutureWarning", "DataConversionWarning"} & set(map(ast.unparse, call.args))

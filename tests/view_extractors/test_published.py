@@ -13,10 +13,10 @@ import torch
 from benchmarks.video_files import moving, write
 from cocon.errors import AssetError
 from cocon.export.parameters import settings_of
+from cocon.features import text
+from cocon.features.text import prompt_of, zero_shot
 from cocon.files.assets import cache_folder
 from cocon.files.hub import model_files
-from cocon.inference.views import text
-from cocon.inference.views.text import prompt_of, zero_shot
 from cocon.shards import Shard
 from cocon.training.class_similarity import unit_rows
 from cocon.video import decode

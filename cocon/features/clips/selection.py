@@ -1,10 +1,12 @@
-"""Selects the videos whose features are computed."""
+"""Selects the videos whose features are computed, and the stored views that these are read from."""
 
 import logging
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 
+from cocon.config.schema import Clip
 from cocon.datasets.manifest import TEST, TRAIN, Video
 from cocon.errors import DatasetError
+from cocon.registry.views import shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.text.terminal import printable
 
@@ -44,3 +46,11 @@ def videos_to_encode(shards: ShardSet, video_ids: Sequence[str]) -> list[str]:
         f"none of the {len(video_ids)} labelled videos has usable frames of the view '{shards.view}'",
         "give videos labels and splits, and check their status with `cocon shards show --status`",
     )
+
+
+def stored_views(views: Collection[str], clip: Clip) -> list[str]:
+    """Return the stored views that the features of ``views`` need, including the one that crops follow."""
+    stored = [shards_of(view) for view in views]
+    if clip.follows and any(view_named(view).is_cropped for view in views):
+        stored.append(clip.follows)
+    return list(dict.fromkeys(stored))

@@ -14,6 +14,7 @@ import numpy as np
 from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError, DatasetError
 from cocon.export.embeddings import MULTI_VIEW
+from cocon.features.text import embed_texts
 from cocon.files.checked import read_npz, reading
 from cocon.inference.embedding import EmbeddingSpace, space_of_model, space_of_published
 from cocon.inference.retrieval.index import Hit, Index, shown
@@ -21,7 +22,6 @@ from cocon.inference.retrieval.query import Query, check_exists, embed_example, 
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.published import text_view
-from cocon.inference.views.text import embed_texts
 from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.training.class_similarity import unit_rows
 

@@ -10,15 +10,15 @@ import numpy as np
 
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import ConfigError, DatasetError
+from cocon.features.clips.selection import stored_views
+from cocon.features.text import embed_texts
 from cocon.files import fingerprint
 from cocon.files.assets import cache_folder
 from cocon.inference.embedding import space_of_model
 from cocon.inference.retrieval.index import Embed, Hit, Index, is_current, kept_index, shown
 from cocon.inference.retrieval.query import Query, embed_example
 from cocon.inference.saved_model.load import Model
-from cocon.inference.views.features import stored_views
 from cocon.inference.views.published import describe_models, published_features, text_view
-from cocon.inference.views.text import embed_texts
 from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters

@@ -10,10 +10,11 @@ import numpy as np
 from cocon.config.schema import Clip
 from cocon.errors import CheckpointError, DatasetError
 from cocon.export.parameters import settings_of
+from cocon.features.clips.selection import stored_views
 from cocon.features.clips.table import Features, check_view, read_features, write_features
 from cocon.files import fingerprint, sha256_of
 from cocon.inference.views.extraction import Machine
-from cocon.inference.views.features import FeatureExtractor, stored_views
+from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.observed import ObservedModel
 from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters

@@ -16,6 +16,7 @@ from cocon.config.schema import Clip
 from cocon.datasets.manifest import SKIPPED, Video
 from cocon.errors import CheckpointError, ConfigError
 from cocon.export.embeddings import video_status
+from cocon.features.clips.selection import stored_views
 from cocon.inference.views.extraction import Extractor, Machine, Parameters
 from cocon.inference.views.onnx_encoder import OnnxEncoder
 from cocon.inference.views.times import frame_times, window_times
@@ -74,14 +75,6 @@ class Windows:
         """
         means = {view: x_WD[windows].mean(0, np.float64) for view, x_WD in self.features.items()}
         return {view: mean_D[None].astype(np.float32) for view, mean_D in means.items()}
-
-
-def stored_views(views: Collection[str], clip: Clip) -> list[str]:
-    """Return the stored views that the features of ``views`` need, including the one that crops follow."""
-    stored = [shards_of(view) for view in views]
-    if clip.follows and any(view_named(view).is_cropped for view in views):
-        stored.append(clip.follows)
-    return list(dict.fromkeys(stored))
 
 
 class FeatureExtractor:

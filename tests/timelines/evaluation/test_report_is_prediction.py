@@ -6,6 +6,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from cocon.inference import timeline_metrics
 from cocon.inference.events import EventSegmenter
 from cocon.inference.outputs.result import Result
 from cocon.timelines.annotations import NONE
@@ -17,7 +18,6 @@ from cocon.timelines.evaluation import protocol
 from cocon.timelines.evaluation.summary import caveat, class_tables, figures_table
 from cocon.timelines.features.components import StepFeatures
 from cocon.timelines.features.presence import ABSENT, MOVING, SEEN
-from cocon.timelines.prediction import timeline_metrics
 from cocon.timelines.prediction.spooled import SpooledRecording
 from tests.timelines.classifier.made_up import rows_of
 

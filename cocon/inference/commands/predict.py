@@ -22,14 +22,14 @@ from cocon.commands.arguments import (
     add_shards,
     add_views,
     columns_of,
-    machine_of,
     videos_of,
     views_of,
     warn_if_given,
 )
-from cocon.commands.embed import IncompleteError
 from cocon.errors import ConfigError
 from cocon.files import output_file, prepare_for_spreadsheets, write_csv
+from cocon.inference.commands.arguments import machine_of
+from cocon.inference.commands.embed import IncompleteError
 from cocon.inference.views.worker import head_start
 from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.text.terminal import say
@@ -225,7 +225,7 @@ def _evaluation(
 ) -> Callable[[Results], str]:
     """Return a function that scores results. The true labels are read now, so a fault shows at once."""
     from cocon.inference.metrics import classification_metrics, describe, true_labels
-    from cocon.timelines.prediction.timeline_metrics import timeline_metrics
+    from cocon.inference.timeline_metrics import timeline_metrics
     from cocon.timelines.prediction.true_events import true_events
 
     if args.timeline:

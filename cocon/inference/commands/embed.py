@@ -18,13 +18,13 @@ from cocon.commands.arguments import (
     add_columns,
     add_device,
     add_interpreters,
-    machine_of,
     model_names,
     videos_of,
     warn_if_given,
 )
 from cocon.errors import CoConError, ConfigError, DatasetError
 from cocon.files import output_file
+from cocon.inference.commands.arguments import machine_of
 from cocon.registry.views import VIEWS
 
 if TYPE_CHECKING:

@@ -5,8 +5,8 @@ import numpy as np
 import pytest
 
 from cocon.inference.outputs.result import Result
+from cocon.inference.timeline_metrics import timeline_metrics
 from cocon.timelines.prediction.scores import Scores, Segment
-from cocon.timelines.prediction.timeline_metrics import timeline_metrics
 from cocon.timelines.recordings.events import NONE, Event
 
 A, B = Path("/a.mp4"), Path("/b.mp4")

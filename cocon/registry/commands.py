@@ -1,0 +1,122 @@
+"""The table of the commands of ``cocon``."""
+
+from typing import NamedTuple
+
+from cocon.registry.plugins import load_built_in
+
+#: The headings under which ``cocon --help`` lists commands.
+DAILY_USE = "daily use"
+DATA_AND_HARDWARE = "data and hardware"
+WORKFLOW_STEPS = "steps of the workflow, which `cocon run` starts"
+
+#: The first optimiser imports torch._dynamo.
+_OF_TRAINING = ("torch._dynamo", "numba", "cv2", "tensorboard.summary.writer.record_writer")
+
+
+class Command(NamedTuple):
+    """A command. Its module is only imported when it is run.
+
+    Attributes:
+        module: has ``add_arguments(parser)`` and ``run(args)``; its docstring is the command's help.
+        heading: where ``cocon --help`` lists it; "" for an internal command, which only the manual lists.
+        summary: its line in that list.
+        slow_imports: modules that it needs but does not name, which the fork server imports for it.
+        followed_by: commands whose modules the fork server imports while this one runs.
+    """
+
+    module: str
+    heading: str = ""
+    summary: str = ""
+    slow_imports: tuple[str, ...] = ()
+    followed_by: tuple[str, ...] = ()
+
+
+COMMANDS = {
+    "run": Command(
+        "cocon.commands.run", DAILY_USE, "train on a folder of videos: writes a model and a report"
+    ),
+    "data": Command(
+        "cocon.commands.data", DATA_AND_HARDWARE, "download a public data set, or check a data set"
+    ),
+    "download": Command(
+        "cocon.commands.download", DATA_AND_HARDWARE, "download a pretrained model and verify it"
+    ),
+    "gpu": Command(
+        "cocon.commands.gpu", DATA_AND_HARDWARE, "check that the GPU works, or say what to install"
+    ),
+    "plan": Command("cocon.commands.plan", DATA_AND_HARDWARE, "estimate the hours, bytes and jobs of a run"),
+    "render": Command(
+        "cocon.commands.render", DATA_AND_HARDWARE, "render the demo's videos, with their ground truth"
+    ),
+    "shards": Command(
+        "cocon.commands.shards",
+        DATA_AND_HARDWARE,
+        "verify, describe or show the HDF5 shards of extracted views",
+    ),
+    "index": Command("cocon.commands.index", WORKFLOW_STEPS, "list the videos of a data set in one table"),
+    "init": Command("cocon.commands.init", WORKFLOW_STEPS, "write randomly initialised encoders"),
+    "pretrain": Command(
+        "cocon.commands.pretrain",
+        WORKFLOW_STEPS,
+        "pretrain encoders (stage 1: one view; stage 2: all together)",
+        slow_imports=_OF_TRAINING,
+    ),
+    "features": Command(
+        "cocon.commands.features",
+        WORKFLOW_STEPS,
+        "compute features of videos with a frozen encoder",
+        slow_imports=("numba", "cv2"),
+    ),
+    "evaluate": Command(
+        "cocon.commands.evaluate",
+        WORKFLOW_STEPS,
+        "evaluate features: linear probe, retrieval",
+        slow_imports=("sklearn.linear_model",),
+    ),
+    "finetune": Command(
+        "cocon.commands.finetune",
+        WORKFLOW_STEPS,
+        "fine-tune an encoder with labels and test it",
+        slow_imports=_OF_TRAINING,
+    ),
+    "ensemble": Command(
+        "cocon.commands.ensemble", WORKFLOW_STEPS, "combine the views in an ensemble and evaluate it"
+    ),
+    "summary": Command(
+        "cocon.commands.summary", WORKFLOW_STEPS, "collect metrics in one summary, or print a summary"
+    ),
+    "ablation": Command(
+        "cocon.commands.ablation", WORKFLOW_STEPS, "compare pretrainings over several seeds in one table"
+    ),
+    "curves": Command(
+        "cocon.commands.curves",
+        WORKFLOW_STEPS,
+        "plot nearest-neighbour precision over the steps of trainings",
+    ),
+    "audit": Command("cocon.commands.audit", WORKFLOW_STEPS, "find near duplicates and likely label errors"),
+    "report": Command(
+        "cocon.commands.report",
+        WORKFLOW_STEPS,
+        "write a self-contained HTML report of the results",
+        slow_imports=("numba", "cv2", "sklearn.manifold"),
+    ),
+    "export": Command(
+        "cocon.commands.export",
+        WORKFLOW_STEPS,
+        "write encoders, their settings and a model card into one folder",
+    ),
+    "relations": Command("cocon.commands.relations"),
+    "neighbours": Command("cocon.commands.neighbours"),
+    "sizes": Command("cocon.commands.sizes"),
+    "signals": Command("cocon.commands.signals"),
+    "lease": Command("cocon.commands.lease"),
+    "launch": Command("cocon.commands.launch"),
+    "rank": Command("cocon.commands.rank"),
+    "schema": Command("cocon.commands.schema"),
+}
+
+
+def all_commands() -> dict[str, Command]:
+    """Return the commands by name, including those of plugins."""
+    load_built_in()
+    return COMMANDS

@@ -1,0 +1,1 @@
+"""The commands that the rules of recordings run."""
