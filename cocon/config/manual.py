@@ -10,10 +10,7 @@ from typing import Any, NamedTuple
 
 import yaml
 
-from cocon.config import PROGRAM, merged
-from cocon.config.keys_read import defaults_of
-from cocon.config.load import stacked
-from cocon.config.schema import Config, Recipe
+from cocon.config.schema import Config
 
 Node = dict[str, Any]
 #: The line widths of the JSON schema and of the manual.
@@ -30,7 +27,6 @@ _EXAMPLE_NAMES = {
 }
 #: A section that shares this many keys with an earlier one refers to it instead of repeating them.
 _MIN_SHARED_KEYS = 3
-_COMPARED = ("small", "recordings", "recordings_cropped", "signals", "large")
 _TITLES = ("Top level", "Jobs", "Data sets", "Recipes", "Ablations")
 
 _HEAD_OF_FILE = """\
@@ -72,7 +68,7 @@ cocon run eval_mine --configfile mine.yaml
 | --- | --- | --- |
 | 1 | the defaults on this page | the paper's values |
 | 2 | the files under `include` | the public data sets and their recipes |
-| 3 | `config.yaml` of the working folder, or else the program's | [the recipes](#values-of-the-recipes) |
+| 3 | `config.yaml` of the working folder, or else the program's | [the other recipes](../config.yaml) |
 | 4 | `NAME.yaml` of a folder `NAME`, or `fit.yaml` of `fit` | what was chosen for your videos, and why |
 | 5 | the files after `--configfile`, in their order | your settings |
 | 6 | `--config seed=1`, or `settings` of `VideoClassifier` | your settings |
@@ -113,13 +109,6 @@ If you have changed a key of `small` and name no recipe, recordings get `small` 
 | name | 1 to 40 of A-Z, a-z, 0-9, `_`, `-` and `.`, a letter or a digit first; `no` and `2024`, too |
 
 You name data sets, recipes, ablations, protocols and splits; the names become parts of targets and files.
-
-## Values of the recipes
-
-These are the keys in which the recipes for your own videos differ from the defaults, which are the paper's.
-An empty cell means the default. [Recipes](#recipes) explains each key.
-
-{recipes}
 
 ## All keys
 
@@ -168,24 +157,7 @@ def default_file() -> str:
 def page() -> str:
     """Return the content of ``docs/configuration.md``."""
     parts = zip(_TITLES, _all_keys_as_yaml().split("\n\n"), strict=True)
-    head = _HEAD_OF_PAGE.format(recipes=_table_of_recipes())
-    return head + "".join(f"\n## {title}\n\n```yaml\n{part}\n```\n" for title, part in parts)
-
-
-def _table_of_recipes() -> str:
-    """Return a Markdown table of the keys in which the recipes for users' videos differ from the defaults."""
-    document, _ = stacked([PROGRAM / "config.yaml"])
-    recipes = Config.model_validate(document).recipes
-    defaults = defaults_of()
-    columns = [defaults_of(recipes[name]) for name in _COMPARED]
-    rows = [["key", "default", *(f"`{name}`" for name in _COMPARED)], ["---"] * (2 + len(columns))]
-    sections = list(Recipe.model_fields)
-    for key in sorted(merged(defaults, *columns), key=lambda key: sections.index(key.partition(".")[0])):
-        default = defaults.get(key)
-        cells = [_as_yaml(column[key]) if column.get(key, default) != default else "" for column in columns]
-        if any(cells):
-            rows.append([f"`{key}`", _as_yaml(default), *cells])
-    return "\n".join(f"| {' | '.join(row)} |" for row in rows)
+    return _HEAD_OF_PAGE + "".join(f"\n## {title}\n\n```yaml\n{part}\n```\n" for title, part in parts)
 
 
 def _all_keys_as_yaml() -> str:

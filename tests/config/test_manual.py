@@ -81,9 +81,8 @@ def test_the_page_is_the_file_and_has_nothing_that_html_takes_for_a_tag() -> Non
     assert not re.search(r"<\w", re.sub(r"```.*?```|`[^`\n]+`|<!--.*?-->", "", page(), flags=re.S))
 
 
-def test_the_page_has_the_values_of_small_and_no_key_of_old_results() -> None:
+def test_the_page_has_no_key_of_old_results() -> None:
     text = page()
-    assert "| `extraction.rgb.short_side` | 150 | 96 |" in text
     assert not re.search(r"keep_views|own_processor|from_picture|\b0\.\d\.0\b", text)
 
 

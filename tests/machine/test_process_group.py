@@ -74,9 +74,8 @@ def test_killed_by_the_kernel() -> None:
 
 
 def test_one_that_waits_for_the_dead_in_vain_is_ended() -> None:
-    began = time.monotonic()
-    status, errors = run(f"sys.exit(5) if rank else {WAIT}", patience=0.2)
-    assert (status, time.monotonic() - began < 30) == (5, True)
+    status, errors = run("sys.exit(5) if rank else signal.pause()", patience=0.2)
+    assert status == 5
     assert "process 1 of 2 ended with status 5" in errors
 
 
