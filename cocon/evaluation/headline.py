@@ -13,6 +13,7 @@ from cocon.registry.views import (
     ENSEMBLE_LOCAL,
     ENSEMBLE_PUBLISHED,
     SKELETON,
+    view_named,
 )
 
 _NOTICEABLE = 0.01  # the accuracy that clips of one scene must add to be worth a warning
@@ -32,6 +33,7 @@ class Headline:
         accuracy: the result.
         parts: the accuracies of its views by origin, if they are not all our encoders.
         baselines: the accuracies of untrained encoders, if they were evaluated, and of a guess.
+        gains: the accuracy of each encoder untrained and pretrained, if both were evaluated.
         paper: the paper's accuracies of this pretraining, and ours of the same views.
     """
 
@@ -74,6 +76,12 @@ class Headline:
         untrained = table.cells[ours[-1]].get(RANDOM) if ours and name != RANDOM else None
         self.baselines = {"untrained encoders": untrained.value} if untrained else {}
         self.baselines[table.baseline] = self.accuracy.chance
+
+        self.gains = {
+            view: (table.cells[view][RANDOM].value, cell.value)
+            for view, cell in cells.items()
+            if name != RANDOM and view_named(view).is_encoded and RANDOM in table.cells[view]
+        }
 
         self.paper = {}
         for figure in figures:

@@ -301,6 +301,12 @@ def format_summary(summary: Summary) -> str:
     for name, figures in comparisons.items():
         if figures:
             lines.append(f"{name}: " + ", ".join(f"{what} {100 * x:.1f}" for what, x in figures.items()))
+    gains = [
+        f"{view} {100 * untrained:.1f} → {100 * pretrained:.1f}"
+        for view, (untrained, pretrained) in headline.gains.items()
+    ]
+    if gains:
+        lines.append(f"Untrained → pretrained: {', '.join(gains)}")
     lines += [f"Warning: {warning}" for warning in summary.warnings]
     if count := summary.label_issues:
         noun = "labels" if count > 1 else "label"
