@@ -9,6 +9,7 @@
 
 include: [config/paper.yaml, config/hmdb51_small.yaml]   # ucf101, hmdb51, kinetics400 and the paper's recipes; hmdb51_small
 
+plugins: []                    # Python files with your own encoders, losses or views
 results: results               # folder for everything that is computed
 shard_storage: ""              # s3://bucket/folder for the shards; empty: among the results
 seed: 0                        # of initialisation, sampling and augmentation

@@ -7,6 +7,7 @@
 # files whose keys apply unless this one sets them; their paths start from the folder of this file, the working folder,
 # or the program's [list, each text]
 include: []
+plugins: []  # Python files that add your own parts, such as an encoder; they are run [list, each path]
 results: results  # folder for everything that is computed [path]
 shard_storage: ''  # s3://bucket/folder for the shards; empty: among the results
 seed: 0  # seed of initialisation, sampling and augmentation [integer]
@@ -94,6 +95,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     shards_of: ''  # data set of the same videos whose shards are used; empty: its own
     pretrain_on: ''  # data set whose encoders are evaluated; empty: this one
     encoders: null  # the folder pretrain of another project, whose encoders replace the pretraining [path or null]
+    start_from: null  # a folder of encoders, <view>.safetensors, from which stage 2 continues [path or null]
     # which videos are evaluated; choose validation while you compare settings, so that the test videos stay unseen
     # [test or validation]
     evaluate_on: test
@@ -115,7 +117,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     truth_flow_every: 6  # ground-truth flow is rendered once in so many frames [integer ≥ 1]
     compare_backends: false  # the report compares every installed backend with the ground truth, as score_<name> does
   ucf101:  # UCF101 in videos/<Class>/v_<Class>_gXX_cYY.avi and its official split lists.
-    # as in datasets.demo: splits, views, published_models, shards_of, pretrain_on, encoders, evaluate_on,
+    # as in datasets.demo: splits, views, published_models, shards_of, pretrain_on, encoders, start_from, evaluate_on,
     # pretrain_split, track_videos, card_accuracies
     recipe: r18_128
     shards: 1
@@ -140,8 +142,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     videos: data/kinetics400/videos  # folder with <id>_<start>_<end>.mp4 anywhere below [path]
     lists: data/kinetics400/lists  # folder with train.csv and val.csv (test.csv if it has labels) [path]
   folder:  # Your own videos: a folder and a CSV table with the columns video, label, split (or split_1, ...).
-    # as in datasets.demo: views, published_models, shards_of, pretrain_on, encoders, evaluate_on, track_videos,
-    # card_accuracies
+    # as in datasets.demo: views, published_models, shards_of, pretrain_on, encoders, start_from, evaluate_on,
+    # track_videos, card_accuracies
     recipe: r18_128
     shards: 1
     splits: []  # those to evaluate on; empty: all of the table [list, each text]

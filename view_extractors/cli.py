@@ -21,6 +21,7 @@ from cocon.files import output_file, write_json
 from cocon.machine.exit_status import run
 from cocon.machine.host import available_cores
 from cocon.registry.backends import BACKENDS, Backend
+from cocon.registry.plugins import load_plugins
 from cocon.registry.published_models import PUBLISHED
 from cocon.shards import shard_of
 from cocon.text.messages import Parser, of_command
@@ -57,6 +58,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     """Run the command line, and return the exit status."""
 
     def command() -> None:
+        load_plugins(lenient=True)
         options = _parser().parse_args(arguments)
         with of_command(options, f"view-extractors {__version__}", arguments):
             for name in ("threads", "batch_size"):

@@ -7,7 +7,8 @@ from pkgutil import resolve_name
 from typing import Any
 
 from cocon.config.load import parse_settings
-from cocon.config.schema import Extraction, ViewExtraction
+from cocon.config.schema import ViewExtraction
+from cocon.config.schema.extraction import section_of_view
 from cocon.config.schema.published import PublishedSettings
 from cocon.errors import CoConError
 from cocon.installation import PKG_RESOURCES, how_to_install
@@ -15,6 +16,7 @@ from cocon.registry.backends import BACKENDS, Backend
 from cocon.registry.published_models import PINNED, PUBLISHED, view_name
 from view_extractors.base import Extractor, Resources
 from view_extractors.networks.devices import uses_gpu
+from view_extractors.plugin import plugin_extractor
 from view_extractors.published.extractor import Published
 
 _ALSO_NEEDED = {"detectron2": ("model_zoo/model_zoo.py", "pkg_resources", PKG_RESOURCES)}
@@ -55,12 +57,7 @@ def backends_of(view: str) -> dict[str, Backend]:
 
 def section_of(view: str) -> type[ViewExtraction]:
     """Return the class of a view's settings, found without importing a backend."""
-    if view == PUBLISHED:
-        return PublishedSettings
-    section = Extraction.model_fields[view].annotation
-    assert isinstance(section, type)
-    assert issubclass(section, ViewExtraction)
-    return section
+    return PublishedSettings if view == PUBLISHED else section_of_view(view)
 
 
 def default_backend(view: str) -> str:
@@ -79,6 +76,8 @@ def extractor_class(view: str, backend: str | None = None) -> type[Extractor]:
     backend = backend or default_backend(view)
     if backend not in backends:
         raise CoConError(f"the view '{view}' has no backend '{backend}'", f"choose {', '.join(backends)}")
+    if part := backends[backend].part:
+        return plugin_extractor(part)
     extractor_type: type[Extractor] = resolve_name(backends[backend].path)
     assert issubclass(extractor_type, Extractor)
     return extractor_type

@@ -20,6 +20,7 @@ from typing import Any
 from pydantic import TypeAdapter
 
 from cocon.machine.exit_status import explain
+from cocon.registry.plugins import load_plugins
 from cocon.shards.codecs import pack_lightly
 from cocon.text.messages import set_up
 from cocon.video import Span
@@ -80,6 +81,7 @@ def main() -> None:
             replies.flush()
 
     set_up(logging.DEBUG, _Forwarder(send))
+    load_plugins(lenient=True)
     pack_lightly()
     requests: SimpleQueue[str] = SimpleQueue()
     threading.Thread(target=_read, args=(requests,), daemon=True).start()

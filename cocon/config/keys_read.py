@@ -71,7 +71,7 @@ def defaults_of(recipe: Recipe | None = None) -> dict[str, Any]:
 
 def clip_settings(clip: Clip, views: Sequence[str], without: Collection[str] = ()) -> Document:
     """Return the section ``clip`` with only these views' crops, and without ``pooling`` and ``without``."""
-    crops = {view: size for view, size in clip.crop.items() if view in views}
+    crops = {view: clip.crop_of(view) for view in VIEWS if view in views}
     return {"clip": values_of(clip, {"crop", "pooling", *without}) | {"crop": crops}}
 
 
@@ -87,7 +87,7 @@ def network_settings(network: Network, views: Sequence[str]) -> Document:
     """Return the part of the section ``network`` that applies to these views."""
     if len(views) == 1:
         return {"network": values_of(network.of(views[0]), {"views"})}
-    per_view_keys = {"encoder", *SHAPE}
+    per_view_keys = {"encoder", *SHAPE, *network.added_keys()}
     shapes = {
         view: values_of(network.of(view), Network.model_fields.keys() - per_view_keys) for view in views
     }
@@ -97,7 +97,7 @@ def network_settings(network: Network, views: Sequence[str]) -> Document:
 def loss_settings(loss: Loss, preset: str, views: Sequence[str]) -> Document:
     """Return the settings of the loss that the terms of a preset read for these views."""
     read = keys_read(preset, loss.model_dump(), together=len(views) > 1)
-    return {key: value for key, value in values_of(loss).items() if key in read}
+    return {key: value for key, value in values_of(loss.with_added_keys()).items() if key in read}
 
 
 def augmentation_settings(augmentation: Augmentation, views: Sequence[str]) -> Document:
@@ -112,7 +112,8 @@ def augmentation_settings(augmentation: Augmentation, views: Sequence[str]) -> D
         idle |= {"crop_candidates"}
     if not any(view_named(view).is_observed for view in views):
         idle |= {"time_shift", "dropped_measures"}
-    return values_of(augmentation, {*idle, *augmentation.idle}) | {"resized_crop": resized}
+    values = values_of(augmentation.with_added_keys(), {*idle, *augmentation.idle})
+    return values | {"resized_crop": resized}
 
 
 def pretraining_settings(
@@ -205,7 +206,7 @@ def shown_in_report(recipe: Recipe, views: Sequence[str]) -> Document:
         as_own_protocol = {"own": {name: {"like": evaluation.kind(name), **part}}}
         shown = merged(shown, as_own_protocol if name in evaluation.own else {name: part})
     if len(views) > 1:
-        shown["ensemble"] = {view: w for view, w in evaluation.ensemble.items() if view in views}
+        shown["ensemble"] = evaluation.weights_of(views)
         shown["relations"] = values_of(evaluation.relations)
     extraction = recipe.extraction.in_use([view for view in views if view_named(view).is_picture])
     network = recipe.network.model_dump(mode="json", by_alias=True, exclude_defaults=True)

@@ -20,7 +20,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from pydantic import BaseModel
+from pydantic import BaseModel, Field
 
 from cocon.config import PROGRAM, flat, merged
 from cocon.config.backends import apply_stored_backends
@@ -28,12 +28,19 @@ from cocon.config.compat.defaults import with_kept_defaults
 from cocon.config.compat.releases import release_of
 from cocon.config.problems import SectionT, validated
 from cocon.config.reading import parse, read_file
-from cocon.config.schema import AnyDataset, Config, ViewExtraction
+from cocon.config.schema import AnyDataset, Config, Section, ViewExtraction
 from cocon.config.typed import as_meant, expanded
 from cocon.config.under_snakemake import as_snakemake_reads, different
 from cocon.errors import CoConError, ConfigError
+from cocon.registry.plugins import load_plugins
 
 log = logging.getLogger(__name__)
+
+
+class _Plugins(Section):
+    """The key that is read before all others, since plugins add keys."""
+
+    plugins: tuple[Path, ...] = Field(description="as in the configuration")
 
 
 def first_file(workdir: Path = Path()) -> Path:
@@ -59,18 +66,24 @@ def load_settings(
     """
     paths = [first_file(workdir), *files]
     return load_config(
-        *paths, overrides=merged(*map(as_snakemake_reads, paths), changes or {}), lenient=lenient
+        *paths,
+        overrides=merged(*map(as_snakemake_reads, paths), changes or {}),
+        lenient=lenient,
+        workdir=workdir,
     )
 
 
-def load_config(*paths: Path, overrides: Mapping[str, Any] | None = None, lenient: bool = False) -> Config:
-    """Read, merge and validate configuration files.
+def load_config(
+    *paths: Path, overrides: Mapping[str, Any] | None = None, lenient: bool = False, workdir: Path = Path()
+) -> Config:
+    """Read, merge and validate configuration files, after loading the plugins that they name.
 
     Args:
         paths: ``config.yaml`` and the files that override it.
         overrides: see :func:`stacked`.
         lenient: whether to set a faulty data set or ablation aside, so that it stops only the targets that
             need it (``Config.check``). Unknown keys and wrong types are errors in any case.
+        workdir: the folder that the paths of plugins start from.
 
     Raises:
         ConfigError: a file is invalid. The message lists every problem with its line.
@@ -78,6 +91,8 @@ def load_config(*paths: Path, overrides: Mapping[str, Any] | None = None, lenien
     name = " + ".join(map(_display_name, paths))
     log.debug("reading %s", name)
     document, places = stacked(paths, overrides)
+    named = validated(_Plugins, {"plugins": document.get("plugins", ())}, name, places)
+    load_plugins(workdir / file for file in named.plugins)
     config = validated(Config, document, name, places, lenient=lenient)
     for part in (config.results, *config.results.parents):
         if os.path.lexists(part) and not part.is_dir():

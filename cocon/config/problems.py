@@ -8,8 +8,11 @@ from typing import Any, TypeVar, get_args, get_origin
 from pydantic import BaseModel, RootModel, ValidationError
 from pydantic.fields import FieldInfo
 
+from cocon.config.schema.base import Extensible
+from cocon.config.schema.datasets import FolderDataset, PluginDataset
 from cocon.config.typed import Unclear
 from cocon.errors import ConfigError
+from cocon.registry.parts import missing_part
 
 SectionT = TypeVar("SectionT", bound=BaseModel)
 _Path = tuple[int | str, ...]
@@ -67,6 +70,15 @@ def validated(
     raise _error(name, list(line_by_subject.values()))
 
 
+def name_missing_part(stored: object, invalid: ValidationError) -> None:
+    """Raise a ``CheckpointError`` if the settings in a stored file name an unknown encoder or backend."""
+    for error in invalid.errors():
+        if error["type"] == "literal_error" and error["loc"][-1:] == ("encoder",):
+            raise missing_part(stored, "encoder", error["input"]) from invalid
+        if error["type"] == "literal_error" and error["loc"][-1:] == ("backend",):
+            raise missing_part(stored, "backend", error["input"]) from invalid
+
+
 def _error(name: str, lines: Sequence[str]) -> ConfigError:
     listed = "\n".join(f"    {line}" for line in lines)
     return ConfigError(f"{name} has {len(lines)} problem{'s' * (len(lines) > 1)}:\n{listed}")
@@ -115,7 +127,9 @@ def _sentence(error: Any, section: type[BaseModel], document: Any, places: Mappi
             length = error["loc"][-1] + 1 if kind == "missing" else error["ctx"]["max_length"]
             return f"{where}'{key}' must have {length} values (it has {len(value)})"
         case "union_tag_not_found" | "union_tag_invalid":
-            tags = ", ".join(str(tag) for field in fields for tag in get_args(field.annotation))
+            tags = [str(tag) for field in fields for tag in get_args(field.annotation)]
+            if path[-1] == "kind":
+                tags += PluginDataset.added_keys()
             tag = value.get(path[-1])
             if tag:
                 state = f"is {tag!r}"
@@ -123,7 +137,7 @@ def _sentence(error: Any, section: type[BaseModel], document: Any, places: Mappi
                 state = "is empty"
             else:
                 state = "is missing"
-            return f"{where}'{key}' {state}; it can be: {tags}"
+            return f"{where}'{key}' {state}; it can be: {', '.join(tags)}"
         case "dict_type" | "model_type" | "model_attributes_type":
             if fields and _is_name(section, path):
                 return f"{where}'{key}': indent '{path[-1]}' below a name, for instance 'mine:'"
@@ -171,8 +185,18 @@ def _fields_in(annotation: Any) -> list[tuple[str, FieldInfo]]:
     if isinstance(annotation, type) and issubclass(annotation, RootModel):
         return _fields_in(annotation.model_fields["root"].annotation)
     if isinstance(annotation, type) and issubclass(annotation, BaseModel):
-        return [(field.alias or name, field) for name, field in annotation.model_fields.items()]
+        fields = [(field.alias or name, field) for name, field in annotation.model_fields.items()]
+        return fields + [
+            (key, FieldInfo.from_annotation(kind)) for key, kind in _added_to(annotation).items()
+        ]
     return [entry for argument in get_args(annotation) for entry in _fields_in(argument)]
+
+
+def _added_to(section: type[BaseModel]) -> dict[str, Any]:
+    """Return the types of the keys that plugins add to a section, or to its alternatives."""
+    if section is FolderDataset:  # the union of the kinds lists only ours
+        return PluginDataset.added_keys()
+    return section.added_keys() if issubclass(section, Extensible) else {}
 
 
 def _fields_at(section: type[BaseModel], path: _Path) -> list[tuple[str, FieldInfo]]:

@@ -23,6 +23,7 @@ from cocon.data.clips import Key, crop_size
 from cocon.data.order import RecordingRuns
 from cocon.errors import CoConError, DatasetError
 from cocon.registry.encoders import TCN_STEPS
+from cocon.registry.plugins import load_plugins
 from cocon.registry.views import view_named
 from cocon.text import messages
 
@@ -276,8 +277,9 @@ def _shared_memory_error(message: str) -> WorkerError:
 
 
 def _init_worker(level: int, number: int) -> None:
-    """Set the message level of a worker to its parent's; it may be a new interpreter."""
+    """Give a worker the message level and the plugins of its parent; it may be a new interpreter."""
     messages.set_up(level)
+    load_plugins()
     log.debug("worker %d is process %d", number, os.getpid())
 
 

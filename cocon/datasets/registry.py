@@ -20,7 +20,8 @@ from cocon.text.words import counted
 if TYPE_CHECKING:
     from cocon.timelines.recordings.listing import Untrimmed
 
-SOURCES = {
+#: Each kind's description, or the module that has it as ``SOURCE``.
+SOURCES: dict[str, Source | str] = {
     "demo": "cocon.datasets.demo",
     "ucf101": "cocon.datasets.public.ucf101",
     "hmdb51": "cocon.datasets.public.hmdb51",
@@ -35,7 +36,8 @@ _ID = attrgetter("id")
 
 def source(kind: str) -> Source:
     """Return the description of a kind of data set. Its module is imported on first use."""
-    description: Source = resolve_name(f"{SOURCES[kind]}:SOURCE")
+    entry = SOURCES[kind]
+    description: Source = resolve_name(f"{entry}:SOURCE") if isinstance(entry, str) else entry
     return description
 
 

@@ -27,21 +27,16 @@ T = TypeVar("T")
 KeyT = TypeVar("KeyT")
 
 COLUMNS = 100  # the width of a terminal
-#: The order of rows and columns. A view that is not listed takes the position of its kind of features.
-_ORDERS = {
-    "protocol": list(PROTOCOLS),
-    "pretraining": list(PRETRAININGS),
-    "view": [
-        *VIEWS,
-        "encoded",
-        ENSEMBLE_TRAINED,
-        "described",
-        ENSEMBLE_LOCAL,
-        "pretrained",
-        ENSEMBLE_PUBLISHED,
-        ENSEMBLE,
-    ],
-}
+#: What follows the pictures in a table. A view that is not listed takes the position of its kind of features.
+_AFTER_PICTURES = (
+    "encoded",
+    ENSEMBLE_TRAINED,
+    "described",
+    ENSEMBLE_LOCAL,
+    "pretrained",
+    ENSEMBLE_PUBLISHED,
+    ENSEMBLE,
+)
 _ORIGINS = {
     SKELETON: "Keypoint statistics, no training",
     ENSEMBLE_LOCAL: "CoCon's encoders and keypoint statistics",
@@ -260,7 +255,8 @@ def aligned(table: list[list[str]]) -> str:
 
 def rank(kind: str, name: str) -> tuple[int, str]:
     """Return the sort key of a ``protocol``, ``pretraining`` or ``view``. Unknown names come last."""
-    order = _ORDERS[kind]
+    orders = {"protocol": [*PROTOCOLS], "pretraining": [*PRETRAININGS], "view": [*VIEWS, *_AFTER_PICTURES]}
+    order = orders[kind]
     entry = name
     if kind == "view" and name not in order:
         entry = view_named(name).features

@@ -5,7 +5,7 @@ The files are like those of the encoders of :mod:`cocon.training.network_file`.
 
 import json
 import logging
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Literal
@@ -44,6 +44,7 @@ class ClassifierInfo:
         network: architecture of the network below.
         clip: the clips that it was trained on.
         extraction: the parameters of its training shards; empty if the file lacks them.
+        followed: the same of the view that its crops follow, if there is one.
     """
 
     task: Task
@@ -52,6 +53,7 @@ class ClassifierInfo:
     network: Network
     clip: Clip
     extraction: dict[str, Any] = field(default_factory=dict)
+    followed: dict[str, Any] = field(default_factory=dict)
 
 
 def save_classifier(path: Path, classifier: Classifier, info: ClassifierInfo) -> None:
@@ -83,6 +85,32 @@ def load_classifier(path: Path, view: str) -> tuple[Classifier, ClassifierInfo]:
     return built_with(path, tensors, network.of(view), build).eval(), info
 
 
+def load_classifiers(files: Mapping[str, Path]) -> dict[str, tuple[Classifier, ClassifierInfo]]:
+    """Load a classifier per view; raises as :func:`load_classifier`, and if their classes differ."""
+    loaded = {view: load_classifier(path, view) for view, path in files.items()}
+    (first_view, classes), *others = ((view, info.classes) for view, (_, info) in loaded.items())
+    for view, other_classes in others:
+        if other_classes != classes:
+            raise CheckpointError(
+                f"the classifiers of {first_view} and {view} have different classes",
+                "give classifiers of the same data set",
+            )
+    return loaded
+
+
+def window_probabilities(
+    classifier: nn.Module, shards: ShardSet, video_ids: Sequence[str], clip: Clip, **options: Any
+) -> Iterator[np.ndarray]:
+    """Yield the softmax (windows, classes) of each video; see :func:`class_probabilities`."""
+    classifier.eval()
+
+    def classify(x_BNCKHW: Tensor) -> Tensor:
+        logits_BC: Tensor = classifier(x_BNCKHW)
+        return logits_BC.float().softmax(1)
+
+    return apply_to_windows(classify, shards, video_ids, clip, **options)
+
+
 def class_probabilities(
     classifier: nn.Module,
     shards: ShardSet,
@@ -109,14 +137,15 @@ def class_probabilities(
     Raises:
         DatasetError: Probabilities are not finite numbers.
     """
-    classifier.eval()
-
-    def classify(x_BNCKHW: Tensor) -> Tensor:
-        logits_BC: Tensor = classifier(x_BNCKHW)
-        return logits_BC.float().softmax(1)
-
-    outputs = apply_to_windows(
-        classify, shards, video_ids, clip, device=device, batch_size=batch_size, workers=workers, crops=crops
+    outputs = window_probabilities(
+        classifier,
+        shards,
+        video_ids,
+        clip,
+        device=device,
+        batch_size=batch_size,
+        workers=workers,
+        crops=crops,
     )
     means_NC = np.array([p_WC.mean(0, np.float64) for p_WC in outputs], np.float32)
     what = f"the probabilities of the view {shards.view}"
@@ -156,14 +185,8 @@ def predict(
         DatasetError: No video is usable in all views.
     """
     checked_weights = view_weights(classifiers, weights)
-    loaded = {view: load_classifier(path, view) for view, path in classifiers.items()}
-    (first_view, classes), *others = ((view, info.classes) for view, (_, info) in loaded.items())
-    for view, other_classes in others:
-        if other_classes != classes:
-            raise CheckpointError(
-                f"the classifiers of {first_view} and {view} have different classes",
-                "give classifiers of the same data set",
-            )
+    loaded = load_classifiers(classifiers)
+    classes = next(info.classes for _, info in loaded.values())
     shard_sets = {view: ShardSet.of_folder(shards / view, shard_count) for view in classifiers}
     for view, (_, info) in loaded.items():
         _check_extraction(classifiers[view], info, shard_sets[view])
@@ -198,21 +221,29 @@ def predict(
     return rows
 
 
+def training_extraction(path: Path, info: ClassifierInfo, view: str) -> dict[str, Any]:
+    """Return the parameters of a classifier's training shards, or nothing if they are unknown.
+
+    Args:
+        path: the file of the classifier.
+        info: its metadata.
+        view: its own view, or the one that its crops follow.
+    """
+    if recorded := (info.extraction if view == info.task.view else info.followed):
+        return recorded
+    # An older file; the training shards may still be in its project.
+    projects = [folder for folder in path.resolve().parents[:6] if folder.name == info.task.dataset]
+    files = [shard for folder in projects for shard in sorted(folder.glob(f"shards/{view}/[0-9]*.h5"))]
+    return ShardSet(files[:1]).shards[0].parameters if files else {}
+
+
 def _check_extraction(path: Path, info: ClassifierInfo, shards: ShardSet) -> None:
     """Refuse shards that were extracted with other settings than the classifier's training shards."""
-    expected = info.extraction
     view = info.task.view
-    if not expected:  # an older file; the training shards may still be in its project
-        projects = [folder for folder in path.resolve().parents[:6] if folder.name == info.task.dataset]
-        shard_files = [
-            shard for folder in projects for shard in sorted(folder.glob(f"shards/{view}/[0-9]*.h5"))
-        ]
-        if not shard_files:
-            log.warning(
-                "%s does not record how its training shards were extracted: use the same settings", path
-            )
-            return
-        expected = ShardSet(shard_files[:1]).shards[0].parameters
+    expected = training_extraction(path, info, view)
+    if not expected:
+        log.warning("%s does not record how its training shards were extracted: use the same settings", path)
+        return
     given = common_parameters(shards.shards)
     if keys := sorted(differing(view, expected, given) - {*VERSIONS}):
         changes = (

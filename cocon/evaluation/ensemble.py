@@ -16,6 +16,7 @@ from cocon.errors import ConfigError, DatasetError
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import ClassScores, Scores
 from cocon.features.clips.table import Features
+from cocon.registry.parts import parts_of
 from cocon.registry.protocols import PROTOCOLS
 from cocon.registry.views import ENSEMBLE
 
@@ -26,11 +27,12 @@ log = logging.getLogger(__name__)
 
 
 def view_weights(views: Mapping[str, object], weights: Mapping[str, float]) -> dict[str, float]:
-    """Select the weights of ``views``, and check them.
+    """Select the weights of ``views``, and check them. That of a plugin's view is 1 by default.
 
     Raises:
         ConfigError: A weight is missing, negative or not finite, or no weight is positive.
     """
+    weights = {**dict.fromkeys(parts_of("view"), 1.0), **weights}
     missing = [view for view in views if view not in weights]
     if missing:
         raise ConfigError(

@@ -17,6 +17,7 @@ from cocon.config import flat
 from cocon.config.keys_read import clip_settings, defaults_of, training_settings
 from cocon.config.schema import Clip, Finetune
 from cocon.data.clips import check_crop, crop_size
+from cocon.data.framing import shards_of_box
 from cocon.data.loader import clip_bytes, number_of_workers, steps_per_epoch
 from cocon.datasets.labelled_split import dataset_name, labelled_split
 from cocon.datasets.manifest import read_manifest
@@ -232,7 +233,7 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
         settings.keep_checkpoints,
         defaults_of() | flat(training_settings(type(settings)()), "finetune."),
         extendable=[] if depends_on_length(settings.schedule, settings.milestones) else ["finetune"],
-        code=training_code("finetune"),
+        code=training_code("finetune", [network.settings]),
     )
     with state.locked():
         reporter = Reporter(f"{job.row} {info.pretraining} {job.view} split {job.split}")
@@ -254,8 +255,9 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
             crops=settings.test_crops,
         )
         write_log(log, rows)
+        followed = common_parameters(shards_of_box(shards, clip.follows).shards) if clip.follows else {}
         trained = ClassifierInfo(
-            task, split.classes, settings.head, info.network, clip, common_parameters(shards.shards)
+            task, split.classes, settings.head, info.network, clip, common_parameters(shards.shards), followed
         )
         save_classifier(job.output.with_suffix(".safetensors"), classifier, trained)
         scores = ClassScores.of(task, split, test, probabilities_NC)

@@ -9,7 +9,7 @@ from pydantic import Field, create_model
 from cocon.config.schema import Clip, Evaluation, PositiveInt, Relations, Section
 from cocon.config.schema.base import completed_by
 from cocon.config.schema.evaluation import CHOICE_OF_VIEWS, ClassifierSwitches, EnsembleViews
-from cocon.config.schema.protocols import sections_of
+from cocon.config.schema.protocols import WithProtocols, sections_of
 from cocon.registry.protocols import FEATURES, FRAMES, protocols_on
 
 _DEFAULT = Evaluation()
@@ -29,7 +29,7 @@ class StepSettings(FeaturesSettings):
     time_step: float = Field(_DEFAULT.time_step, gt=0, description="seconds between the steps of a timeline")
 
 
-class ProtocolSettings(Section):
+class ProtocolSettings(WithProtocols):
     """A section for each of several protocols; one of them is used."""
 
     def of(self, protocol: str) -> Section:

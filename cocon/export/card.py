@@ -70,6 +70,10 @@ settings of training, which stand in `config.json`. The encoder sees half-overla
 blocks of {frames} frames, {rate} of the video; the embedding of a view is {pooled}, averaged over the windows
 and L2-normalised. `multi_view` is that of all views, side by side.
 
+`encoder.embed_frames(frames, fps)` does the same for RGB frames in memory, `uint8` (T, H, W, 3).
+`encoder.networks[view]` takes windows (B, N, C, K, H, W) that you have cropped: as `uint8`, or as floats
+`(x / 255 - mean) / std` with the `normalisation` in `config.json`.
+
 ## Training
 
 - {_describe_encoders(config)}
@@ -112,7 +116,8 @@ def _table_row(view: str, exported: ExportedView, config: EncoderConfig) -> str:
     extraction = exported.extraction
     size = f"{config.model_dump()['clip']['crop'][view]} px of {extraction['short_side']}"
     backend = extraction.get("backend", "decoder")
-    return f"| {view} | {network.title}, {network.width} | {network.features} | {size} | {backend} |"
+    encoder = f"{network.title}, {network.size if network.entry.part else network.width}"
+    return f"| {view} | {encoder} | {network.features} | {size} | {backend} |"
 
 
 def _describe_encoders(config: EncoderConfig) -> str:
@@ -122,11 +127,13 @@ def _describe_encoders(config: EncoderConfig) -> str:
     return f"{heading}: {'; '.join(named)}"
 
 
-def labels_used(networks: Iterable[Network], trainings: Iterable[Mapping[str, Any]]) -> str:
+def labels_used(networks: Sequence[Network], trainings: Iterable[Mapping[str, Any]]) -> str:
     """Return a phrase that says which labels the encoders have seen, to follow the word "learned"."""
     words = "without labels"
     if any(network.weights != "random" for network in networks):
         words = "from weights of rgb that were trained on the labels of Kinetics-400"
+    if any(network.entry.part for network in networks):
+        words += " (the encoder of a plugin may bring pretrained weights)"
     choices = [training.get(key) for training in trainings for key in ("chosen_by", "start_chosen_by")]
     if CHOSEN_BY["probe"] in choices:
         words += ", but labels of training videos chose the epoch"

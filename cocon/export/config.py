@@ -10,6 +10,7 @@ from pydantic import Field
 from cocon.config.schema import Clip, Network, PositiveInt, Section
 from cocon.errors import CheckpointError
 from cocon.export.folder import FolderFormat
+from cocon.registry.parts import missing_part
 from cocon.registry.views import VIEWS, view_named
 
 NAME = "config.json"
@@ -80,9 +81,11 @@ def read_config(folder: Path) -> EncoderConfig:
     path = folder / NAME
     config = FOLDER.validated(folder, FOLDER.read(folder), EncoderConfig)
     for view, exported in config.views.items():
-        if not view_named(view).is_picture or exported.normalisation != Normalisation.of(view):
+        if not view_named(view).is_picture:
+            raise missing_part(folder, "view", view)
+        if exported.normalisation != Normalisation.of(view):
             raise CheckpointError(
-                f"{path} has a view '{view}' that is unknown or different in this version",
+                f"{path} has a view '{view}' that is different in this version",
                 "use the version of cocon that exported it",
             )
         if Path(exported.file).name != exported.file:

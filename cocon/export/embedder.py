@@ -3,11 +3,13 @@
 from collections.abc import Mapping
 from typing import Any
 
+import torch
 from torch import Tensor, nn
 
 from cocon.config.schema import Clip, Network
 from cocon.export.config import Pooling
 from cocon.models.network import ViewNetwork, aggregate_blocks, encode_blocks
+from cocon.registry.views import VIEWS
 
 
 class Embedder(nn.Module):
@@ -16,16 +18,25 @@ class Embedder(nn.Module):
     Args:
         network: its encoder, and its aggregator for the pooling ``context``, are shared, not copied.
         pooling: which of the features of ``cocon features`` to return.
+        view: the name of the view.
     """
 
-    def __init__(self, network: ViewNetwork, pooling: Pooling) -> None:
+    def __init__(self, network: ViewNetwork, pooling: Pooling, view: str) -> None:
         super().__init__()
+        self.view = VIEWS[view]
         self.pooling = pooling
         self.encoder = network.encoder
         self.aggregator = network.aggregator if pooling == "context" else None
 
     def forward(self, x_BNCKHW: Tensor) -> Tensor:
-        """Return the unnormalised features (B, D) of clips of N blocks of K frames."""
+        """Return the unnormalised features (B, D) of clips of N blocks of K frames.
+
+        ``uint8`` frames are standardised as in training. Floats must have been standardised already.
+        """
+        if x_BNCKHW.dtype == torch.uint8:
+            mean_C111 = torch.tensor(self.view.mean, device=x_BNCKHW.device).view(-1, 1, 1, 1)
+            std_C111 = torch.tensor(self.view.std, device=x_BNCKHW.device).view(-1, 1, 1, 1)
+            x_BNCKHW = (x_BNCKHW / 255 - mean_C111) / std_C111
         z_BNDSS = encode_blocks(self.encoder, x_BNCKHW)
         if self.aggregator is not None:
             return aggregate_blocks(self.aggregator, z_BNDSS).mean((2, 3))

@@ -6,9 +6,12 @@ from typing import Any, TypeVar
 
 from pydantic import BaseModel, ValidationError
 
+from cocon.config.problems import name_missing_part
+from cocon.config.schema.clip import STORED
 from cocon.errors import CheckpointError, ConfigError
 from cocon.files import sha256_of
 from cocon.files.checked import in_short, read_object, reading
+from cocon.registry.plugins import load_plugins
 
 SchemaT = TypeVar("SchemaT", bound=BaseModel)
 
@@ -53,9 +56,11 @@ class FolderFormat:
 
     def validated(self, folder: Path, document: dict[str, Any], schema: type[SchemaT]) -> SchemaT:
         """Validate the ``document`` that was read from ``folder`` against a pydantic ``schema``."""
+        load_plugins()
         try:
-            return schema.model_validate(document)
+            return schema.model_validate(document, context=STORED)
         except ValidationError as error:
+            name_missing_part(folder, error)
             raise _too_new(folder, in_short(error)) from error
 
     def verify(self, path: Path, sha256: str | None) -> None:

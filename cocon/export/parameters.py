@@ -7,7 +7,8 @@ from typing import Any
 
 from pydantic import ValidationError
 
-from cocon.config.schema import Extraction, ViewExtraction
+from cocon.config.problems import name_missing_part
+from cocon.config.schema.extraction import section_of_view
 from cocon.config.schema.published import PublishedSettings
 from cocon.errors import CheckpointError
 from cocon.files.checked import in_short
@@ -24,15 +25,15 @@ def settings_of(view: str, parameters: Mapping[str, Any]) -> str:
         CheckpointError: the parameters have a setting or a later backend version that this program lacks.
     """
     is_pretrained = view_named(view).is_pretrained
-    section = PublishedSettings if is_pretrained else Extraction.model_fields[view].annotation
-    assert isinstance(section, type)
-    assert issubclass(section, ViewExtraction)
+    section = PublishedSettings if is_pretrained else section_of_view(view)
     names = {entry.alias or name for name, entry in section.model_fields.items()}
+    names.update(section.added_keys())
     if is_pretrained and "weights" in parameters:  # shards name the processor only if it made them
         parameters = {"own_processor": False, **parameters}
     try:
         settings = section.model_validate({key: parameters[key] for key in names & parameters.keys()})
     except ValidationError as error:
+        name_missing_part(f"the extraction of {view}", error)
         raise CheckpointError(
             f"the extraction of {view} has unknown settings: {in_short(error)}",
             "use the version of cocon that it was extracted with, or extract it again",

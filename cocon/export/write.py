@@ -90,7 +90,7 @@ def export(
         for view, (_, network, info) in loaded.items():
             path = folder / f"{view}.safetensors"
             document = metadata(view, info.network, clip, pooling, extraction[view])
-            weights = Embedder(network, pooling).state_dict()
+            weights = Embedder(network, pooling, view).state_dict()
             path.write_bytes(to_bytes({name: x.contiguous() for name, x in weights.items()}, document))
             views[view] = ExportedView(
                 file=path.name,

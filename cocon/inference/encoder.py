@@ -1,14 +1,19 @@
 """Loads an exported encoder and computes embeddings of any videos, from one or several views."""
 
+import math
 import os
+import tempfile
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
+from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
+import av
 import numpy as np
 import torch
+from numpy.typing import ArrayLike
 
 from cocon.config.schema import Clip
 from cocon.datasets.inputs import videos_from
@@ -35,7 +40,8 @@ class Encoder:
 
     Attributes:
         config: the content of ``config.json``.
-        networks: each view's network, which maps clips (B, N, C, K, H, W) to features (B, D).
+        networks: each view's network, which maps clips (B, N, C, K, H, W) to features (B, D). They are
+            ``uint8``, or floats that have the view's normalisation.
         device: the device that the networks are on.
     """
 
@@ -86,6 +92,22 @@ class Encoder:
         space = space_of_encoder(self, views, machine, batch_size)
         with space.features:
             return space.embed(_as_video_list(videos), per_window, videos_at_once)
+
+    def embed_frames(self, frames: ArrayLike, fps: float, **options: Any) -> Embeddings:
+        """Embed a video that is in memory, just as :meth:`embed` would embed a file of these frames.
+
+        Args:
+            frames: RGB frames of any size, ``uint8`` (T, H, W, 3).
+            fps: their number per second.
+            **options: those of :meth:`embed`.
+
+        Raises:
+            CoConError: the frames have another type or shape, or the extraction fails.
+        """
+        with tempfile.TemporaryDirectory(prefix="cocon-frames-") as folder:
+            path = Path(folder, "frames.mov")
+            _write_losslessly(path, np.asarray(frames), fps)
+            return self.embed({"frames": path}, **options)
 
     def encode(
         self,
@@ -205,7 +227,10 @@ def _load_embedder(folder: Path, view: str, config: EncoderConfig) -> Embedder:
         mismatch = f"{path} does not match the network of {view} in {NAME}"
         raise CheckpointError(f"{mismatch}: different {keys}", hint)
     return built_with(
-        path, tensors, network.of(view), lambda: Embedder(build_network(view, network), config.embedding)
+        path,
+        tensors,
+        network.of(view),
+        lambda: Embedder(build_network(view, network), config.embedding, view),
     )
 
 
@@ -218,6 +243,22 @@ def _differing_keys(stored: Mapping[str, Any], expected: Mapping[str, Any]) -> l
         elif stored[key] != expected[key]:
             keys.append(key)
     return keys
+
+
+def _write_losslessly(path: Path, frames_THWC: np.ndarray, fps: float) -> None:
+    """Write a video file, so that frames take the same way through decoder and backends as any video."""
+    if frames_THWC.dtype != np.uint8 or frames_THWC.shape[3:] != (3,) or not frames_THWC.size:
+        found = f"{frames_THWC.dtype} {frames_THWC.shape}"
+        raise ConfigError(f"frames must be RGB as uint8 (T, H, W, 3), and these are {found}")
+    if not 0 < fps < math.inf:
+        raise ConfigError(f"fps must be more than 0, and it is {fps}")
+    with av.open(str(path), "w") as container:
+        stream = container.add_stream("qtrle", rate=Fraction(float(fps)).limit_denominator(1001))
+        stream.height, stream.width = frames_THWC.shape[1:3]
+        stream.pix_fmt = "rgb24"
+        for frame_HWC in frames_THWC:
+            container.mux(stream.encode(av.VideoFrame.from_ndarray(np.ascontiguousarray(frame_HWC), "rgb24")))
+        container.mux(stream.encode())
 
 
 def _as_video_list(videos: Videos) -> list[Video]:

@@ -7,6 +7,7 @@ import hashlib
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from itertools import combinations
 from math import prod
 from pkgutil import resolve_name
@@ -21,6 +22,7 @@ from cocon.losses.clip_vectors import ClipQueue, ClipVectors, clip_features
 from cocon.losses.cpc import location_rows
 from cocon.losses.instances import instance_features
 from cocon.losses.negatives import same_recording_candidates
+from cocon.losses.plugin import clips_in_pairs, plugin_term
 from cocon.machine.distributed import gather_together
 from cocon.machine.host_to_device import constant, sent
 from cocon.registry.pretrainings import CLIPS, MEASURES, PAIRS, PREDICTIONS, PRESETS, TERMS
@@ -82,8 +84,12 @@ class CoConLoss:
         self.of_clips = [name for name in terms if TERMS[name].of == CLIPS]
         self.of_pairs = [name for name in terms if TERMS[name].of == PAIRS]
         self.of_measures = [name for name in terms if TERMS[name].of == MEASURES]
-        self._compute = {name: resolve_name(TERMS[name].path) for name in terms}
+        self._plugins = {name: part for name in terms if (part := TERMS[name].part)}
+        self._compute = {name: resolve_name(TERMS[name].path) for name in terms if name not in self._plugins}
         self._weight = {name: prod(getattr(self.loss, key) for key in TERMS[name].weight) for name in terms}
+        for name, part in self._plugins.items():
+            self._compute[name] = partial(plugin_term, part)
+            self._weight[name] = self.loss.added(name).weight
         self._within_recordings = [name for name in terms if "recordings_per_batch" in TERMS[name].reads]
         self.recordings_per_batch = self.loss.recordings_per_batch if self._within_recordings else 0
         self.needs_views = all(TERMS[name].between_views for name in chosen.terms)
@@ -147,6 +153,8 @@ class CoConLoss:
             if self.of_predictions:
                 targets_BPDSS = z_BNDSS[:, z_BNDSS.shape[1] - p_BPDSS.shape[1] :]
                 inputs["predictions", view], inputs["features", view] = location_rows(p_BPDSS, targets_BPDSS)
+            if self._plugins.keys() & self.of_predictions:  # a plugin's term sees the whole batch
+                inputs["all predictions", view] = inputs["predictions", view]
             if self.of_clips:
                 inputs["clips", view] = clip_features(z_BNDSS)
             if self.of_measures or (self.of_pairs and len(outputs) > 1):
@@ -180,8 +188,12 @@ class CoConLoss:
     def _prediction_terms(self, views: list[str], local: _Inputs, gathered: _Inputs) -> Iterator[_TermValue]:
         for name in self.of_predictions:
             for view in views:
-                predictions_RD = local["predictions", view]
-                value, accuracy = self._compute[name](predictions_RD, gathered["features", view], self.loss)
+                features_CD = gathered["features", view]
+                if name in self._plugins:
+                    value = self._compute[name](gathered["all predictions", view], features_CD, self.loss)
+                    accuracy = None
+                else:
+                    value, accuracy = self._compute[name](local["predictions", view], features_CD, self.loss)
                 yield _TermValue(name, view, value, accuracy)
 
     def _clip_terms(
@@ -194,6 +206,11 @@ class CoConLoss:
         all_videos = gathered["videos", ""]
         clips = ClipVectors(local_vectors, local["videos", ""], all_vectors, all_videos, self.queue, mining)
         for name in self.of_clips:
+            if name in self._plugins:
+                for view in views:
+                    first_MD, second_MD = clips_in_pairs(all_vectors[view], all_videos)
+                    yield _TermValue(name, view, self._compute[name](first_MD, second_MD, self.loss))
+                continue
             for view, (value, accuracy) in self._compute[name](clips, self.loss).items():
                 yield _TermValue(name, view, value, accuracy)
         if self.queue is not None and keep:

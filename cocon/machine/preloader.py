@@ -39,6 +39,7 @@ from cocon.machine import preloader_client
 from cocon.machine.gpu_lease import visible_devices
 from cocon.machine.host import available_cores
 from cocon.registry.commands import all_commands
+from cocon.registry.plugins import installed_plugins
 from cocon.text.messages import report
 
 log = logging.getLogger(__name__)
@@ -112,6 +113,7 @@ def server(program: Sequence[str], clients: Mapping[str, str], **environment: st
 
 def import_command(command: Sequence[str]) -> None:
     """Import the module of a command of ``cocon``, and the modules that its functions import."""
+    installed_plugins()  # searched once here; each job loads them itself
     for name in ("cocon.cli", *_modules_of(command[1])):
         importlib.import_module(name)
         if name == "numba":

@@ -115,7 +115,8 @@ class Plan:
         evaluated = [] if self.encoders_from else [(cell.run, cell.pretraining) for cell in self.cells]
         if self.config.datasets[self.dataset].encoders:
             evaluated = [(run, pretraining) for run, pretraining in evaluated if pretraining == RANDOM]
-        return Counter(pretraining for _, pretraining in with_starts(Paths(self.config), evaluated))
+        needed = with_starts(Paths(self.config), self.dataset, evaluated)
+        return Counter(pretraining for _, pretraining in needed)
 
     @property
     def windows(self) -> int:

@@ -118,4 +118,4 @@ def forward_flops(recipe: Recipe, view: str) -> float:
     taps = (9 / 16, 9 / 64, 27 / 256 * 0.6, 27 / 1024 * 0.4)
     stem = 49 / 4 * VIEWS[view].channels * network.width
     stages = sum(2 * n * c * c * k for n, c, k in zip(network.layers, channels, taps, strict=True))
-    return 2.0 * (stem + stages) * recipe.clip.crop[view] ** 2 * recipe.clip.frames
+    return 2.0 * (stem + stages) * recipe.clip.crop_of(view) ** 2 * recipe.clip.frames

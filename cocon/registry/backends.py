@@ -1,6 +1,6 @@
 """The table of the views' backends, shared by extractors, schema and workflow.
 
-A new backend is a class in ``view_extractors/<view>/``, an entry here, a test, and a section of its name in
+A backend of ours is a class in ``view_extractors/<view>/``, an entry here, and a section of its name in
 the schema if it has options. The first backend of a view is the recommended one; the default is in the
 schema.
 """
@@ -8,6 +8,8 @@ schema.
 from dataclasses import dataclass
 from functools import partial
 from typing import Literal
+
+from cocon.registry.parts import Part
 
 
 @dataclass(frozen=True)
@@ -25,11 +27,12 @@ class Backend:
             settings of the network are equal too. Empty: it shares nothing.
         package: the optional package that it imports.
         advice: how to install the package, unless an extra of this project does that.
-        environment: its file in ``workflow/envs``, without the suffix. Empty: the packages installed with
-            Snakemake are enough.
+        environment: its file in ``workflow/envs`` without the suffix, or the whole path of a plugin's. Empty:
+            the packages installed with Snakemake are enough.
         assets: its weights among :data:`cocon.files.assets.ASSETS`; a run fetches them before its first job.
         weights: its keys in :data:`cocon.files.weights.WEIGHTS`. Fields such as ``{model}`` are filled from
             the backend's options.
+        part: the code and settings of a plugin's entry; None for ours.
     """
 
     view: str
@@ -43,6 +46,7 @@ class Backend:
     environment: str = ""
     assets: tuple[str, ...] = ()
     weights: tuple[str, ...] = ()
+    part: Part | None = None
 
     @property
     def gpu_part(self) -> str:

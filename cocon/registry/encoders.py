@@ -1,7 +1,7 @@
 """The table of encoders f, shared by schema, networks, report and documents.
 
-A new encoder is a class in ``cocon/models``, an entry here, and tests. The class is a
-:class:`cocon.models.encoder.EncoderNetwork`:
+A plugin's encoder is any ``nn.Module``, see :func:`cocon.plugins.encoder`. Ours are subclasses of
+:class:`cocon.models.encoder.EncoderNetwork`, and promise more:
 
 * **Arguments.** ``channels`` of the view and ``features``, D, both by keyword, and the keys of the section
   ``network`` that its entry lists under ``reads``. The schema refuses the other keys for this encoder.
@@ -29,6 +29,8 @@ A new encoder is a class in ``cocon/models``, an entry here, and tests. The clas
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
+from cocon.registry.parts import Part
+
 #: The keys of the section ``network`` that can set an encoder's size.
 SHAPE = ("layers", "width")
 #: the encoder that reads its channels as heatmaps of joints
@@ -47,21 +49,24 @@ class EncoderEntry:
         path: its class, as ``module:class``.
         title: its name in reports and model cards, without the depth if that can be chosen.
         source: the paper.
-        stride: input pixels per location of the output, before rounding up.
-        reads: the keys of :data:`SHAPE` that it reads.
+        stride: input pixels per location of the output, before rounding up. By default there is one
+            location, whatever the crop. For a plugin's encoder only a trial pass can tell.
+        reads: the keys of :data:`SHAPE` that it reads; for a plugin's, the section of its name.
         depths: the depth that the literature appends to the title, by the value of ``layers``.
         least_features: the smallest D.
         published_features: D of the weights in :mod:`cocon.files.weights`; 0: there are none.
+        part: the code and settings of a plugin's entry; None for ours.
     """
 
     path: str
     title: str
     source: str
-    stride: int
-    reads: tuple[str, ...]
+    stride: int = 2**16
+    reads: tuple[str, ...] = ()
     depths: Mapping[tuple[int, ...], str] = field(default_factory=dict)
     least_features: int = 1
     published_features: int = 0
+    part: Part | None = None
 
     def locations(self, pixels: int) -> int:
         """Return the number of locations along one side of the output, S = ceil(pixels / stride)."""
@@ -105,21 +110,18 @@ ENCODERS: dict[str, EncoderEntry] = {
         "cocon.models.keypoint_mlp:KeypointMlp",
         "Keypoint MLP",
         "after Yang et al. 2019, arXiv 1907.09658",
-        stride=2**16,  # one location, whatever the crop
         reads=("width",),
     ),
     "convnet": EncoderEntry(
         "cocon.models.convnet:ConvNet",
         "2D ConvNet",
         "projection head of Chen et al. 2020, arXiv 2002.05709",
-        stride=2**16,
         reads=("width",),
     ),
     TCN: EncoderEntry(
         "cocon.models.tcn:Tcn",
         "Temporal ConvNet",
         "Pavllo et al. 2019, arXiv 1811.11742",
-        stride=2**16,
         reads=("width",),
     ),
 }

@@ -1,8 +1,8 @@
 """The table of pretrainings, and the table of loss terms.
 
 Everything that lists, checks, trains, names or explains a pretraining reads it here: configuration, rules,
-documents of results, loss, plans, report, model card. A new one is an entry of :data:`PRETRAININGS`, and a
-row of the table in ``docs/method.md``.
+documents of results, loss, plans, report, model card. Ours are also rows of the table in ``docs/method.md``;
+:mod:`cocon.plugins` adds others.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from cocon.compat.names import in_module
+from cocon.registry.parts import Part
 
 if not TYPE_CHECKING:
     __getattr__ = in_module(__name__)
@@ -48,6 +49,7 @@ class Term:
             the term's own name chooses the variant.
         between_views: whether it needs two views or more.
         queue: whether it compares with clips of past batches, too.
+        part: the code and settings of a plugin's term, which has no ``path``; see :mod:`cocon.losses.plugin`.
     """
 
     path: str
@@ -59,6 +61,7 @@ class Term:
     kinds: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     between_views: bool = True
     queue: bool = False
+    part: Part | None = None
 
     def may_read(self, name: str) -> set[str]:
         """Return all keys of ``loss`` that any variant of the term reads; ``name`` is the term's name."""
@@ -142,6 +145,7 @@ class PretrainingMethod:
         fixed: keys of ``loss`` with a fixed value that overrides the configuration.
         clips: how many clips of a video are in a batch.
         optional_terms: further terms, which are computed only if their weight is not 0.
+        part: the origin of a plugin's entry; None for ours.
     """
 
     title: str
@@ -152,6 +156,7 @@ class PretrainingMethod:
     fixed: Mapping[str, Any] = field(default_factory=dict)
     clips: int = 1
     optional_terms: tuple[str, ...] = ()
+    part: Part | None = None
 
     def active_terms(self, loss: Mapping[str, Any]) -> list[str]:
         """Return the terms that are computed with these values of the section ``loss``."""
@@ -271,8 +276,16 @@ PRESETS = Presets(
 )
 """The methods of stage 2, which trains all views together."""
 
-WITHOUT_STAGE1 = frozenset(name for name, preset in PRESETS.items() if preset.start == RANDOM)
+WITHOUT_STAGE1 = {name for name, preset in PRESETS.items() if preset.start == RANDOM}
 """The presets that skip stage 1: they start from random networks, and train for the epochs of both stages."""
+
+
+def add_preset(name: str, method: PretrainingMethod) -> None:
+    """Enter a method of stage 2 into all tables."""
+    PRETRAININGS[name] = PRESETS[name] = method
+    WITHOUT_STAGE1.discard(name)
+    if method.start == RANDOM:
+        WITHOUT_STAGE1.add(name)
 
 
 def main_of(names: Sequence[str]) -> str:

@@ -1,12 +1,15 @@
 """The table of evaluation protocols.
 
 Everything that lists, checks, runs, fuses, plans, names or explains a protocol reads it here: configuration,
-rules, documents of results, commands, plans, tables and report. How to add one is in ``CONTRIBUTING.md``.
+rules, documents of results, commands, plans, tables and report. :func:`cocon.plugins.protocol` adds one.
 """
 
 from dataclasses import dataclass
+from functools import partial
 from pkgutil import resolve_name
 from typing import Any
+
+from cocon.registry.parts import Part
 
 #: A protocol with this input reads the vectors that ``cocon features`` writes.
 FEATURES = "features"
@@ -38,6 +41,7 @@ class Protocol:
         job: the section of ``jobs`` with its threads, memory and time. Without it a job has one thread and
             no GPU.
         source: the paper that introduced it.
+        part: the code and settings of a plugin's entry; None for ours.
     """
 
     title: str
@@ -48,6 +52,7 @@ class Protocol:
     reads: str = FEATURES
     job: str = ""
     source: str = ""
+    part: Part | None = None
 
     @property
     def heading(self) -> str:
@@ -66,7 +71,8 @@ class Protocol:
 
     def load(self) -> Any:
         """Import and return the function that evaluates one view."""
-        return resolve_name(self.evaluator)
+        evaluate = resolve_name(self.evaluator)
+        return partial(evaluate, self.part) if self.part else evaluate
 
     def load_joined(self) -> Any:
         """Import and return the function that evaluates several views together."""

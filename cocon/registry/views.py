@@ -1,8 +1,7 @@
 """The table of all views: where each comes from, what its values are, and how its features are made.
 
-Networks, crops, augmentation, schema, shards, reports and exports read a view's properties here. A new view
-is an entry of :data:`REGISTRY`, an extractor in ``view_extractors`` and a section in the schema; see
-CONTRIBUTING.md.
+Networks, crops, augmentation, schema, shards, reports and exports read a view's properties here.
+:func:`cocon.plugins.view` adds an entry.
 """
 
 from dataclasses import dataclass, replace

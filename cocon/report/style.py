@@ -11,27 +11,26 @@ _CIRCLE = "M-4.2 0a4.2 4.2 0 1 0 8.4 0a4.2 4.2 0 1 0-8.4 0z"
 _SQUARE = "M-4-4H4V4H-4z"
 #: a diamond, triangles that point up and down, and these two
 _SHAPES = ("M0-5L5 0 0 5-5 0z", "M0-5L5 4H-5z", "M0 5L5-4H-5z", _CIRCLE, _SQUARE)
-_STYLES = {RANDOM: ("dot-random hollow", _CIRCLE), STAGE1: ("dot-stage1", _SQUARE)} | {
-    name: (f"dot-{name}{' hollow' * (place // len(_SHAPES) % 2)}", _SHAPES[place % len(_SHAPES)])
-    for place, name in enumerate(PRESETS)
-}
+_STYLES = {RANDOM: ("dot-random hollow", _CIRCLE), STAGE1: ("dot-stage1", _SQUARE)}
 _SHOWN = "cocon"
 #: --class-1 to --class-11 of report.css; --class-0 has the colour of _SHOWN
 _CLASSES = 11
-_COLOURS = {_SHOWN: "heat"} | {
-    name: f"class-{1 + place % _CLASSES}"
-    for place, name in enumerate(name for name in PRESETS if name != _SHOWN)
-}
 
 
 def mark_of(pretraining: str) -> tuple[str, str]:
     """Return the CSS classes and the SVG path of a pretraining's mark; a reused shape is ``hollow``."""
-    return _STYLES.get(pretraining, ("dot-other", _SQUARE))
+    if pretraining not in PRESETS:
+        return _STYLES.get(pretraining, ("dot-other", _SQUARE))
+    reuses, shape = divmod(list(PRESETS).index(pretraining), len(_SHAPES))
+    return f"dot-{pretraining}{' hollow' * (reuses % 2)}", _SHAPES[shape]
 
 
 def colour_of(pretraining: str) -> str:
     """Return the variable of ``report.css`` that holds the colour of a pretraining's line."""
-    return _COLOURS.get(pretraining, "quiet")
+    if pretraining == _SHOWN:
+        return "heat"
+    others = [name for name in PRESETS if name != _SHOWN]
+    return f"class-{1 + others.index(pretraining) % _CLASSES}" if pretraining in others else "quiet"
 
 
 def style_sheet(views: Iterable[str] = ()) -> str:

@@ -16,6 +16,7 @@ from cocon.data.order import recording_names
 from cocon.data.training_videos import sorted_by_hash
 from cocon.losses.cocon import CoConLoss
 from cocon.models.network import ViewNetwork
+from cocon.models.plugin import PluginEncoder
 from cocon.registry.pretrainings import PRESETS, TERMS
 from cocon.training.log import Row
 from cocon.training.probe import encoded
@@ -47,8 +48,11 @@ def terms_at_chance(
     outputs = {}
     for view, network in networks.items():
         features = network.settings.features
-        side = network.settings.entry.locations(crop_size(clips.clip, view))
-        z_BNDSS = torch.full((batch_size, clips.clip.blocks, features, side, side), features**-0.5)
+        if isinstance(network.encoder, PluginEncoder):
+            size = network.encoder.map_size(view, clips.clip)
+        else:
+            size = (network.settings.entry.locations(crop_size(clips.clip, view)),) * 2
+        z_BNDSS = torch.full((batch_size, clips.clip.blocks, features, *size), features**-0.5)
         z_BNDSS = z_BNDSS.to(next(network.parameters()).device)
         outputs[view] = z_BNDSS, z_BNDSS[:, -clips.clip.predicted_blocks :]
     loss = copy(loss)
@@ -61,7 +65,8 @@ def terms_at_chance(
         loss(outputs, videos, keep=False, recordings=recording_names(videos)).terms
         for videos in batches or [unrelated]
     ]
-    names = [name for name in results[0] if name.partition("/")[0] in TERMS]
+    ours = {name for name, term in TERMS.items() if not term.part}  # a plugin's need not be contrastive
+    names = [name for name in results[0] if name.partition("/")[0] in ours]
     values = {name: mean(terms[name].item() for terms in results) for name in names}
     return {f"chance/{name}": value for name, value in values.items() if value > 1e-3}
 

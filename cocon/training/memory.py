@@ -11,6 +11,7 @@ from dataclasses import asdict, dataclass
 
 from cocon.config.schema import Clip, Finetune, Jobs, Network, Recipe, Training
 from cocon.registry.encoders import KEYPOINT_MLP
+from cocon.registry.plugins import load_plugins
 from cocon.registry.views import VIEWS
 from cocon.text.terminal import say
 
@@ -110,6 +111,8 @@ def footprint_of(view: str, clip: Clip, network: Network) -> Footprint:
     """Count what a view's network takes; this imports torch, and computes nothing."""
     if network.of(view).encoder == KEYPOINT_MLP:  # it keeps no maps
         return Footprint(0, 0, 0)
+    if network.of(view).entry.part:  # it may not run on tensors without values
+        return Footprint(0, 0, 0)
     import torch
 
     from cocon.data.augmentation import to_network_input
@@ -118,7 +121,7 @@ def footprint_of(view: str, clip: Clip, network: Network) -> Footprint:
     with torch.device("meta"):
         model = build_network(view, network)
         x_u8_BTCHW = torch.empty(
-            2, clip.frames, VIEWS[view].channels, *[clip.crop[view]] * 2, dtype=torch.uint8
+            2, clip.frames, VIEWS[view].channels, *[clip.crop_of(view)] * 2, dtype=torch.uint8
         )
 
     def kept(dtype: torch.dtype) -> int:
@@ -135,5 +138,6 @@ def footprint_of(view: str, clip: Clip, network: Network) -> Footprint:
 
 
 if __name__ == "__main__":  # CLIP NETWORK VIEW ..., for a process that does not import torch
+    load_plugins()
     sizes = Clip.model_validate_json(sys.argv[1]), Network.model_validate_json(sys.argv[2])
     say(f"\n{json.dumps({view: asdict(footprint_of(view, *sizes)) for view in sys.argv[3:]})}")

@@ -17,14 +17,18 @@ from safetensors import safe_open
 from safetensors.torch import save
 from torch import Tensor, nn
 
+from cocon.config.problems import name_missing_part
 from cocon.config.schema import Clip, Network
+from cocon.config.schema.clip import STORED
 from cocon.errors import CheckpointError
 from cocon.files import atomic_path
 from cocon.files.checked import CHECKSUM, checksum, in_short, parse_object, reading
 from cocon.models.encoder import encoder_class
 from cocon.models.network import ViewNetwork, build_network
 from cocon.models.tcn import Tcn
-from cocon.registry.views import VIEWS, view_named
+from cocon.registry.parts import missing_part
+from cocon.registry.plugins import load_plugins
+from cocon.registry.views import view_named
 
 AGAIN = "give a file that CoCon wrote; if this is one, delete it and run the command that wrote it again"
 """What to do about a file that cannot be used."""
@@ -174,7 +178,8 @@ def to_bytes(tensors: Mapping[str, Tensor], document: Mapping[str, Any]) -> byte
     Equal arguments give equal bytes. (The library writes its metadata in any order.)
     """
     text = json.dumps(document, sort_keys=True)
-    data = save(dict(tensors), {_METADATA: text, CHECKSUM: _checksum(text, tensors)})
+    separate = {name: x.clone() for name, x in tensors.items()}  # the library refuses tied weights
+    data = save(separate, {_METADATA: text, CHECKSUM: _checksum(text, tensors)})
     begin = 8 + int.from_bytes(data[:8], "little")
     header = json.dumps(json.loads(data[8:begin]), sort_keys=True, separators=(",", ":")).encode()
     header = header.ljust(-(-len(header) // 8) * 8)  # tensors begin at a multiple of eight bytes
@@ -207,6 +212,7 @@ def read_network(path: Path, kind: str, hint: str) -> tuple[dict[str, Any], dict
         CheckpointError: when it is missing, damaged, not from this project, of another kind, of an unknown
             view or another normalisation, or has non-finite weights.
     """
+    load_plugins()
     text, tensors = read_tensors(path, hint)
     with reading(path, f"readable {kind}", CheckpointError, missing="", damaged=AGAIN):
         document = parse_object(text)
@@ -224,11 +230,7 @@ def read_network(path: Path, kind: str, hint: str) -> tuple[dict[str, Any], dict
         )
     view = document.get("view")
     if not isinstance(view, str) or not view_named(view).channels:
-        known = ", ".join(VIEWS)
-        raise CheckpointError(
-            f"{path} is {_with_article(kind)} of the view '{str(view)[:40]}'; known are {known}",
-            "use the version of cocon that wrote it, or a later one",
-        )
+        raise missing_part(path, "view", view)
     ours = _normalisation(view)
     theirs = document.pop("normalisation", _UNRECORDED.get(view, ours))
     if theirs != ours:
@@ -285,8 +287,9 @@ def settings_in(document: dict[str, Any], path: Path, key: str, section: type[Se
         CheckpointError: when this version cannot parse it.
     """
     try:
-        return section.model_validate(document.pop(key, None))
+        return section.model_validate(document.pop(key, None), context=STORED)
     except ValidationError as error:
+        name_missing_part(path, error)
         raise CheckpointError(
             f"{path} has settings that this version does not support: {key}: {in_short(error)}",
             "use the version of cocon that wrote it, or a later one",

@@ -119,8 +119,13 @@ class Trainer(Loop[Clips]):
         workers = number_of_workers(settings.workers, world.device, batch_bytes)
         contrasted_clips = stage.contrasted_clips(world.size)
         self.contrasted_batches = contrasted_clips // stage.batch_size  # of all processes
+        # Threads would draw the dropout of a plugin's encoder from torch's generator in any order.
+        may_be_random = any(network.settings.entry.part for network in networks.values())
         self.side_by_side = (
-            world.device.type == "cpu" and self.contrasted_batches == 1 and not settings.compile
+            world.device.type == "cpu"
+            and self.contrasted_batches == 1
+            and not settings.compile
+            and not may_be_random
         )
         self.predicted_blocks = self.clip.predicted_blocks if loss.predicts else 0
         module: nn.Module = ViewNetworks(networks, self.predicted_blocks, loss.queue, self.side_by_side)

@@ -80,7 +80,8 @@ class Bindings:
             files = dict(job.inputs)
             files["shards"] = self.stored(job.inputs.get("shards", []))
             if GIVEN_ENCODERS in job.depends:  # their content counts, and not the time of their copy
-                files |= {kind: ancient(files[kind]) for kind in files.keys() & {"encoder", "encoders"}}
+                for kind in files.keys() & {"encoder", "encoders", "start"}:
+                    files[kind] = ancient(files[kind])
             files["changed"] = reruns.marker_if_changed(job)
             if workflow.is_main_process and not workflow.touch:
                 files |= {kind: [] for kind in job.spare_inputs(reruns.is_forced)}

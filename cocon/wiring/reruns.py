@@ -18,7 +18,7 @@ from snakemake.settings.types import RerunTrigger
 
 from cocon.text.terminal import printable
 from cocon.wiring.patches import internal, options, planning
-from cocon.workflow import backups, given_encoders
+from cocon.workflow import backups, encoders, given_encoders
 from cocon.workflow.compat.records import take_over
 from cocon.workflow.jobs import Job, read
 from cocon.workflow.project import Project
@@ -119,7 +119,7 @@ class Reruns:
         return [str(_MARKER)]
 
     def after_planning(self) -> None:
-        """Refuse a plan that ignores ``--forcerun`` or loses foreign encoders, and warn of edited code."""
+        """Refuse a plan that ignores ``--forcerun``, or has faulty or foreign encoders; warn of edits."""
         dag = self._workflow.dag
         forced = self._workflow.dag_settings.forcerun
         if forced and not any(dag.needrun_jobs()):
@@ -130,6 +130,9 @@ class Reruns:
             ]
             for _, job in self._with_jobs(pretrainings):
                 given_encoders.refuse_to_overwrite(self._project, job)
+        if any(dag.needrun_jobs()):
+            for dataset in sorted(self.datasets):
+                encoders.try_plugin_encoders(self._project, dataset)
         self._warn_of_edited_code()
 
     def _warn_of_edited_code(self) -> None:

@@ -169,7 +169,7 @@ def curves(project: Project, dataset: str, ablation: str) -> Job:
     paths = project.paths
     source = project.config.trained_on(dataset)
     compared = ((run, name) for (run, _), names in _runs(project, ablation).items() for name in names)
-    trained = [(run, name) for run, name in with_starts(paths, compared) if name != RANDOM]
+    trained = [(run, name) for run, name in with_starts(paths, source, compared) if name != RANDOM]
     views = one_of(config.encoded_views_of(source, in_training=True))
     logs = []
     for run in dict(trained):

@@ -20,7 +20,7 @@ def pending_checks(project: Project, dataset: str) -> dict[str, str]:
     markers: dict[str, str] = {}
     for view in ("mask", "pose"):
         backend = backend_named(view, backend_of(config.recipe_of(dataset), view))
-        if view not in config.views_of(dataset) or not backend.environment:
+        if view not in config.views_of(dataset) or not backend.environment or backend.part:
             continue
         shards = (f"{number:05d}" for number in range(config.shard_count(dataset)))
         if any(needs_extraction(project, dataset, shard, view) for shard in shards):

@@ -91,7 +91,7 @@ def is_installed(config: Config, view: str, name: str) -> bool:
         name: the name of the backend.
     """
     backend = backend_named(view, name)
-    if not backend.environment or name in config.interpreters:
+    if not backend.environment or backend.part or name in config.interpreters:
         return True
     return not config.container and find_spec(backend.package) is not None
 

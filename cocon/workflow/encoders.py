@@ -21,7 +21,7 @@ from cocon.errors import CoConError
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
 from cocon.training.source_code import network_code, training_code
 from cocon.versions import STAGES
-from cocon.workflow.given_encoders import check_given
+from cocon.workflow.given_encoders import check_given, check_start
 from cocon.workflow.jobs import IsForced, Job, changed_keys, nothing_forced
 from cocon.workflow.project import Project
 from cocon.workflow.training_data import TrainingData
@@ -40,7 +40,7 @@ def initialise(project: Project, dataset: str, run: str, view: str) -> Job:
     settings = {"clip": changed_keys(recipe.clip), "network": changed_keys(recipe.network)}
     path = project.paths.encoder(dataset, run, RANDOM, view)
     job = project.job(path, f"random encoders of {dataset}", {}, depends, seed=seed, settings=settings)
-    return replace(job, code=network_code())
+    return replace(job, code=network_code([recipe.network.of(view)]))
 
 
 def pretrain_stage1(project: Project, dataset: str, run: str, view: str) -> Job:
@@ -103,7 +103,7 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
     training = replace(
         training,
         read_provenance=partial(data.read_provenance, training),
-        code=training_code(stage),
+        code=training_code(stage, map(recipe.network.of, views), preset),
         is_training=True,
     )
 
@@ -126,6 +126,8 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
 
 def _start_stays(project: Project, dataset: str, run: str, pretraining: str, is_forced: IsForced) -> bool:
     """Return whether none of the encoders that stage 2 starts from is made again."""
+    if project.config.datasets[dataset].start_from:
+        return True
     views = project.config.encoded_views_of(dataset, in_training=True)
     start_run = project.paths.start_run(run, pretraining)
     if start_of(pretraining) == STAGE1:
@@ -175,6 +177,21 @@ def target(project: Project, dataset: str) -> list[str]:
     return [path for run in runs for path in paths.encoders(dataset, run, chosen, views)]
 
 
+def try_plugin_encoders(project: Project, dataset: str) -> None:
+    """Pass a few blocks through each encoder of a data set that comes from a plugin.
+
+    Raises:
+        ConfigError: one fails, or returns a wrong shape.
+    """
+    recipe = project.config.recipe_of(dataset)
+    for view in project.config.views_of(dataset):
+        network = recipe.network.of(view)
+        if network.entry.part:
+            from cocon.models.plugin import try_encoder  # other runs are planned without torch
+
+            try_encoder(view, network, recipe.clip)
+
+
 def check_training(project: Project, dataset: str, pretrainings: Iterable[str]) -> None:
     """Check that the encoders of some pretrainings can be made for a data set.
 
@@ -189,6 +206,7 @@ def check_training(project: Project, dataset: str, pretrainings: Iterable[str]) 
         check_given(project, dataset, pretrainings)
         return
     source = project.config.trained_on(dataset)
+    check_start(project, source)
     try:
         project.lists.check_batches(source)
     except CoConError as error:

@@ -105,9 +105,11 @@ def features_read(paths: Paths, dataset: str, splits: Sequence[str]) -> list[str
     return list(dict.fromkeys(files))
 
 
-def with_starts(paths: Paths, encoders: Iterable[tuple[str, str]]) -> list[tuple[str, str]]:
-    """Add to (run, pretraining) pairs of encoders those that their stage 2 starts from."""
+def with_starts(paths: Paths, dataset: str, encoders: Iterable[tuple[str, str]]) -> list[tuple[str, str]]:
+    """Add to (run, pretraining) pairs of a data set's encoders those that are made to start stage 2."""
     needed = dict.fromkeys(encoders)
+    if paths.config.datasets[dataset].start_from:
+        return list(needed)
     for run, pretraining in list(needed):
         if pretraining not in (RANDOM, STAGE1):
             needed[paths.start_run(run, pretraining), start_of(pretraining)] = None

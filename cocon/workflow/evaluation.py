@@ -22,7 +22,7 @@ from cocon.datasets.own.unlabelled import is_untrimmed, uses_unlabelled
 from cocon.datasets.splits import ANY
 from cocon.registry.protocols import PROTOCOLS
 from cocon.registry.views import ENSEMBLE, ENSEMBLES, view_named
-from cocon.training.source_code import network_code, training_code
+from cocon.training.source_code import network_code, plugin_code, training_code
 from cocon.versions import STAGES, version_of
 from cocon.workflow.evaluated import Cell, joined_views
 from cocon.workflow.jobs import Inputs, Job, changed_keys, chosen_keys
@@ -58,7 +58,9 @@ def features(project: Project, dataset: str, run: str, pretraining: str, view: s
         amp=job.amp,
         shard_count=config.shard_count(dataset),
     )
-    return replace(encoding, code=network_code(), caches=[Path(cache)] if cache else [])
+    return replace(
+        encoding, code=network_code([recipe.network.of(view)]), caches=[Path(cache)] if cache else []
+    )
 
 
 def _frozen_features(project: Project, dataset: str, run: str, pretraining: str, view: str) -> Job:
@@ -163,7 +165,7 @@ def finetune(
         device=config.device,
         shard_count=config.shard_count(dataset),
     )
-    return replace(training, code=training_code("finetune"), is_training=True)
+    return replace(training, code=training_code("finetune", [recipe.network.of(view)]), is_training=True)
 
 
 def ensemble(
@@ -179,9 +181,7 @@ def ensemble(
     paths = project.paths
     evaluation = project.config.recipe_of(dataset).evaluation
     views = joined_views(project.config, dataset, pretraining, name, protocol)
-    fusion: Document = {
-        "ensemble": {view: weight for view, weight in evaluation.ensemble.items() if view in views}
-    }
+    fusion: Document = {"ensemble": evaluation.weights_of(views)}
     if evaluation.fuses_features(protocol):
         fusion["ensemble_views"] = evaluation.ensemble_views
         if evaluation.kind(protocol) == "linear":
@@ -245,7 +245,7 @@ def _metrics(
         settings[kind] = changed_keys(section, {"like"})
     finetune_version = STAGES["ensemble" if cell.view in ENSEMBLES else "finetune"]
     version = finetune_version if isinstance(section, Finetune) else version_of(kind)
-    return project.job(
+    job = project.job(
         project.paths.metrics(dataset, *cell),
         f"{cell.protocol} of {dataset}",
         inputs,
@@ -257,3 +257,4 @@ def _metrics(
         settings=merged(settings, extra_settings),
         **options,
     )
+    return replace(job, code=plugin_code([PROTOCOLS[kind].part]))

@@ -25,6 +25,7 @@ from cocon.registry.backends import backend_named
 from cocon.registry.published_models import PUBLISHED, published_model
 from cocon.registry.views import VIEWS, view_named
 from cocon.shards.writer import previous_shard
+from cocon.training.source_code import plugin_code
 from cocon.versions import STAGES, extraction_version
 from cocon.workflow.backend_choice import configfile_option, uses_conda
 from cocon.workflow.jobs import Job, as_json, changed_keys, chosen_keys, cli_options
@@ -244,7 +245,9 @@ def extract(project: Project, dataset: str, shard: str, view: str = "") -> Job:
         lambda: merged(*map(said_by_shard, paths)),
         **options,
     )
-    return replace(job, caches=[previous_shard(Path(path)) for path in paths])
+    recipe = project.config.recipe_of(dataset)
+    code = plugin_code(backend_named(name, backend_of(recipe, name)).part for name in views if name in VIEWS)
+    return replace(job, code=code, caches=[previous_shard(Path(path)) for path in paths])
 
 
 @lru_cache
@@ -364,7 +367,7 @@ def environment(config: Config, dataset: str, view: str = "pose") -> str | None:
     backend = backend_named(view, backend_of(config.recipe_of(dataset), view))
     if not backend.environment or backend.name in config.interpreters:
         return None
-    return f"../envs/{backend.environment}.yml"
+    return backend.environment if backend.part else f"../envs/{backend.environment}.yml"
 
 
 def python(config: Config, dataset: str, view: str = "pose", conda: bool = False) -> str:

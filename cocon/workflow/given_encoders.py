@@ -1,4 +1,4 @@
-"""Checks encoders that were trained elsewhere, which the key ``encoders`` of a data set names."""
+"""Checks encoders that were trained elsewhere, which a data set names as ``encoders`` or ``start_from``."""
 
 import logging
 from collections.abc import Iterable
@@ -10,6 +10,8 @@ from cocon.config.compat.releases import number, release_of
 from cocon.config.keys_read import Document, clip_settings, network_settings
 from cocon.errors import CheckpointError, ConfigError
 from cocon.files.checked import parse_object, reading
+from cocon.registry.encoders import ENCODERS
+from cocon.registry.parts import missing_part
 from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.registry.views import view_named
 from cocon.workflow.jobs import Job
@@ -18,6 +20,7 @@ from cocon.workflow.project import Project
 log = logging.getLogger(__name__)
 
 _HINT = "`encoders` takes a copy of the folder results/<name>/pretrain of another project"
+_START_HINT = "`start_from` takes a model, or a folder results/<name>/pretrain/<pretraining>"
 
 
 def check_given(project: Project, dataset: str, pretrainings: Iterable[str]) -> None:
@@ -37,32 +40,73 @@ def check_given(project: Project, dataset: str, pretrainings: Iterable[str]) -> 
 
 
 @cache
+def check_start(project: Project, dataset: str) -> None:
+    """Check the encoders of a data set's ``start_from``, if it has that key.
+
+    Raises:
+        CoConError: one is missing, is of another view or network, or would be replaced by this training.
+    """
+    folder = project.config.datasets[dataset].start_from
+    if folder is None:
+        return
+    if folder.resolve().is_relative_to(Path(project.paths.dataset(dataset)).resolve()):
+        raise ConfigError(
+            f"{dataset} starts from {folder}, which is among its own results", "start from a copy"
+        )
+    network = project.config.recipe_of(dataset).network
+    for view in project.config.encoded_views_of(dataset, in_training=True):
+        path = folder / f"{view}.safetensors"
+        metadata = _read_metadata(path, _START_HINT, "`views`")
+        if [metadata.get(key) for key in ("kind", "view")] != ["encoder", view]:
+            raise CheckpointError(f"{path} is no encoder of {view} that can be trained further", _START_HINT)
+        if differing := _differences(metadata, network_settings(network, [view])):
+            raise CheckpointError(f"{path} is another network: {differing}", "give your recipe its values")
+        _warn_of_other_settings(project, dataset, path, metadata)
+
+
+@cache
 def _check_file(project: Project, dataset: str, pretraining: str, view: str) -> None:
+    path = Path(project.paths.encoder(project.config.trained_on(dataset), "", pretraining, view))
+    metadata = _read_metadata(path, _HINT, "`views` and `evaluation.pretrainings`")
+    if [metadata.get(key) for key in ("kind", "pretraining", "view")] != ["encoder", pretraining, view]:
+        raise CheckpointError(f"{path} is no encoder of {view} that was pretrained by {pretraining}", _HINT)
+    _warn_of_other_settings(project, dataset, path, metadata)
+
+
+def _read_metadata(path: Path, hint: str, keys: str) -> Document:
+    """Return what an encoder's file says of itself; ``keys`` are the settings that ask for this file."""
     from safetensors import safe_open
 
-    path = Path(project.paths.encoder(project.config.trained_on(dataset), "", pretraining, view))
-    if_missing = f"{_HINT}; list under `views` and `evaluation.pretrainings` only what it has"
+    if_missing = f"{hint}; list under {keys} only what it has"
     with (
-        reading(path, "encoder", CheckpointError, missing=if_missing, damaged=_HINT),
+        reading(path, "encoder", CheckpointError, missing=if_missing, damaged=hint),
         safe_open(path, "numpy") as file,  # type: ignore[no-untyped-call, unused-ignore]
     ):
         metadata = parse_object((file.metadata() or {}).get("cocon", "{}"))
-    if [metadata.get(key) for key in ("kind", "pretraining", "view")] != ["encoder", pretraining, view]:
-        raise CheckpointError(f"{path} is no encoder of {view} that was pretrained by {pretraining}", _HINT)
+        encoder = flat(metadata).get("network.encoder")
+        if encoder and encoder not in ENCODERS:
+            raise missing_part(path, "encoder", encoder)
+    return metadata
 
+
+def _warn_of_other_settings(project: Project, dataset: str, path: Path, metadata: Document) -> None:
+    view = metadata["view"]
     recipe = project.config.recipe_of(dataset)
     expected: Document = clip_settings(recipe.clip, [view]) | network_settings(recipe.network, [view])
     if view_named(view).is_picture:
         extraction = recipe.extraction.in_use([view])
         expected["extraction"] = extraction | extraction[view]  # as a shard notes them
+    if differing := _differences(metadata, expected):
+        log.warning(f"{path} was trained with other settings than the recipe's: {differing}")
+
+
+def _differences(metadata: Document, expected: Document) -> str:
     theirs = flat(metadata)
-    differing = [
+    return ", ".join(
         f"{key} {theirs[key]} (here {value})"
         for key, value in flat(expected).items()
         if key in theirs and theirs[key] != value
-    ]
-    if differing:
-        log.warning(f"{path} was trained with other settings than the recipe's: {', '.join(differing)}")
+    )
 
 
 def refuse_ablation(ablation: str) -> None:

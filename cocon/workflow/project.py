@@ -163,6 +163,8 @@ class Paths:
     def start(self, dataset: str, run: str, pretraining: str) -> list[str]:
         """Return the encoders that stage 2 starts from."""
         views = self.config.encoded_views_of(dataset, in_training=True)
+        if folder := self.config.datasets[dataset].start_from:
+            return [str(folder / f"{view}.safetensors") for view in views]
         return self.encoders(dataset, self.start_run(run, pretraining), start_of(pretraining), views)
 
     def start_run(self, run: str, pretraining: str) -> str:
@@ -304,6 +306,8 @@ class Project:
 
     def _given_encoders(self, job: Job) -> list[Path]:
         """Return the encoders among a job's inputs that were trained elsewhere."""
+        if job.inputs.get("start") and self.config.datasets[job.dataset].start_from:
+            return [path for path in map(Path, job.inputs["start"]) if path.is_file()]
         files = job.inputs.get("encoder") or job.inputs.get("encoders")
         if not files:
             return []

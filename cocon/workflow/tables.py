@@ -103,7 +103,8 @@ def paper_cells(project: Project, dataset: str) -> Job:
 
 def _summary(project: Project, path: str, dataset: str, cells: Sequence[Cell], **options: Any) -> Job:
     setting = setting_of(project.config, dataset).model_dump(mode="json", exclude_defaults=True)
-    options["given_encoders"] = bool(project.paths.given_encoders(dataset))
+    source = project.config.datasets[project.config.trained_on(dataset)]
+    options["given_encoders"] = bool(source.encoders or source.start_from)
     inputs = {"metrics": [project.paths.metrics(dataset, *cell) for cell in cells]}
     depends = {"version": STAGES["summary"], "setting": setting, "metrics": sorted(c.name for c in cells)}
     if project.config.datasets[dataset].kind in TESTED_ON:

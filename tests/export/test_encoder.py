@@ -134,7 +134,7 @@ def test_a_changed_file_is_refused(copy: Path) -> None:
         ("version", 2, r"later release of cocon \(format 2, this one reads 1\)"),
         ("format", "x", "is not an exported encoder of cocon"),
         ("clips", 1, "later release of cocon .*clips"),
-        ("views.rgb.normalisation.mean", [0, 0, 0], "has a view 'rgb' that is unknown or different"),
+        ("views.rgb.normalisation.mean", [0, 0, 0], "has a view 'rgb' that is different"),
         ("views.rgb.network.width", 8, "does not match the network of rgb"),
         ("views.rgb.file", "../rgb.safetensors", "the file of 'rgb' is not in this folder"),
         ("embedding", "context", r"in config\.json: different embedding"),

@@ -6,7 +6,7 @@ from typing import get_args
 import pytest
 import torch
 
-from cocon.config.schema import EncoderName, Network
+from cocon.config.schema import Network
 from cocon.models.encoder import EncoderNetwork, build_encoder, encoder_class
 from cocon.models.layers import StridedPointwise
 from cocon.models.network import ViewNetwork, build_network
@@ -24,7 +24,7 @@ every_encoder = pytest.mark.parametrize("name", ENCODERS)
 
 
 def test_the_schema_knows_every_encoder() -> None:
-    assert get_args(EncoderName) == tuple(ENCODERS) == tuple(SMALL)
+    assert get_args(Network.model_fields["encoder"].annotation) == tuple(ENCODERS) == tuple(SMALL)
     assert Network().encoder == next(iter(ENCODERS))
     assert all(set(entry.reads) <= set(SHAPE) for entry in ENCODERS.values())
 

@@ -78,7 +78,7 @@ def test_something_else_in_its_place(path: Path, write: Any, message: str) -> No
     [
         ({"kind": "classifier"}, r"flow.safetensors is a classifier \(flow\), not an encoder"),
         ({"format": 2}, "not an encoder"),
-        ({"view": "sound"}, "view 'sound'; known are rgb"),
+        ({"view": "sound"}, "needs the view 'sound', which is not loaded"),
         ({"network": {"depth": 3}}, "settings that this version does not support"),
         ({"network": NETWORK.model_dump() | {"layers": (1, 1, 1, 2)}}, "does not match"),
         *[
@@ -140,8 +140,8 @@ def test_a_flipped_bit_is_noticed_wherever_it_is(path: Path) -> None:
         ('{"kind": ' + "[" * 100_000, "nested too deeply"),
         ('{"kind": ["encoder"], "format": 1}', "not an encoder"),
         ('{"kind": "encoder", "format": "1"}', "that this version can read"),
-        ('{"kind": "encoder", "format": 1}', "of the view 'None'"),
-        ('{"kind": "encoder", "format": 1, "view": ["rgb"]}', "known are rgb"),
+        ('{"kind": "encoder", "format": 1}', "needs the view 'None'"),
+        ('{"kind": "encoder", "format": 1, "view": ["rgb"]}', "needs the view"),
         ('{"kind": "encoder", "format": 1, "view": "rgb"}', "settings that this version does not support"),
         ('{"kind": "encoder", "format": 1, "view": "rgb", "network": {}, "clip": {}}', "how it was trained"),
     ],

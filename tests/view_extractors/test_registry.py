@@ -91,7 +91,8 @@ def test_which_device_gives_a_backend_the_gpu(monkeypatch, view, backend, by_dev
 
 
 def test_an_interpreter_can_be_given_for_what_needs_a_package_or_a_gpu():
-    (names, _) = get_args(Config.model_fields["interpreters"].annotation)
+    (key, _) = get_args(Config.model_fields["interpreters"].annotation)
+    (names, _) = get_args(key)
     assert set(get_args(names)) <= {entry.name for entry in ENTRIES}
     assert {"tvl1", "raft", "movenet", "blazepose", "detectron2", "mmpose"} <= set(get_args(names))
     assert not {"decode", "tvl1_opencv", "dis", "farneback"} & set(get_args(names))

@@ -30,11 +30,15 @@ def paths_of(evaluation: Any, **keys: Any) -> Paths:
 )
 def test_a_stage_2_needs_what_it_starts_from(pretrainings: list[str], keys: Any, runs: Any) -> None:
     paths = paths_of({"protocols": ["linear"], "pretrainings": pretrainings}, **keys)
-    found = with_starts(paths, ((cell.run, cell.pretraining) for cell in cells_of(paths, "mine", ["1", "2"])))
+    found = with_starts(
+        paths, "mine", ((cell.run, cell.pretraining) for cell in cells_of(paths, "mine", ["1", "2"]))
+    )
     assert found == [(run, name) for name in runs for run in runs[name]]
 
 
 def test_random_networks_are_the_same_for_all_splits_of_a_seed() -> None:
     paths = paths_of({})
-    found = with_starts(paths, [("seed7/split2/", "cmc"), ("seed7/", "cmc"), ("seed7/split2/", "cpc")])
+    found = with_starts(
+        paths, "mine", [("seed7/split2/", "cmc"), ("seed7/", "cmc"), ("seed7/split2/", "cpc")]
+    )
     assert found[3:] == [("seed7/", "random"), ("seed7/split2/", "stage1")]

@@ -1,14 +1,17 @@
 """Section ``clip`` of a recipe."""
 
-from typing import Annotated, Literal, Self
+from collections.abc import Mapping
+from typing import Annotated, Any, Literal, Self
 
-from pydantic import Field, model_validator
+from pydantic import Field, ValidationInfo, field_validator, model_validator
 
 from cocon.config.schema.base import PositiveInt, Section, ViewName, completed_by
-from cocon.registry.views import VIEWS
+from cocon.registry.views import PHOTOGRAPH, VIEWS
 
 _CROPS = {view.name: view.crop for view in VIEWS.values()}
 _FOLLOWED = {"persons": "pose", "mask": "mask"}
+#: The context for validating the settings in a stored file.
+STORED = "stored"
 
 
 class Clip(Section):
@@ -42,11 +45,23 @@ class Clip(Section):
         "clip unless pretraining.augmentation.pose_flip is 0",
     )
 
+    @field_validator("crop", mode="before")
+    @classmethod
+    def _without_unknown_views(cls, crops: Any, info: ValidationInfo) -> Any:
+        """Let an encoder open without the plugins of the other views that it was trained with."""
+        if info.context != STORED or not isinstance(crops, Mapping):
+            return crops
+        return {view: side for view, side in crops.items() if view in VIEWS}
+
     @model_validator(mode="after")
     def _context_remains(self) -> Self:
         if self.predicted_blocks >= self.blocks:
             raise ValueError("predicted_blocks must be smaller than blocks, or no context remains")
         return self
+
+    def crop_of(self, view: str) -> int:
+        """Return the side of a view's crop, px. A plugin's view has that of rgb, unless it is named."""
+        return self.crop[view] if view in self.crop else self.crop[PHOTOGRAPH]
 
     @property
     def frames(self) -> int:

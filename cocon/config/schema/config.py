@@ -97,6 +97,9 @@ class Config(Section):
         description="files whose keys apply unless this one sets them; their paths start from the "
         "folder of this file, the working folder, or the program's",
     )
+    plugins: tuple[Path, ...] = Field(
+        (), description="Python files that add your own parts, such as an encoder; they are run"
+    )
     results: Place = Field(Path("results"), description="folder for everything that is computed")
     shard_storage: str = Field(
         "",
@@ -367,7 +370,7 @@ def _misfits(config: Config, name: str) -> Iterator[str]:
     if recipe.clip.framing != "centre":  # other framings scale their crops
         return
     for view in views:
-        crop = recipe.clip.crop[view]
+        crop = recipe.clip.crop_of(view)
         stored = getattr(config.recipes[owner.recipe].extraction, view).short_side
         if crop > stored and not (is_source and recipe.pretraining.scales_all_crops_of(view)):
             yield (

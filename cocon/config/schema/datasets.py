@@ -1,13 +1,32 @@
 """Section ``datasets``: one class per kind."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Annotated, Any, ClassVar, Literal, Self
 
-from pydantic import AfterValidator, BeforeValidator, Field, RootModel, ValidationError, model_validator
+from pydantic import (
+    AfterValidator,
+    BeforeValidator,
+    Field,
+    RootModel,
+    ValidationError,
+    WrapSerializer,
+    WrapValidator,
+    model_validator,
+)
 
-from cocon.config.schema.base import Name, Place, PositiveFloat, PositiveInt, Section, ViewName, by_kind
+from cocon.config.schema.base import (
+    Extensible,
+    Name,
+    Place,
+    PositiveFloat,
+    PositiveInt,
+    Section,
+    ViewName,
+    by_kind,
+    sections_of_parts,
+)
 from cocon.errors import ConfigError
 from cocon.registry.published_models import PINNED
 from cocon.registry.views import REGISTRY, SWAY, WHOLE
@@ -74,6 +93,9 @@ class _Dataset(Section):
     encoders: Place | None = Field(
         None, description="the folder pretrain of another project, whose encoders replace the pretraining"
     )
+    start_from: Place | None = Field(
+        None, description="a folder of encoders, <view>.safetensors, from which stage 2 continues"
+    )
     evaluate_on: Literal["test", "validation"] = Field(
         "test",
         description="which videos are evaluated; choose validation while you compare settings, so that the "
@@ -102,7 +124,9 @@ class _Dataset(Section):
     @property
     def idle(self) -> dict[str, str]:
         """The keys without effect because another data set provides the encoders."""
-        return {"pretrain_split": f"pretrain_on is {self.pretrain_on}"} if self.pretrain_on else {}
+        if self.pretrain_on:
+            return dict.fromkeys(("pretrain_split", "start_from"), f"pretrain_on is {self.pretrain_on}")
+        return {"start_from": "encoders are given"} if self.encoders else {}
 
     @property
     def first_split(self) -> str:
@@ -406,9 +430,33 @@ class FolderDataset(_Dataset):
         return super().idle | dict.fromkeys(keys, f"untrimmed is {str(self.untrimmed).lower()}")
 
 
+class PluginDataset(_Dataset, Extensible):
+    """Videos that a function of a plugin lists."""
+
+    kind: str = Field(description="the name that the plugin has registered")
+    videos: Path = Field(examples=["data/mine"], description="the folder that the videos lie below")
+
+    @classmethod
+    def added_keys(cls) -> dict[str, Any]:
+        """Return the sections of the plugins' data sets."""
+        return sections_of_parts("dataset")
+
+
+def _validate_any_kind(value: Any, validate_ours: Callable[[Any], Any]) -> Any:
+    if isinstance(value, Mapping) and str(value.get("kind")) in PluginDataset.added_keys():
+        return PluginDataset.model_validate(value)
+    return validate_ours(value)
+
+
+def _dump_any_kind(value: Any, dump_ours: Callable[[Any], Any]) -> Any:
+    return value if isinstance(value, PluginDataset) else dump_ours(value)
+
+
 Dataset = Annotated[
     DemoDataset | Ucf101Dataset | Hmdb51Dataset | Kinetics400Dataset | FolderDataset,
     Field(discriminator="kind"),
+    WrapValidator(_validate_any_kind),
+    WrapSerializer(_dump_any_kind),
     by_kind("kind"),
 ]
 

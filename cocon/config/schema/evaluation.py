@@ -1,23 +1,32 @@
 """Section ``evaluation`` of a recipe."""
 
+from collections.abc import Collection
 from typing import TYPE_CHECKING, Annotated, ClassVar, Literal, Self
 
 from pydantic import Field, create_model, model_validator
 
-from cocon.config.schema.base import Name, PositiveFloat, PositiveInt, Section, ViewName, completed_by
-from cocon.config.schema.protocols import OwnProtocol, sections_of
+from cocon.config.schema.base import (
+    Name,
+    PositiveFloat,
+    PositiveInt,
+    Section,
+    ViewName,
+    completed_by,
+    name_in,
+)
+from cocon.config.schema.protocols import OwnProtocol, WithProtocols, sections_of
 from cocon.registry.pretrainings import PRESETS, PRETRAININGS, main_of
 from cocon.registry.protocols import FRAMES, PROTOCOLS, STEP, STEPS
 from cocon.registry.views import VIEWS
 
 if TYPE_CHECKING:
     PretrainingName = str
-    BuiltIn = Section
+    BuiltIn = WithProtocols
 else:
-    PretrainingName = Literal[tuple(PRETRAININGS)]
+    PretrainingName = name_in(PRETRAININGS.keys)
     BuiltIn = create_model(
         "BuiltIn",
-        __base__=Section,
+        __base__=WithProtocols,
         __doc__="A section for each protocol of :data:`cocon.registry.protocols.PROTOCOLS`.",
         __module__=__name__,
         **sections_of(PROTOCOLS),
@@ -137,6 +146,10 @@ class Evaluation(BuiltIn):
         """The pretraining in the saved model. It is like :attr:`chosen`, but always an evaluated one."""
         presets = [name for name in self.pretrainings if name in PRESETS]
         return main_of(presets or sorted(self.pretrainings))  # stage1 rather than random
+
+    def weights_of(self, views: Collection[str]) -> dict[str, float]:
+        """Return the weights in the late fusion of those of ``views`` that are pictures."""
+        return {name: self.ensemble.get(name, view.weight) for name, view in VIEWS.items() if name in views}
 
     def kind(self, protocol: str) -> str:
         """Return the built-in protocol that a protocol is, or is a variant of."""

@@ -1,31 +1,34 @@
 """Section ``extraction`` of a recipe: a sub-section per view."""
 
 from collections.abc import Iterable
+from functools import cache
 from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
-from pydantic import Field
+from pydantic import Field, create_model
 
-from cocon.config.schema.base import Fraction, PositiveInt, Section, ViewExtraction
+from cocon.config.schema.base import Extensible, Fraction, PositiveInt, ViewExtraction, name_in
 from cocon.config.schema.flow import FlowExtraction
 from cocon.config.schema.persons import MaskExtraction, PoseExtraction
 from cocon.config.schema.published import PublishedExtraction
 from cocon.registry.backends import BACKENDS
+from cocon.registry.parts import parts_of
 
-#: Backends that can live in an environment of their own: those that need more than OpenCV.
-_OWN = tuple(
-    name
-    for backends in BACKENDS.values()
-    for name, entry in backends.items()
-    if entry.package or entry.gpu != "never"
-)
 MAX_FAILED_FRACTION = 0.05
 #: The keys that apply to all views. They are passed to ``extract`` and, unless off, stored in each shard.
 DECODING = ("fps", "brighten", "as_displayed", "skip_unchanged", "scale_early", "fill_gaps")
 
+
+def _with_own_environment() -> list[str]:
+    """Return the backends that can live in an environment of their own: all that need more than OpenCV."""
+    entries = [entry for backends in BACKENDS.values() for entry in backends.values()]
+    names = [entry.name for entry in entries if entry.package or entry.gpu != "never" or entry.part]
+    return list(dict.fromkeys(names))
+
+
 if TYPE_CHECKING:
     BackendName = str
 else:
-    BackendName = Literal[_OWN]
+    BackendName = name_in(_with_own_environment)
 
 
 class RgbExtraction(ViewExtraction):
@@ -39,7 +42,7 @@ class RgbExtraction(ViewExtraction):
     jpeg_quality: int = Field(90, ge=1, le=100, description="quality of stored frames, on JPEG's scale")
 
 
-class Extraction(Section):
+class Extraction(Extensible):
     """How the views are made from videos; one sub-section per view."""
 
     deprecated: ClassVar[frozenset[str]] = frozenset({"max_failed_fraction"})
@@ -82,7 +85,40 @@ class Extraction(Section):
         description="a shard fails if more than this fraction of its videos cannot be read",
     )
 
+    @classmethod
+    def added_keys(cls) -> dict[str, Any]:
+        """Return the sections of the plugins' views."""
+        return {view: _added_section(view, next(iter(BACKENDS[view]))) for view in parts_of("view")}
+
+    def added(self, key: str) -> Any:
+        """Return the section of a plugin's view, which is stored at the size of rgb unless it has its own."""
+        section = super().added(key)
+        if "short_side" in section.model_fields_set:
+            return section
+        return section.model_copy(update={"short_side": self.rgb.short_side})
+
     def in_use(self, views: Iterable[str]) -> dict[str, Any]:
         """Return the settings that the shards of these views depend on, as a JSON document."""
         view_settings = {view: getattr(self, view).in_use() for view in views}
         return {key: getattr(self, key) for key in DECODING} | view_settings
+
+
+def section_of_view(view: str) -> type[ViewExtraction]:
+    """Return the class of a view's settings."""
+    section = Extraction.added_keys().get(view) or Extraction.model_fields[view].annotation
+    assert isinstance(section, type)
+    assert issubclass(section, ViewExtraction)
+    return section
+
+
+@cache
+def _added_section(view: str, default_backend: str) -> type[ViewExtraction]:
+    section = create_model(
+        view,
+        __base__=ViewExtraction,
+        __doc__="A view of a plugin.",
+        backend=(name_in(lambda: BACKENDS[view]), Field(default_backend, description="the method")),
+        short_side=(PositiveInt, RgbExtraction.model_fields["short_side"]),
+    )
+    section.of_view = view
+    return section

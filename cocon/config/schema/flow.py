@@ -1,16 +1,16 @@
 """Section ``extraction.flow``, and one per method that computes optical flow."""
 
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
 from pydantic import ConfigDict, Field
 
-from cocon.config.schema.base import PositiveFloat, PositiveInt, Section, ViewExtraction
+from cocon.config.schema.base import PositiveFloat, PositiveInt, Section, ViewExtraction, name_in
 from cocon.registry.backends import BACKENDS
 
 if TYPE_CHECKING:
     FlowBackend = str
 else:
-    FlowBackend = Literal[tuple(BACKENDS["flow"])]
+    FlowBackend = name_in(BACKENDS["flow"].keys)
 
 # The descriptions of keys that several methods have.
 _LAMBDA = "weight of the data term, relative to the total variation"
@@ -95,6 +95,8 @@ class RaftParameters(Section):
 
 class FlowExtraction(ViewExtraction):
     """Optical flow from a frame to a later one, 2 channels, 8 bit, zero = 128."""
+
+    of_view: ClassVar[str] = "flow"
 
     backend: FlowBackend = Field("tvl1", description="the method; each has a section of its name")
     short_side: PositiveInt = Field(150, description="stored size of the shorter side, px")

@@ -4,18 +4,25 @@ from typing import TYPE_CHECKING, Any, Literal, Self
 
 from pydantic import Field, SerializerFunctionWrapHandler, model_serializer, model_validator
 
-from cocon.config.schema.base import Fraction, PositiveInt, Section, ViewName
+from cocon.config.schema.base import Extensible, Fraction, PositiveInt, ViewName, name_in, sections_of_parts
 from cocon.registry.encoders import ENCODERS, KEYPOINT_MLP, SHAPE, TCN, EncoderEntry
-from cocon.registry.views import view_named
+from cocon.registry.views import VIEWS, view_named
 
 if TYPE_CHECKING:
     EncoderName = str
 else:
-    EncoderName = Literal[tuple(ENCODERS)]
+    EncoderName = name_in(ENCODERS.keys)
 Layers = tuple[PositiveInt, PositiveInt, PositiveInt, PositiveInt]
 
 
-class NetworkOfView(Section):
+class _WithEncoders(Extensible):
+    @classmethod
+    def added_keys(cls) -> dict[str, Any]:
+        """Return the sections of the plugins' encoders."""
+        return sections_of_parts("encoder")
+
+
+class NetworkOfView(_WithEncoders):
     """What the network of one view has instead; D is common to all views, since L_sim compares them."""
 
     encoder: EncoderName | None = Field(None, description="null: that of all views")
@@ -25,7 +32,7 @@ class NetworkOfView(Section):
     width: PositiveInt | None = Field(None, description="channels of the stem; null: that of all views")
 
 
-class Network(Section):
+class Network(_WithEncoders):
     """An encoder, a one-layer ConvGRU and a predictor."""
 
     encoder: EncoderName = Field(
@@ -68,6 +75,8 @@ class Network(Section):
             given.append((f"views.{view}.", overrides.encoder or self.encoder, set_keys))
         for where, encoder, keys in given:
             entry = ENCODERS[encoder]
+            if entry.part:  # it may be chosen on top of our recipes, whose keys cannot be taken back
+                continue
             for key in SHAPE:
                 if key in keys and key not in entry.reads:
                     able = " or ".join(name for name, other in ENCODERS.items() if key in other.reads)
@@ -95,11 +104,22 @@ class Network(Section):
         """Serialise the section without the keys that the encoder does not read or that are off."""
         document: dict[str, Any] = handler(self)
         unread = {key for key in SHAPE if key not in self.entry.reads}
+        if self.entry.part:
+            unread -= self.model_fields_set  # views with other encoders read them
         if self.weights == "random":
             unread.add("weights")
         if not self.keypoint_encoder:
             unread.add("keypoint_encoder")
         return {key: value for key, value in document.items() if key not in unread}
+
+    @property
+    def idle(self) -> dict[str, str]:
+        """The sections of the plugins' encoders that no view has, and the keys that those replace."""
+        if not self.added_keys():
+            return {}
+        read = {key for view in VIEWS for key in self.of(view).entry.reads}
+        keys = [*self.added_keys(), *SHAPE] if self.entry.part else self.added_keys()
+        return {key: f"encoder is {self.encoder}" for key in keys if key not in read}
 
     @property
     def entry(self) -> EncoderEntry:
@@ -111,17 +131,23 @@ class Network(Section):
         """The encoder's name in reports, with its depth, for instance "2D3D-ResNet-18"."""
         return self.entry.titled(self.layers)
 
+    @property
+    def size(self) -> str:
+        """The encoder's size in reports: its width, or all settings of a plugin's."""
+        if not self.entry.part:
+            return f"width {self.width}"
+        return ", ".join(f"{key} {value}" for key, value in self.added(self.encoder)) or "no settings"
+
     def of(self, view: str) -> "Network":
         """Return the settings of one view's network. Keys that its encoder does not read get defaults."""
-        overrides = self.views[view].model_dump(exclude_none=True) if view in self.views else {}
+        overrides = {key: value for key, value in self.views.get(view, ()) if value is not None}
         if view == "pose" and self.keypoint_encoder and "layers" not in overrides:
             overrides.setdefault("encoder", KEYPOINT_MLP)
         if view_named(view).is_observed:
             overrides = {"encoder": TCN}
         keys_read = ENCODERS[overrides.get("encoder", self.encoder)].reads
-        settings = {**dict(self), **overrides, "views": {}, "keypoint_encoder": False}
+        settings = {**dict(self.with_added_keys()), **overrides, "views": {}, "keypoint_encoder": False}
         if view != "rgb":
             settings["weights"] = "random"
-        return Network(
-            **{key: value for key, value in settings.items() if key not in SHAPE or key in keys_read}
-        )
+        unread = {*SHAPE, *self.added_keys()}.difference(keys_read)
+        return Network(**{key: value for key, value in settings.items() if key not in unread})

@@ -1,18 +1,18 @@
 """Sections ``extraction.mask`` and ``extraction.pose``, and one per backend."""
 
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
 from pydantic import Field
 
-from cocon.config.schema.base import Fraction, PositiveFloat, PositiveInt, Section, ViewExtraction
+from cocon.config.schema.base import Fraction, PositiveFloat, PositiveInt, Section, ViewExtraction, name_in
 from cocon.registry.backends import BACKENDS
 
 if TYPE_CHECKING:
     MaskBackend = str
     PoseBackend = str
 else:
-    MaskBackend = Literal[tuple(BACKENDS["mask"])]
-    PoseBackend = Literal[tuple(BACKENDS["pose"])]
+    MaskBackend = name_in(BACKENDS["mask"].keys)
+    PoseBackend = name_in(BACKENDS["pose"].keys)
 
 _BACKEND = "the method; each with options has a section of its name"
 #: The largest number of persons that MoveNet finds in a picture.
@@ -107,6 +107,8 @@ class MotionParameters(Section):
 class MaskExtraction(ViewExtraction):
     """Confidence that a pixel shows a person or, with the backend motion, any subject; 1 channel."""
 
+    of_view: ClassVar[str] = "mask"
+
     backend: MaskBackend = Field("selfie", description=_BACKEND)
     short_side: PositiveInt = Field(75, description="stored size of the shorter side, px")
     selfie: SelfieParameters = SelfieParameters()
@@ -154,6 +156,8 @@ class OneEuroParameters(Section):
 
 class PoseExtraction(ViewExtraction):
     """Persons x 17 COCO keypoints; the reader renders them as 17 heatmaps."""
+
+    of_view: ClassVar[str] = "pose"
 
     backend: PoseBackend = Field("movenet", description=_BACKEND)
     short_side: PositiveInt = Field(75, description="size of the heatmaps' shorter side, px")

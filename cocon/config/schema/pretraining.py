@@ -5,14 +5,23 @@ from typing import Any, ClassVar, Literal, Self
 
 from pydantic import Field, create_model, model_validator
 
-from cocon.config.schema.base import Fraction, PositiveFloat, PositiveInt, Range, Section, ViewName
+from cocon.config.schema.base import (
+    Extensible,
+    Fraction,
+    PositiveFloat,
+    PositiveInt,
+    Range,
+    ViewName,
+    sections_of_parts,
+)
 from cocon.config.schema.training import Epochs, LearningRate, Length, Probing, Training
 from cocon.errors import ConfigError
+from cocon.registry.parts import parts_of
 from cocon.registry.pretrainings import PRESETS, STAGE1, TERMS, WITHOUT_STAGE1, keys_read
 from cocon.registry.views import VIEWS, View
 
 
-class Loss(Section):
+class Loss(Extensible):
     """Kinds, weights and temperatures of the terms of the loss."""
 
     temperature: PositiveFloat = Field(
@@ -71,12 +80,18 @@ class Loss(Section):
         description="with coclr: so many clips of the queue, the nearest in another view, count as positives",
     )
 
+    @classmethod
+    def added_keys(cls) -> dict[str, Any]:
+        """Return the sections of the plugins' terms."""
+        return sections_of_parts("term")
+
     @property
     def idle(self) -> dict[str, str]:
         """The keys that no pretraining reads."""
         values = self.model_dump()
         read = {key for preset in PRESETS for key in keys_read(preset, values)}
-        return {key: f"sim is {self.sim}" for key in values if key not in read}
+        reasons = dict.fromkeys(self.added_keys(), "no pretraining has this term")
+        return {key: reasons.get(key, f"sim is {self.sim}") for key in values if key not in read}
 
 
 # A training gets the keys that its terms list, and no others.
@@ -96,7 +111,7 @@ def _flip_field(view: View) -> Any:
 
 #: One key for each view.
 _Flips = create_model(
-    "_Flips", __base__=Section, **{f"{name}_flip": _flip_field(VIEWS[name]) for name in VIEWS}
+    "_Flips", __base__=Extensible, **{f"{name}_flip": _flip_field(VIEWS[name]) for name in VIEWS}
 )
 
 
@@ -143,6 +158,11 @@ class Augmentation(_Flips):
     dropped_measures: float = Field(
         0.2, ge=0, lt=1, description="probability that a block of tracks or of a sensor loses a measure"
     )
+
+    @classmethod
+    def added_keys(cls) -> dict[str, Any]:
+        """Return the keys ``<view>_flip`` of the plugins' views."""
+        return {f"{view}_flip": Fraction for view in parts_of("view")}
 
     @property
     def flips(self) -> dict[str, float]:

@@ -7,7 +7,16 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 from pydantic import Field, create_model
 
-from cocon.config.schema.base import Fraction, PositiveFloat, PositiveInt, Section, by_kind
+from cocon.config.schema.base import (
+    Extensible,
+    Fraction,
+    PositiveFloat,
+    PositiveInt,
+    Section,
+    by_kind,
+    name_in,
+    sections_of_parts,
+)
 from cocon.config.schema.training import Epochs, LearningRate, Length, Training, WeightDecay
 from cocon.registry.protocols import PROTOCOLS
 
@@ -141,12 +150,22 @@ class LinearSgd(Finetune):
 SECTIONS: dict[str, type[Section]] = {name: globals()[entry.section] for name, entry in PROTOCOLS.items()}
 
 
+class WithProtocols(Extensible):
+    """The base of the sections that have a sub-section per protocol."""
+
+    @classmethod
+    def added_keys(cls) -> dict[str, Any]:
+        """Return the sections of the plugins' protocols."""
+        return sections_of_parts("protocol")
+
+
 def sections_of(names: Iterable[str]) -> dict[str, tuple[type[Section], Section]]:
-    """Return the fields for ``create_model`` that give a section one sub-section per protocol.
+    """Return the fields for ``create_model`` that give a section one sub-section per protocol of ours.
 
     A section comes after the one that it is derived from, so that the manual can refer to that one.
     """
-    ordered = sorted(names, key=lambda name: len(SECTIONS[name].__mro__))
+    ours = [name for name in names if name in SECTIONS]
+    ordered = sorted(ours, key=lambda name: len(SECTIONS[name].__mro__))
     return {name: (SECTIONS[name], SECTIONS[name]()) for name in ordered}
 
 
@@ -176,7 +195,7 @@ if TYPE_CHECKING:
     Protocol = str
     OwnProtocol = Own
 else:
-    Protocol = Literal[tuple(PROTOCOLS)]
+    Protocol = name_in(PROTOCOLS.keys)
     OwnProtocol = Annotated[
         reduce(or_, map(_variant_class, PROTOCOLS)), Field(discriminator="like"), by_kind("like")
     ]

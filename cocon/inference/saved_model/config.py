@@ -10,6 +10,7 @@ from cocon.config.schema.datasets import ObservedName
 from cocon.errors import CheckpointError
 from cocon.export.folder import FolderFormat
 from cocon.files import fingerprint, write_json
+from cocon.registry.parts import missing_part
 from cocon.registry.views import view_named
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
 from cocon.video.subject import Subject
@@ -119,6 +120,9 @@ def read_config(folder: Path) -> ModelConfig:
     if document.get("checksum") != fingerprint({k: v for k, v in document.items() if k != "checksum"}):
         raise CheckpointError(f"{path} is damaged or was edited: its checksum is wrong", COPY_AGAIN)
     config = FOLDER.validated(folder, document, ModelConfig)
+    for view, parameters in config.extraction.items():
+        if "short_side" in parameters and not view_named(view).is_picture:  # only pictures have that key
+            raise missing_part(folder, "view", view)
     needed = [SIMILARITY] if config.views else []
     needed += [observed_file(name) for name in config.needed]
     needed += [encoder_file(view) for view in config.views if view_named(view).is_encoded]

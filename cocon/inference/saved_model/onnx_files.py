@@ -22,9 +22,8 @@ def onnx_file(view: str) -> str:
 
 def source_checksum(config: ModelConfig) -> str:
     """Return a hash of all that a model's ONNX files depend on; labels are no part of it."""
-    crops = dict(config.clip.crop.items())
     views = {
-        view: [config.files[encoder_file(view)], crops[view]]
+        view: [config.files[encoder_file(view)], config.clip.crop_of(view)]
         for view in config.views
         if view_named(view).is_encoded
     }

@@ -8,10 +8,9 @@ from cocon.registry.pretrainings import PAIRS, RANDOM, STAGE1, TERMS, WITHOUT_ST
 from cocon.report.charts import HUGE, Scale, Series, line_chart
 from cocon.report.inputs import Inputs, Missing, Values
 
-_TITLES: dict[str, tuple[str, Scale, str]] = {
-    **{name: (term.title, "number", term.note) for name, term in TERMS.items() if term.of != PAIRS},
-    "accuracy": ("Accuracy", "percent", "how often a positive ranks first among all candidates, per view"),
-    **{name: (term.title, "number", term.note) for name, term in TERMS.items() if term.of == PAIRS},
+#: The title, the scale and the note of a chart.
+_Chart = tuple[str, Scale, str]
+_OTHER_CHARTS: dict[str, _Chart] = {
     "loss": ("Total loss", "number", "weighted sum of all terms"),
     "learning_rate": ("Learning rate", "log", "after each epoch, logarithmic"),
     "linear": ("Probe: linear", "percent", "ridge classifier, on held-out training videos"),
@@ -34,14 +33,29 @@ Lines = dict[tuple[str, bool], list[tuple[float, float]]]
 """Points (epoch, value) of one term, by the name of the line and whether it is of validation videos."""
 
 
+def _charts() -> dict[str, _Chart]:
+    """Return the charts in their order, by the name of their values in a log."""
+    return {
+        **{name: (term.title, "number", term.note) for name, term in TERMS.items() if term.of != PAIRS},
+        "accuracy": (
+            "Accuracy",
+            "percent",
+            "how often a positive ranks first among all candidates, per view",
+        ),
+        **{name: (term.title, "number", term.note) for name, term in TERMS.items() if term.of == PAIRS},
+        **_OTHER_CHARTS,
+    }
+
+
 def _read_log(path: Path, terms: dict[str, Lines], view: str = "") -> None:
     """Add what ``cocon.training.log`` wrote to ``terms``; ``view`` names lines that name none themselves."""
+    charts = _charts()
     for number, line in enumerate(read_lines(path), start=1):
         epoch = line.get("epoch", number)
         for key, value in line.items():
             validation = key.startswith("validation/")
             term, _, name = key.removeprefix("validation/").partition("/")
-            if term in _TITLES and _is_number(epoch) and _is_number(value):
+            if term in charts and _is_number(epoch) and _is_number(value):
                 terms.setdefault(term, {}).setdefault((name or view, validation), []).append((epoch, value))
 
 
@@ -84,7 +98,7 @@ def _run(inputs: Inputs, name: str, log: dict[str, Lines], *, unfolded: bool) ->
     """Return the charts of one training, each with its title and note."""
     panels = []
     drawn = []
-    for term, (title, scale, note) in _TITLES.items():
+    for term, (title, scale, note) in _charts().items():
         lines = _lines(log.get(term, {}), inputs.views)
         if chart := line_chart(lines, scale):
             panels.append((title, note, chart))

@@ -11,12 +11,6 @@ from cocon.registry.pretrainings import PRETRAININGS
 from cocon.registry.views import ENSEMBLES, SKELETON, VIEWS
 from cocon.report.inputs import Inputs, Missing, Values
 
-#: the benchmark file of what an evaluation makes of one pretraining: of a known view or none, or of any view
-_EVALUATIONS = [
-    re.compile(rf"(.+?)_(?:{'|'.join(PRETRAININGS)})(?:_(?:{views}))?_split\w+")
-    for views in ("|".join([*VIEWS, SKELETON, *ENSEMBLES]), r"[\w.]+")
-]
-
 
 def section(inputs: Inputs, missing: Missing) -> Values:
     """Sum the benchmark files by stage, and the files of the results folder by kind."""
@@ -85,8 +79,9 @@ def stage_of(parts: tuple[str, ...]) -> str:
     if folder == "extract":
         return f"extract {name.rpartition('_')[0].replace('_', ' + ')}"
     if folder == "evaluation":
-        for pattern in _EVALUATIONS:
-            if match := pattern.fullmatch(name):
+        # The name has a pretraining, and a known view or none; or else any view.
+        for views in ("|".join([*VIEWS, SKELETON, *ENSEMBLES]), r"[\w.]+"):
+            if match := re.fullmatch(rf"(.+?)_(?:{'|'.join(PRETRAININGS)})(?:_(?:{views}))?_split\w+", name):
                 return match[1]
         return name.partition("_split")[0]
     if folder == "pretrain":

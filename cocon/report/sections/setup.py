@@ -141,7 +141,7 @@ def _networks(shown: Headers) -> str:
     views_by_network: dict[str, list[str]] = {}
     for path, header in shown.items():
         network = Network.model_validate(header["network"])
-        text = f"{network.title}, width {network.width}, D {network.features}"
+        text = f"{network.title}, {network.size}, D {network.features}"
         views_by_network.setdefault(text, []).append(path.stem)
     if len(views_by_network) < 2:
         return "".join(views_by_network)

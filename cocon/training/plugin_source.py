@@ -1,0 +1,97 @@
+"""Finds the source code that a plugin's part depends on.
+
+An edit of a loss must not put in doubt the shards of a view that happens to stand in the same file.
+"""
+
+import ast
+from collections.abc import Iterable, Iterator
+from importlib.util import decode_source
+from pathlib import Path
+
+from cocon.registry.parts import PARTS, Origin, Part
+
+_DEFINITIONS = (ast.FunctionDef, ast.ClassDef)
+_OUR_PACKAGES = {"cocon", "view_extractors"}
+
+
+def sources_of(part: Part) -> list[str]:
+    """Return the statements of a plugin that a part needs, and the text of the plugin's other files."""
+    origin = part.origin
+    if not origin.file.is_file():  # it was defined in a notebook
+        return []
+    text = _read(origin.file)
+    lines = text.split("\n")
+    statements = _needed(ast.parse(text).body, origin)
+    sources = ["".join(f"{lines[number - 1]}\n" for number in _lines(statement)) for statement in statements]
+    return sources + [_read(file) for file in sorted(_other_files(origin))]
+
+
+def _needed(statements: list[ast.stmt], origin: Origin) -> list[ast.stmt]:
+    """Leave out the registrations of other parts, and the definitions and imports that nothing else uses."""
+    registrations = {part.origin.line for part in PARTS.values() if part.origin.file == origin.file}
+    needed = set()
+    for statement in statements:
+        is_optional = _defined(statement) or registrations.intersection(_lines(statement))
+        if origin.line in _lines(statement) or not is_optional:
+            needed.add(statement)
+    while True:
+        names = {node.id for node in _walk(needed) if isinstance(node, ast.Name)} | {"*"}
+        used = {statement for statement in statements if _defined(statement) & names}
+        if used <= needed:
+            return [statement for statement in statements if statement in needed]
+        needed |= used
+
+
+def _defined(statement: ast.stmt) -> set[str]:
+    """Return the names that a definition or an import binds; none for other statements."""
+    if isinstance(statement, ast.Import | ast.ImportFrom):
+        return {alias.asname or alias.name.partition(".")[0] for alias in statement.names}
+    return {statement.name} if isinstance(statement, _DEFINITIONS) else set()
+
+
+def _lines(statement: ast.stmt) -> range:
+    """Return the line numbers of a statement, with those of its decorators."""
+    decorators = statement.decorator_list if isinstance(statement, _DEFINITIONS) else []
+    first = decorators[0].lineno if decorators else statement.lineno
+    return range(first, (statement.end_lineno or first) + 1)
+
+
+def _other_files(origin: Origin) -> set[Path]:
+    """Return the rest of a plugin's package, or the files and packages beside it that it imports."""
+    if origin.package:
+        return _modules_in(origin.file.parents[origin.package.count(".")]) - {origin.file}
+    folder = origin.file.parent
+    files = {origin.file}
+    unread = [origin.file]
+    while unread:
+        for name in _imported_by(unread.pop()) - _OUR_PACKAGES:
+            files |= _modules_in(folder / name)
+            file = folder / f"{name}.py"
+            if file.is_file() and file not in files:
+                files.add(file)
+                unread.append(file)
+    return files - {origin.file}
+
+
+def _imported_by(file: Path) -> set[str]:
+    """Return the top-level modules that a file imports."""
+    names = []
+    for node in ast.walk(ast.parse(_read(file))):
+        if isinstance(node, ast.Import):
+            names += [alias.name for alias in node.names]
+        elif isinstance(node, ast.ImportFrom) and node.module:
+            names.append(node.module)
+    return {name.partition(".")[0] for name in names}
+
+
+def _modules_in(folder: Path) -> set[Path]:
+    return {path for path in folder.rglob("*.py") if path.stem.isidentifier()}
+
+
+def _walk(statements: Iterable[ast.stmt]) -> Iterator[ast.AST]:
+    for statement in statements:
+        yield from ast.walk(statement)
+
+
+def _read(file: Path) -> str:
+    return decode_source(file.read_bytes())
