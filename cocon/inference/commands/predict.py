@@ -273,12 +273,14 @@ def _deliver(args: argparse.Namespace, results: Results) -> None:
     if args.summary:
         results.save_summary(args.summary, args.bin_duration)
         log.info("wrote %s", args.summary)
-    if not args.output:
+    # Hundreds of segments would bury the figures that were asked for.
+    lists_rows = not (args.output or (args.timeline and args.evaluate))
+    if lists_rows:
         say(as_text(results.rows(args.top_k or 1)))
     bins = None if args.summary else args.bin_duration  # with a file for the bins, the totals are enough here
     if args.timeline and (rows := results.summary(bins)):
         summary = [{column: row[column] for column in fixed_columns(bins)} for row in rows]
-        if args.output:
+        if not lists_rows:
             say(as_text(summary))
         elif sys.stdout.isatty():
             say(f"\n{as_text(summary)}")
