@@ -92,13 +92,13 @@ lint: .venv/dev
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy
-	$(BIN)/snakefmt --check Snakefile workflow
+	$(BIN)/snakefmt --check Snakefile workflow cocon/timelines/workflow
 	$(BIN)/snakemake --lint
 
 format: .venv/dev
 	$(BIN)/ruff check --fix .
 	$(BIN)/ruff format .
-	$(BIN)/snakefmt Snakefile workflow
+	$(BIN)/snakefmt Snakefile workflow cocon/timelines/workflow
 
 schema: .venv/run
 	$(BIN)/cocon schema --output workflow/schemas/config.schema.json --defaults config/config.default.yaml \

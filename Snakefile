@@ -32,10 +32,14 @@ include: "workflow/rules/downloads.smk"
 include: "workflow/rules/extraction.smk"
 include: "workflow/rules/encoders.smk"
 include: "workflow/rules/evaluation.smk"
-include: "workflow/rules/events.smk"
 include: "workflow/rules/tables.smk"
 include: "workflow/rules/model.smk"
 include: "workflow/rules/ablations.smk"
+
+
+for rule_file in rule_files():
+
+    include: rule_file
 
 
 # Without a target, evaluate the first data set.

@@ -14,11 +14,13 @@ import cocon as cocon  # how threads wait is set there, and torch reads it when 
 # isort: split
 import torch
 
+from cocon.registry.forms import rule_files
 from cocon.text.messages import of_command
 from tests import warm
 
 REPOSITORY = Path(__file__).parent.parent
 TESTS = REPOSITORY / "tests"
+RULE_FILES = [*(REPOSITORY / "workflow" / "rules").glob("*.smk"), *map(Path, rule_files())]
 SLOW = [line for line in (TESTS / "slow.txt").read_text().splitlines() if line and line[0] != "#"]
 
 

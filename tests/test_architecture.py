@@ -10,6 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.conftest import RULE_FILES
+
 ALLOWED_BY_EXTRACTORS = {
     "cocon.compat.names",
     "cocon.config.load",
@@ -153,7 +155,7 @@ def test_extractors_import_only_the_shard_format_and_small_helpers(repository: P
 
 def test_what_the_workflow_imports_is_light(repository: Path) -> None:
     """The Snakefile is read by every job's parent: neither torch nor OpenCV nor numba."""
-    rules = "".join(path.read_text() for path in (repository / "workflow" / "rules").glob("*.smk"))
+    rules = "".join(path.read_text() for path in RULE_FILES)
     code = "".join(re.findall(r"^from cocon.*\n", rules, re.M)) + "import sys, cocon.cli, cocon.video\n"
     assert "cocon.wiring.session" in code
     code += "print([m for m in ('torch', 'cv2', 'numba', 'sklearn') if m in sys.modules])"

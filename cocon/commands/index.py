@@ -7,10 +7,9 @@ from cocon.config.load import parse_settings
 from cocon.config.schema import AnyDataset
 from cocon.datasets.manifest import glance, write_manifest
 from cocon.datasets.registry import listing_of
-from cocon.datasets.splits import limited_to, with_labels_to_choose_by
-from cocon.errors import ConfigError, DatasetError
+from cocon.datasets.splits import limited_to
+from cocon.errors import DatasetError
 from cocon.files import output_file
-from cocon.timelines.recordings.events import write_events
 from cocon.workflow.lists import as_text, members_of, states_of, table_of, tracked
 
 log = logging.getLogger(__name__)
@@ -58,14 +57,10 @@ def run(args: argparse.Namespace) -> None:
             "run the same command again; it plans with the new list",
         )
     if args.events:
-        if listing.untrimmed is None:
-            raise ConfigError("--events is for untrimmed recordings", "set `untrimmed: true` in the settings")
-        write_events(args.output, listing.untrimmed.events)
+        listing.write_events(args.output)
         return
-    if listing.untrimmed and args.for_pretraining:
-        videos = listing.pretrained
-    elif args.for_pretraining:
-        videos = with_labels_to_choose_by(settings, videos)
+    if args.for_pretraining:
+        videos = listing.rows_for_pretraining(settings, videos)
     if args.split:
         videos = limited_to(videos, args.split)
     # The files of a whole data set are not checked: there may be hundreds of thousands on a network, and

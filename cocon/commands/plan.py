@@ -39,7 +39,7 @@ def run(args: argparse.Namespace) -> None:
     from cocon.planning.document import document_of, tables
     from cocon.planning.extraction import measure_extraction
     from cocon.planning.rates import measure_rates
-    from cocon.planning.stages import Plan
+    from cocon.planning.stages import plan_class
     from cocon.training.devices import world
     from cocon.workflow.backend_choice import choose_backends
 
@@ -64,7 +64,7 @@ def run(args: argparse.Namespace) -> None:
         recipe = config.recipe_of(args.dataset)
         rates = measure_rates(recipe, config.views, roles.classes, process.device, threads)
         measured = on_cpu or process.device.type == "cuda"
-    plan = Plan(
+    plan = plan_class(section)(
         config, args.dataset, roles, extraction, rates, args.gpus, None if measured else args.gpu_tflops
     )
     document = document_of(plan, args.cpus)

@@ -26,24 +26,22 @@ from cocon.commands.arguments import (
     motif_count,
     views_of,
 )
-from cocon.commands.run_folder import Choices, chosen_keys, describe_folder
+from cocon.commands.run_folder import chosen_keys, describe_folder
+from cocon.commands.run_guide import Choices, guide_for
 from cocon.commands.run_progress import Progress, errors_held_back, register
-from cocon.commands.run_table import has_unknown_time
 from cocon.commands.summary import say_results
 from cocon.config import PROGRAM
 from cocon.config.compat.releases import FILE, keep_release
 from cocon.config.load import first_file, load_settings
 from cocon.config.schema import Config
-from cocon.datasets.manifest import TRAIN, read_manifest
-from cocon.datasets.own.unlabelled import is_untrimmed, uses_unlabelled
+from cocon.config.schema.datasets import USUAL_MOTIFS
 from cocon.errors import CoConError, ConfigError
+from cocon.files.read_once import read_once
 from cocon.installation import require_training
 from cocon.machine.preloader import preload_jobs
 from cocon.machine.storage import keep_cache_in_reach
 from cocon.text.messages import level
 from cocon.text.terminal import say
-from cocon.timelines.recordings.readings import read_once
-from cocon.timelines.workflow.motifs import USUAL_MOTIFS
 from cocon.workflow.recipe_choice import PUBLISHED_MODELS
 
 log = logging.getLogger(__name__)
@@ -175,11 +173,10 @@ def run(args: argparse.Namespace) -> None:
     config = _with_settings_of_targets(snakemake, options, choices)
     if options.cores is None and options.jobs is None and options.executor in (None, "local"):
         options.cores = snakemake.parse_cores("all")
-    has_recordings = any(
-        is_untrimmed(config.datasets[name]) for name in _data_sets_of(config, options.targets)
-    )
-    if has_recordings and runs_jobs and options.executor in (None, "local") and not config.container:
-        preload_jobs(["index", "events"])  # after a corrected table, their imports run beside the planning
+    guides = [guide_for(config, name) for name in _data_sets_of(config, options.targets)]
+    preloaded = [command for guide in guides for command in guide.preloaded]
+    if preloaded and runs_jobs and options.executor in (None, "local") and not config.container:
+        preload_jobs(preloaded)
     with contextlib.ExitStack() as running:
         if args.new_defaults:
             running.enter_context(new_defaults(config, options.targets, keep=runs_jobs))
@@ -235,10 +232,7 @@ def _say_outcome(config: Config, targets: Sequence[str], progress: Progress) -> 
             say(f"  draw a timeline:      cocon predict VIDEO --model {model} --timeline")
         if config.views_of(name):
             say(f"  find similar moments: cocon search VIDEO --in {project}")
-        if uses_unlabelled(config.datasets[name]):
-            _say_what_to_label(folder)
-        elif is_untrimmed(config.datasets[name]) and has_unknown_time(folder):
-            say(f"  mark your own events: cocon suggest {project} --output label.html")
+        guide_for(config, name).say_what_to_label()
 
 
 def _say_how_to_predict(config: Config, name: str, model: str) -> None:
@@ -247,14 +241,6 @@ def _say_how_to_predict(config: Config, name: str, model: str) -> None:
     ]
     views = "".join(f" --view {view}=NEW_{view.upper()}" for view in needed)
     say(f"  draw timelines:       cocon predict NEW_FOLDER{views} --model {model} --timeline")
-
-
-def _say_what_to_label(project: Path) -> None:
-    videos = read_manifest(project / "manifest.csv")
-    if any(not video.label and TRAIN in video.splits.values() for video in videos):
-        say(f"  choose what to label: cocon suggest {shlex.quote(str(project))} -n 20 --output label.html")
-    if len(classes := {video.label for video in videos} - {""}) == 1:
-        log.warning("all labels are '%s': the model labels videos once there is a second class", *classes)
 
 
 def _warn_of_empty_views(config: Config, dataset: str) -> None:
@@ -379,7 +365,7 @@ def _differing_choices(config: Config, targets: Sequence[str], choices: Choices)
                 "--subjects %s is ignored: %s has settings; delete them first", choices.subjects, name
             )
         table = getattr(section, "table", None)
-        if keys := chosen_keys(section, choices):
+        if keys := chosen_keys(config, name, choices):
             overrides[name] |= keys
             if not choices.dry_run:
                 flags = (
@@ -393,10 +379,6 @@ def _differing_choices(config: Config, targets: Sequence[str], choices: Choices)
                 "change `table` there, or work in another folder; with `use_unlabelled: true` there, "
                 "any table of the folder is taken",
             )
-        if choices.unmarked and not (is_untrimmed(section) or "untrimmed" in keys):
-            raise ConfigError(f"--unmarked is for a table with times, and {name} is a data set of clips")
-        if choices.motifs and not is_untrimmed(section):
-            raise ConfigError(f"--motifs is for recordings, and {name} is a data set of clips")
         if models is not None and list(models) != list(section.published_models):
             overrides[name]["published_models"] = list(models)
             log.warning(

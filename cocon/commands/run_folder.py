@@ -4,56 +4,22 @@ import json
 import os
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
 from pathlib import Path
+from pkgutil import resolve_name
 from typing import Any
 
-from cocon.commands.run_table import review_table
+from cocon.commands.run_guide import Choices, guide_for
 from cocon.config import flat
 from cocon.config.editing import set_value
 from cocon.config.load import load_config
 from cocon.config.reading import read_file
-from cocon.config.schema import Config, Dataset, FolderDataset
-from cocon.config.schema.datasets import ONLY_FOR_RECORDINGS
-from cocon.datasets.given_views import GivenViews
+from cocon.config.schema import Config, FolderDataset
 from cocon.datasets.own.unlabelled import takes_any_table
 from cocon.datasets.registry import listing_of
 from cocon.errors import ConfigError
+from cocon.registry.forms import all_forms
 from cocon.text.terminal import say
-from cocon.timelines.recordings.rows import has_times
-from cocon.timelines.workflow.motifs import motifs_to_find
-from cocon.timelines.workflow.time_step import finer_step_keys
-from cocon.workflow.new_project import check_motifs_possible, start_project, targets_of
-from cocon.workflow.subjects import Subjects
-
-
-@dataclass(frozen=True)
-class Choices:
-    """What the command line says about a folder's settings.
-
-    Attributes:
-        recipe: the name of the recipe; None: as the settings say, or the default.
-        published_models: pretrained models to add as frozen views; None: as the settings say, or the default.
-        dry_run: whether nothing will run, so that pretrained models need not be within reach.
-        table: the user's table of the videos; None: that of the settings, or one is written.
-        subjects: what the videos show; None: as the settings have it, or a few frames tell.
-        unmarked: what the unmarked time of recordings is; None: as the settings say.
-        columns: the keys of ``columns`` that change.
-        views: tracks and sensors that are added or changed.
-        motifs: the number of motifs; None: as the settings say.
-        new_defaults: whether a project that was begun without labels takes the time step that they need.
-    """
-
-    recipe: str | None = None
-    published_models: Sequence[str] | None = None
-    dry_run: bool = False
-    table: Path | None = None
-    subjects: Subjects | None = None
-    unmarked: str | None = None
-    columns: Mapping[str, Any] = field(default_factory=dict)
-    views: GivenViews = field(default_factory=GivenViews)
-    motifs: int | None = None
-    new_defaults: bool = False
+from cocon.workflow.new_project import start_project, targets_of
 
 
 def describe_folder(
@@ -110,12 +76,12 @@ def describe_folder(
             "rename it, or work in another folder: it is never overwritten",
         )
     if choices.new_defaults and not choices.dry_run:
-        _keep_finer_step(settings, name, config, choices)
+        section = _chosen_section(name, config, choices)
+        guide_for(config, name, section).renew_settings(settings, section)
         config = load_config(files[0], settings, *files[1:], lenient=True)
     targets = _targets(name, config, choices)
-    section = config.datasets[name]
     if not choices.dry_run:
-        _keep(settings, name, chosen_keys(section, choices))
+        _keep(settings, name, chosen_keys(config, name, choices))
     return targets, [settings]
 
 
@@ -142,25 +108,20 @@ def _was_begun(name: str, folder: Path, config: Config) -> bool:
     return isinstance(videos, str) and Path(videos).resolve() == folder.resolve()
 
 
-def chosen_keys(section: Dataset, choices: Choices) -> dict[str, Any]:
+def chosen_keys(config: Config, name: str, choices: Choices) -> dict[str, Any]:
     """Return the keys of a data set that the command line changes, as far as it may.
 
-    A project of clips becomes one of recordings with the first table that has times.
+    Raises:
+        ConfigError: an option is for another form of data set.
     """
+    section = config.datasets[name]
     keys = _keys_of_table(section, choices) if isinstance(section, FolderDataset) else {}
-    if choices.views:
-        if not isinstance(section, FolderDataset) or not (section.untrimmed or "untrimmed" in keys):
-            raise ConfigError(ONLY_FOR_RECORDINGS)
-        observed = choices.views.on_top_of(section.observed)
-        if observed != section.model_dump(mode="json", exclude_none=True)["observed"]:
-            keys["observed"] = observed
-    if isinstance(section, FolderDataset) and choices.motifs not in (None, section.motifs):
-        keys["motifs"] = choices.motifs
-    return keys
+    guide = guide_for(config, name, section.model_copy(update=keys))
+    return keys | guide.keys_of_options(section, choices)
 
 
 def _keys_of_table(section: FolderDataset, choices: Choices) -> dict[str, Any]:
-    """Return the changes that follow from ``--table``, ``--column`` and ``--unmarked``."""
+    """Return the changes that follow from ``--table`` and ``--column``, which may include the form."""
     keys: dict[str, Any] = {}
     if (columns := section.columns.changed_by(choices.columns)) != section.columns:
         keys["columns"] = columns.model_dump(mode="json", exclude_defaults=True)
@@ -169,10 +130,8 @@ def _keys_of_table(section: FolderDataset, choices: Choices) -> dict[str, Any]:
     if choices.table and not (section.table and section.table.resolve() == choices.table.resolve()):
         keys["table"] = str(choices.table)
     changed = section.model_copy(update={"table": choices.table or section.table, "columns": columns})
-    if not section.untrimmed and has_times(changed):
-        keys["untrimmed"] = True
-    if choices.unmarked not in (None, section.unmarked) and (section.untrimmed or "untrimmed" in keys):
-        keys["unmarked"] = choices.unmarked
+    for form in all_forms():
+        keys |= resolve_name(form.guide).keys_to_take_over(changed)
     return keys
 
 
@@ -184,19 +143,6 @@ def _keep(settings: Path, name: str, keys: Mapping[str, Any]) -> None:
                 f"the table is now {value}" if key == "table" else f"now with `{key}: {json.dumps(value)}`"
             )
             say(f"{settings}: {change}")
-
-
-def _keep_finer_step(settings: Path, name: str, config: Config, choices: Choices) -> None:
-    """Write a finer time step into the settings, if the first labels of a project need one."""
-    section = _chosen_section(name, config, choices)
-    recordings = listing_of(section).untrimmed
-    if not (recordings and (changes := finer_step_keys(config, name, recordings))):
-        return
-    for dotted_key, value in flat(changes).items():
-        keys = ["recipes", section.recipe, *dotted_key.split(".")]
-        while not set_value(settings, keys, value):  # the file lacks this section, so its parent gets it
-            value = {keys.pop(): value}
-    say(f"{settings}: now with a finer time step")
 
 
 def _has_own_table(files: Sequence[Path], settings: Path, name: str, usual: Path) -> bool:
@@ -222,7 +168,7 @@ def _chosen_section(name: str, config: Config, choices: Choices) -> FolderDatase
     config.check(f"datasets.{name}")
     section = config.datasets[name]
     return FolderDataset.model_validate(
-        section.model_dump(exclude_unset=True) | chosen_keys(section, choices)
+        section.model_dump(exclude_unset=True) | chosen_keys(config, name, choices)
     )
 
 
@@ -230,11 +176,11 @@ def _targets(name: str, config: Config, choices: Choices) -> list[str]:
     """Review the table, and return the targets: report, model and, without labels, exported encoders."""
     section = _chosen_section(name, config, choices)
     listing = listing_of(section)
-    if choices.motifs:
-        check_motifs_possible(name, section, listing)
-    review_table(config, name, section, listing)
+    guide = guide_for(config, name, section)
+    guide.check_table(section, listing, choices)
+    guide.describe_table(section, listing)
     targets = targets_of(name, section, listing)
-    lacks_labels = f"eval_{name}" not in targets or motifs_to_find(section, listing)
+    lacks_labels = guide.lacks_labels(section, listing)
     # export_<name> would start a training that a recipe of random encoders does not ask for.
     evaluation = config.recipe_of(name).evaluation
     if lacks_labels and evaluation.chosen == evaluation.delivered and not section.in_place_of_videos:

@@ -5,13 +5,13 @@ import logging
 
 from cocon.config.load import parse_settings
 from cocon.config.schema import FolderDataset
+from cocon.datasets.registry import listing_of
 from cocon.errors import ConfigError
 from cocon.files import fingerprint, output_file
 from cocon.registry.protocols import STEP
 from cocon.shards.signals import write_signals
 from cocon.signals.measures import Measures
 from cocon.text.words import counted
-from cocon.timelines.recordings.listing import list_untrimmed
 
 log = logging.getLogger(__name__)
 
@@ -33,7 +33,7 @@ def run(args: argparse.Namespace) -> None:
     settings = parse_settings(args.settings, FolderDataset)
     if args.view not in settings.observed or not args.time_step > 0:
         raise ConfigError("--view has to be an observed view of the settings, and --time-step above 0")
-    listed = list_untrimmed(settings)
+    listed = listing_of(settings)
     observed = listed.observed[args.view]
     training = listed.pretrained_on(settings.pretrained_on(settings.first_split))
     sample = {}

@@ -7,12 +7,12 @@ such summaries in the paper's table of results.
 import argparse
 from collections.abc import Collection
 from pathlib import Path
+from pkgutil import resolve_name
 
 from pydantic import RootModel
 
 from cocon.config.load import parse_settings
 from cocon.config.schema import Config
-from cocon.datasets.own.unlabelled import is_untrimmed
 from cocon.errors import ConfigError
 from cocon.evaluation.audit import Audit, Duplicates, read_audit
 from cocon.evaluation.paper import Setting, whole_table
@@ -27,8 +27,8 @@ from cocon.evaluation.summary import (
     write_summary,
 )
 from cocon.files import output_file, write_csv, write_json
+from cocon.registry.forms import form_named
 from cocon.text.terminal import say
-from cocon.timelines.motifs.result import current_motifs, format_motifs
 
 
 class Seen(RootModel[dict[str, tuple[int, int]]]):
@@ -105,6 +105,11 @@ def run(args: argparse.Namespace) -> None:
     say(format_summary(summary))
 
 
+def format_results(results: Path) -> str:
+    """Return the tables of the summary in a data set's folder of results."""
+    return format_summary(read_summary(results / "summary.json"))
+
+
 def say_results(config: Config, targets: Collection[str]) -> bool:
     """Print the tables and the path of the report of every target ``eval_<data set>`` of a run.
 
@@ -120,15 +125,6 @@ def say_results(config: Config, targets: Collection[str]) -> bool:
         names = list(config.datasets)[:1]
     for name in names:
         folder = config.results / name
-        if motifs := current_motifs(folder):
-            tables = format_motifs(motifs)
-        elif is_untrimmed(config.datasets[name]):
-            from cocon.timelines.classifier.files import EVALUATION
-            from cocon.timelines.evaluation.result import read_evaluation
-            from cocon.timelines.evaluation.summary import format_evaluation
-
-            tables = format_evaluation(read_evaluation(folder / "events" / EVALUATION))
-        else:
-            tables = format_summary(read_summary(folder / "summary.json"))
+        tables = resolve_name(form_named(config.datasets[name].form).results)(folder)
         say(f"\n{tables}\n\nreport: {(folder / 'report.html').absolute()}")
     return bool(names)

@@ -3,22 +3,18 @@
 A new kind is a module with its ``SOURCE``, a line here, and a class in the schema.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from operator import attrgetter
 from pkgutil import resolve_name
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any
 
+from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import VALIDATION, Video, no_collection
-from cocon.datasets.own.unlabelled import is_untrimmed
 from cocon.datasets.published import Source
 from cocon.datasets.splits import with_validation_tested
 from cocon.errors import DatasetError
+from cocon.registry.forms import form_named
 from cocon.text.words import counted
-
-if TYPE_CHECKING:
-    from cocon.timelines.recordings.listing import Untrimmed
 
 #: Each kind's description, or the module that has it as ``SOURCE``.
 SOURCES: dict[str, Source | str] = {
@@ -41,45 +37,19 @@ def source(kind: str) -> Source:
     return description
 
 
-class Listing(NamedTuple):
-    """The lists of a data set. Unless its recordings are untrimmed, all three are the same.
-
-    Attributes:
-        videos: all videos, with their labels and roles.
-        stored: the videos that are extracted into shards.
-        pretrained: the videos that pretraining draws from.
-        untrimmed: the details of untrimmed recordings, or None for a data set of clips.
-    """
-
-    videos: list[Video]
-    stored: list[Video]
-    pretrained: list[Video]
-    untrimmed: Untrimmed | None = None
-
-    @property
-    def has_events(self) -> bool:
-        """Whether there are untrimmed recordings with an event to learn from."""
-        return self.untrimmed is not None and self.untrimmed.has_events
-
-
 def listing_of(settings: Any) -> Listing:
-    """Return all lists of a data set, sorted by id. The errors are those of :func:`list_videos`."""
-    if not is_untrimmed(settings):
-        videos = list_videos(settings)
-        return Listing(videos, videos, videos)
-    from cocon.timelines.recordings.listing import list_untrimmed
-
-    untrimmed = list_untrimmed(settings)
-    return Listing(
-        videos=sorted([*untrimmed.ranges, *untrimmed.chunks], key=_ID),
-        stored=sorted(untrimmed.chunks, key=_ID),
-        pretrained=sorted([*untrimmed.stretches, *untrimmed.chunks], key=_ID),
-        untrimmed=untrimmed,
-    )
+    """Return all lists of a data set, whatever its form. A faulty list raises DatasetError."""
+    listing: Listing = resolve_name(form_named(settings.form).listing)(settings)
+    return listing
 
 
 def list_videos(settings: Any) -> list[Video]:
-    """Return the videos of a data set sorted by id, after checking that the ids are unique.
+    """Return the videos of a data set, sorted by id. A faulty list raises DatasetError."""
+    return listing_of(settings).videos
+
+
+def list_clips(settings: Any) -> Listing:
+    """List a data set of clips, and check that their ids are unique.
 
     With ``evaluate_on: validation``, the validation videos are tested and the test videos are not used.
 
@@ -87,8 +57,6 @@ def list_videos(settings: Any) -> list[Video]:
         DatasetError: when lists are missing or contradict themselves, there are far more shards than videos,
             or no validation videos to evaluate on, with what to do about it.
     """
-    if is_untrimmed(settings):
-        return listing_of(settings).videos
     with no_collection():
         videos = source(settings.kind).list_videos(settings)
     if not videos:
@@ -106,4 +74,5 @@ def list_videos(settings: Any) -> list[Video]:
         )
     if settings.evaluate_on == VALIDATION:
         videos = with_validation_tested(videos)
-    return sorted(videos, key=_ID)
+    videos = sorted(videos, key=_ID)
+    return Listing(videos, videos, videos)

@@ -1,13 +1,16 @@
 """The amount of work: the videos of a data set, and how many of them each stage uses."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
+from pkgutil import resolve_name
 
 from cocon.config.schema import Dataset
+from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, Video
-from cocon.datasets.registry import Listing, listing_of, source
+from cocon.datasets.registry import listing_of, source
 from cocon.datasets.splits import evaluated_splits, pretraining_splits, role_in
 from cocon.errors import DatasetError
+from cocon.registry.forms import form_named
 
 
 @dataclass(frozen=True)
@@ -24,9 +27,6 @@ class Roles:
         classes: number of labels.
         source: where the numbers come from.
         splits: the names of the evaluated splits.
-        recorded: seconds of untrimmed recordings that are stored; 0 for a data set of clips. ``videos`` are
-            then their chunks, ``pretrained`` stretches of these, and the labelled videos marked ranges.
-        marked: the mean length of a marked range, in seconds.
     """
 
     videos: int
@@ -37,8 +37,6 @@ class Roles:
     classes: int
     source: str
     splits: tuple[str, ...] = ("1",)
-    recorded: float = 0.0
-    marked: float = 0.0
 
 
 def roles_of(name: str, settings: Dataset, listing: Listing | None = None) -> tuple[Roles, list[Video]]:
@@ -69,23 +67,15 @@ def roles_of(name: str, settings: Dataset, listing: Listing | None = None) -> tu
             splits=settings.splits,
         )
         return roles, []
-    videos, stored, pretrained, untrimmed = listing
-    splits = evaluated_splits(settings, videos)
-    pretrained_on = pretraining_splits(settings, videos)
-    roles = count(videos, splits, pretrained_on, f"the lists of {name}")
-    if untrimmed:
-        recorded = untrimmed.seconds[1]
-        spans = [video.span for video in untrimmed.ranges if video.span]
-        # A range without an end counts as a whole chunk.
-        lengths = [min(end - start, recorded / len(stored)) for start, end in spans]
-        roles = replace(
-            roles,
-            videos=len(stored),
-            pretrained=count(pretrained, splits, pretrained_on, "").pretrained,
-            recorded=recorded,
-            marked=sum(lengths) / max(1, len(lengths)),
-        )
-    return roles, stored
+    count_roles = resolve_name(form_named(settings.form).roles)
+    return count_roles(name, settings, listing), listing.stored
+
+
+def count_clips(name: str, settings: Dataset, listing: Listing) -> Roles:
+    """Count the listed videos of a data set in each role."""
+    splits = evaluated_splits(settings, listing.videos)
+    pretrained_on = pretraining_splits(settings, listing.videos)
+    return count(listing.videos, splits, pretrained_on, f"the lists of {name}")
 
 
 def count(videos: list[Video], splits: Sequence[str], pretrained_on: Sequence[str], source: str) -> Roles:

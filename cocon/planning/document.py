@@ -61,12 +61,7 @@ def _assumed(plan: Plan) -> Iterator[str]:
         f"{roles.videos:,} videos, {roles.pretrained:,} to pretrain on; per split {roles.train:,} to learn "
         f"from and {roles.test:,} to be tested on, {plan.windows} windows each: {roles.source}"
     )
-    if plan.instants:
-        yield (
-            f"the videos are chunks of recordings, {_hours(roles.recorded / 3600)} with {plan.instants:,} "
-            "time steps; clips of them are pretrained on, marked ranges learned from and tested on"
-        )
-        yield "NOT MEASURED: the job events, which learns the timelines on one core"
+    yield from plan.notes()
     if plan.trainings > 1:
         yield f"{plan.trainings} pretrainings: every split has encoders of its own (pretrain_split)"
     for name in sorted(plan.runs.keys() - {RANDOM}):
@@ -97,11 +92,13 @@ def tables(document: dict[str, Any]) -> str:
     rows = [("stage", "jobs", "longest job", "core hours", "GPU hours", "size")]
     total = {**document, "stage": "all", "longest_job": None}
     for stage in (*document["stages"], total):
-        longest = "" if stage["longest_job"] is None else _hours(stage["longest_job"])
+        longest = "" if stage["longest_job"] is None else format_hours(stage["longest_job"])
         work = [f"{stage[key]:,.1f}" if stage[key] else "" for key in ("core_hours", "gpu_hours")]
         size = f"{stage['bytes'] / 1e9:,.2f} GB" if stage["bytes"] else ""
         rows.append((stage["stage"], f"{stage['jobs']:,}", longest, *work, size))
-    chain = [f"{part['step']} {_hours(part['hours'])}" for part in document["critical_path"] if part["hours"]]
+    chain = [
+        f"{part['step']} {format_hours(part['hours'])}" for part in document["critical_path"] if part["hours"]
+    ]
     memory = []
     if need := document["gpu_memory"]:
         memory.append(
@@ -111,8 +108,8 @@ def tables(document: dict[str, Any]) -> str:
     return "\n".join(
         [
             aligned(rows),
-            f"on {document['cores']} cores and {document['gpus']} GPUs: {_hours(document['hours'])}",
-            f"on any number of machines: {_hours(document['critical_hours'])}, by {', '.join(chain)}",
+            f"on {document['cores']} cores and {document['gpus']} GPUs: {format_hours(document['hours'])}",
+            f"on any number of machines: {format_hours(document['critical_hours'])}, by {', '.join(chain)}",
             *memory,
             "assumed:",
             *(f"  {line}" for line in document["assumed"]),
@@ -120,7 +117,8 @@ def tables(document: dict[str, Any]) -> str:
     )
 
 
-def _hours(time: float) -> str:
+def format_hours(time: float) -> str:
+    """Format hours as minutes, hours or days, whichever reads best."""
     if time >= 48:
         return f"{time / 24:,.1f} days"
     return f"{time:.1f} h" if time >= 1 else f"{60 * time:.1f} min"

@@ -8,8 +8,9 @@ from functools import cached_property
 from pathlib import Path
 
 from cocon.config.schema import Config, Recipe
+from cocon.datasets.listing import Listing
 from cocon.datasets.public.get import room_needed
-from cocon.datasets.registry import Listing, source
+from cocon.datasets.registry import source
 from cocon.errors import ConfigError, OutputError
 from cocon.evaluation.paper import TESTED_ON
 from cocon.files.hub import is_cached

@@ -8,26 +8,26 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
+from pkgutil import resolve_name
 
-from cocon.config.keys_read import mirror_settings, running_settings
+from cocon.config.keys_read import running_settings
 from cocon.config.schema import Config, Finetune, Linear, Recipe, Stage
+from cocon.config.schema.datasets import Dataset
 from cocon.data.windows import eval_windows
 from cocon.errors import ConfigError
 from cocon.features.clips.table import ARRAYS
 from cocon.planning.amount import Roles
 from cocon.planning.costs import ExtractionCosts, Rate, Rates
+from cocon.registry.forms import form_named
 from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.registry.protocols import FEATURES, PROTOCOLS
 from cocon.registry.views import ENSEMBLES
-from cocon.timelines.features.components import COMPONENTS
-from cocon.timelines.workflow.events import views_of_steps
 from cocon.training.memory import Need, need_of
 from cocon.workflow.evaluated import Cell, cells_of, with_starts
 from cocon.workflow.extraction import passes
 from cocon.workflow.project import Paths
 
 _FLOAT_BYTES = 4
-_HALF_BYTES = 2
 #: A checkpoint is this many times as large as the weights, because Adam keeps two moments of each.
 _CHECKPOINT_FACTOR = 3
 
@@ -121,15 +121,12 @@ class Plan:
     @property
     def windows(self) -> int:
         """The number of evaluation windows in a labelled video of mean length."""
-        roles = self.roles
-        frames = self.extraction.frames
-        mean = round(frames * roles.marked / roles.recorded) if roles.recorded else frames // roles.videos
+        mean = self.extraction.frames // self.roles.videos
         return len(eval_windows(max(1, mean), self.recipe.clip))
 
-    @property
-    def instants(self) -> int:
-        """The number of time steps of all untrimmed recordings, at most one per stored frame."""
-        return min(self.extraction.frames, round(self.roles.recorded / self.recipe.evaluation.time_step))
+    def notes(self) -> list[str]:
+        """Return what a reader must know about the plans of this form of data set."""
+        return []
 
     @property
     def encoders_from(self) -> str:
@@ -179,8 +176,8 @@ class Plan:
             self._extraction() if own_shards else (),
             [self._pretraining(STAGE1, [view]) for view in views if STAGE1 in self.runs],
             [self._pretraining(name, views) for name in sorted(self.runs) if name not in (RANDOM, STAGE1)],
-            [*self._features(), *self._instants()],
-            [*self._protocols(), *([PlannedJobs("events", "events", 1, 0.0, 1, 0)] if self.instants else [])],
+            self._features(),
+            self._protocols(),
         ]
         return [jobs for stage in stages if (jobs := list(stage))]
 
@@ -252,19 +249,6 @@ class Plan:
             if runs := len({(c.run, c.pretraining) for c in self.cells if c.view == view}):
                 yield PlannedJobs(f"features {view}", "features", runs, 0.0, 1, 0)
 
-    def _instants(self) -> Iterator[PlannedJobs]:
-        """Plan the features of time steps. Each costs one block of a clip, or two with its mirror image."""
-        for name, view in views_of_steps(self.config, self.dataset).items():
-            seconds = 0.0
-            gpus = 0
-            if view in self.rates.evaluated:
-                mirrored = mirror_settings(self.recipe, [view]).get("mirror", True)
-                blocks = self.instants * (1 + mirrored) / self.recipe.clip.blocks
-                seconds = blocks * self._seconds(self.rates.evaluated[view])
-                gpus = self._gpu
-            stored = self.instants * COMPONENTS * _HALF_BYTES
-            yield PlannedJobs(f"instants {name}", "instants", 1, seconds, 1, gpus, stored)
-
     def _protocols(self) -> Iterator[PlannedJobs]:
         counts = Counter((cell.protocol, cell.view) for cell in self.cells if cell.view not in ENSEMBLES)
         for (protocol, view), count in counts.items():
@@ -314,6 +298,12 @@ class Plan:
     def _seconds(self, rate: Rate) -> float:
         """Return the seconds per clip: as measured, or from its operations for a GPU that is not here."""
         return rate.flops / (self.gpu_tflops * 1e12) if self._gpu and self.gpu_tflops else rate.seconds
+
+
+def plan_class(settings: Dataset) -> type[Plan]:
+    """Return the class that plans a data set of this form."""
+    planner: type[Plan] = resolve_name(form_named(settings.form).plan)
+    return planner
 
 
 def _steps(videos: int, section: Stage | Finetune, processes: int = 1) -> int:

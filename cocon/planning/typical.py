@@ -5,11 +5,12 @@ backends without an entry here may be off by a factor of two or more.
 """
 
 from cocon.config.schema import Config, Recipe
+from cocon.datasets.listing import Listing
 from cocon.datasets.published import Extent
-from cocon.datasets.registry import Listing, source
+from cocon.datasets.registry import source
 from cocon.planning.amount import roles_of
 from cocon.planning.costs import ExtractionCosts, Rate, Rates, ViewCost
-from cocon.planning.stages import Plan
+from cocon.planning.stages import Plan, plan_class
 from cocon.registry.backends import backend_named
 from cocon.registry.encoders import KEYPOINT_MLP
 from cocon.registry.views import VIEWS
@@ -61,7 +62,9 @@ def typical_plan(config: Config, dataset: str, gpus: int, listing: Listing | Non
     for view in config.published_views_of(dataset):
         costs[view] = ViewCost(_SECONDS.get(view, _SECONDS["xclip"]), _VECTOR_BYTES, on_gpu=False)
     extraction = ExtractionCosts(costs, round(frames), ())
-    return Plan(config, dataset, roles, extraction, _rates(config, recipe, views), gpus, GPU_TFLOPS)
+    return plan_class(settings)(
+        config, dataset, roles, extraction, _rates(config, recipe, views), gpus, GPU_TFLOPS
+    )
 
 
 def typical_view_cost(recipe: Recipe, view: str, extent: Extent, device: str) -> ViewCost:

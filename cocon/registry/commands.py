@@ -3,6 +3,7 @@
 from typing import NamedTuple
 
 from cocon.registry.plugins import load_built_in
+from cocon.registry.report_sections import REPORT_SECTIONS
 
 #: The headings under which ``cocon --help`` lists commands.
 DAILY_USE = "daily use"
@@ -98,7 +99,7 @@ COMMANDS = {
         "cocon.commands.report",
         WORKFLOW_STEPS,
         "write a self-contained HTML report of the results",
-        slow_imports=("numba", "cv2", "sklearn.manifold"),
+        slow_imports=("numba", "cv2", "sklearn.manifold", *REPORT_SECTIONS),
     ),
     "export": Command(
         "cocon.commands.export",

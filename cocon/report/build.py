@@ -2,6 +2,8 @@
 
 import base64
 import hashlib
+import importlib
+from functools import cache
 from pathlib import Path
 from types import ModuleType
 
@@ -9,51 +11,14 @@ import jinja2
 from markupsafe import Markup
 
 from cocon.files import atomic_path
+from cocon.registry.report_sections import TEST_VIDEOS, ReportSection, all_sections
 from cocon.report.inputs import Inputs, Missing
 from cocon.report.sections import (
     accuracy,
-    alignment,
-    confusion,
-    curves,
-    duplicates,
-    feature_space,
-    labels,
-    nearest_classes,
-    nearest_videos,
-    observed,
-    resources,
-    setup,
-    sheets,
-    status,
-    truth,
 )
 from cocon.report.style import asset, style_sheet
 from cocon.text.terminal import duration
 from cocon.text.words import counted, listed
-from cocon.timelines.report import motifs, timelines
-
-#: in their order on the page: module, anchor, title, and title in the list of sections
-_SECTIONS = (
-    (timelines, "timelines", "Timelines", "Timelines"),
-    (motifs, "motifs", "Motifs", "Motifs"),
-    (accuracy, "headline", "Result", "Result"),
-    (duplicates, "duplicates", "Duplicates between training and test videos", "Duplicates"),
-    (labels, "labels", "Labels: what to do next", "Labels"),
-    (confusion, "confusion", "Confusion matrix and accuracy per class", "Confusion"),
-    (observed, "observed", "Tracks and sensors", "Tracks and sensors"),
-    (sheets, "sheets", "Extracted views", "Views"),
-    (nearest_videos, "neighbours", "Nearest neighbours", "Neighbours"),
-    (feature_space, "space", "Feature space", "Feature space"),
-    (nearest_classes, "relations", "Class similarity", "Classes"),
-    (alignment, "alignment", "Temporal alignment", "Alignment"),
-    (curves, "curves", "Training curves", "Training"),
-    (truth, "truth", "Views compared with the ground truth", "Ground truth"),
-    (status, "status", "Decoding and missed detections", "Videos"),
-    (setup, "setup", "Setup", "Setup"),
-    (resources, "resources", "Time and storage", "Time"),
-)
-_NEED_TEST_VIDEOS = (duplicates, confusion, nearest_videos, feature_space, nearest_classes, alignment)
-_NEED_VIDEOS = (*_NEED_TEST_VIDEOS, sheets, status)
 
 
 def file_size(size: float) -> str:
@@ -101,19 +66,34 @@ _TEMPLATES.filters.update(
 )
 
 
+@cache
+def _templates_of(package: str) -> jinja2.Environment:
+    """Return the templates in a package's ``assets``, which may use the macros of the report."""
+    loaders = [jinja2.PackageLoader(name, "assets") for name in (package, "cocon.report")]
+    return _TEMPLATES.overlay(loader=jinja2.ChoiceLoader(loaders))
+
+
+def _entry_of(module: ModuleType, inputs: Inputs) -> ReportSection | None:
+    """Return a section's anchor and titles in this report, or None if it does not apply."""
+    if module is accuracy and inputs.lead:
+        return inputs.lead.accuracy
+    entry = all_sections()[module.__name__]
+    if entry.needs and not inputs.has_videos:
+        return None
+    has_test_videos = inputs.settings.recipe.evaluation.of_clips and not inputs.summary.no_accuracy
+    if entry.needs == TEST_VIDEOS and not has_test_videos:
+        return None
+    return entry
+
+
 def render_section(module: ModuleType, inputs: Inputs) -> Markup:
     """Return a section's HTML and its sentences on what is missing; "" if it does not apply."""
     missing = Missing()
     shown = Markup()
-    if module in _NEED_TEST_VIDEOS and (
-        inputs.summary.no_accuracy or not inputs.settings.recipe.evaluation.of_clips
-    ):
+    if not _entry_of(module, inputs):
         return shown
-    if module is accuracy and inputs.motifs:
-        return shown
-    if module in _NEED_VIDEOS and not inputs.has_videos:
-        return shown
-    template = _TEMPLATES.get_template(f"{module.__name__.rpartition('.')[2]}.html.jinja")
+    package, _, name = module.__name__.rpartition(".")
+    template = _templates_of(package.removesuffix(".sections")).get_template(f"{name}.html.jinja")
     with missing.on_failure("This section cannot be shown"):
         if values := module.section(inputs, missing):
             shown = Markup(template.render(values, inputs=inputs))
@@ -128,14 +108,10 @@ def render(inputs: Inputs) -> str:
     """
     script = asset("report.js")
     sections = []
-    for module, *names in _SECTIONS:
-        if module is accuracy and inputs.events:  # the timelines are the result, and not this section
-            if inputs.settings.recipe.evaluation.of_clips:
-                names = ["clips", "The marked ranges as clips", "Clips"]
-            else:
-                names = ["probes", "What each view and the pretraining add", "Probes"]
-        if body := render_section(module, inputs):
-            sections.append((*names, body))
+    for module in map(importlib.import_module, all_sections()):
+        entry = _entry_of(module, inputs)
+        if entry and (body := render_section(module, inputs)):
+            sections.append((entry.anchor, entry.title, entry.short_title, body))
     return _TEMPLATES.get_template("report.html.jinja").render(
         inputs=inputs,
         sections=sections,

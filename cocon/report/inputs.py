@@ -5,7 +5,8 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import cache, cached_property
 from pathlib import Path
-from typing import Any
+from pkgutil import resolve_name
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -19,6 +20,7 @@ from cocon.evaluation.summary import Summary, read_summary
 from cocon.features.clips.table import Features, read_features
 from cocon.files.checked import in_short
 from cocon.registry.pretrainings import main_of
+from cocon.registry.report_sections import ReportSection, all_sections
 from cocon.registry.views import ENSEMBLE, ENSEMBLES, VIEWS, view_named
 from cocon.report.pictures import filmstrip
 from cocon.report.settings import ReportSettings
@@ -27,9 +29,6 @@ from cocon.shards import ShardSet
 from cocon.shards.ranges import range_of
 from cocon.shards.signals import SignalShard
 from cocon.signals.sketch import Sketch
-from cocon.timelines.classifier.files import EVALUATION
-from cocon.timelines.evaluation.result import Evaluation, read_evaluation
-from cocon.timelines.motifs.result import Motifs, current_motifs
 
 log = logging.getLogger(__name__)
 
@@ -51,6 +50,22 @@ class Missing(list[str]):
             log.debug("%s", sentence, exc_info=True)
             reason = error.message if isinstance(error, CoConError) else in_short(error)
             self.append(f"{sentence} ({reason}).")
+
+
+class Lead(NamedTuple):
+    """A main result other than the accuracy of clips, and what it changes on the rest of the page.
+
+    Attributes:
+        result: what its own section shows.
+        subject: completes "CoCon report on".
+        counts: the numbers that describe the data, by name, in the place of videos and classes.
+        accuracy: the titles that the section on accuracy gets instead of its own; None leaves it out.
+    """
+
+    result: object
+    subject: str
+    counts: dict[str, int]
+    accuracy: ReportSection | None
 
 
 class Inputs:
@@ -173,18 +188,14 @@ class Inputs:
         return filmstrip(self.shards, video_id) or next(filter(None, drawn), [])
 
     @cached_property
-    def events(self) -> Evaluation | None:
-        """The evaluation of timelines; None for results without one, or with one that is damaged."""
-        with self.missing["summary"].on_failure("The timelines cannot be shown"):
-            if (path := self.results / "events" / EVALUATION).exists() and not self.motifs:
-                return read_evaluation(path)
-        return None
-
-    @cached_property
-    def motifs(self) -> Motifs | None:
-        """The motifs of recordings without labels; None for other results, or if their file is damaged."""
-        with self.missing["summary"].on_failure("The motifs cannot be shown"):
-            return current_motifs(self.results)
+    def lead(self) -> Lead | None:
+        """The main result, from the first section that has one; None if it is the accuracy of clips."""
+        for module, section in all_sections().items():
+            if section.leads:
+                with self.missing["summary"].on_failure(f"The {section.title.lower()} cannot be shown"):
+                    lead: Lead | None = resolve_name(f"{module}:lead")(self)
+                    if lead:
+                        return lead
         return None
 
     def audit(self) -> Audit | None:
@@ -195,6 +206,10 @@ class Inputs:
         """
         path = self.results / "audit.json"
         return read_audit(path) if path.exists() else None
+
+    def count_files(self) -> int:
+        """Return the number of files that the manifest lists, whole or in several ranges."""
+        return len({range_of(video_id)[0] for video_id in self.videos})
 
     def label(self, video_id: str) -> str:
         """Return the label of a video, or "" if it is not in the manifest."""

@@ -3,7 +3,27 @@
 Every process imports this module, so it only names the code.
 """
 
+from pathlib import Path
+
 from cocon.registry.commands import COMMANDS, Command
+from cocon.registry.forms import FORMS, RECORDINGS, Form
+from cocon.registry.report_sections import REPORT_SECTIONS, ReportSection
+
+FORMS[RECORDINGS] = Form(
+    listing="cocon.timelines.recordings.listing:list_untrimmed",
+    jobs="cocon.timelines.workflow.form_jobs:JOBS_OF_RECORDINGS",
+    chooser="cocon.timelines.workflow.chooser:RecordingsChooser",
+    guide="cocon.timelines.commands.run_guide:RecordingsGuide",
+    roles="cocon.timelines.workflow.plan:count_recordings",
+    plan="cocon.timelines.workflow.plan:RecordingsPlan",
+    results="cocon.timelines.report.terminal:format_results",
+    rules=(Path(__file__).with_name("workflow") / "rules.smk",),
+)
+
+REPORT_SECTIONS["cocon.timelines.report.motifs"] = ReportSection("motifs", "Motifs", "Motifs", leads=True)
+REPORT_SECTIONS["cocon.timelines.report.timelines"] = ReportSection(
+    "timelines", "Timelines", "Timelines", leads=True
+)
 
 COMMANDS["instants"] = Command("cocon.timelines.commands.instants")
 COMMANDS["motifs"] = Command("cocon.timelines.commands.motifs")

@@ -4,9 +4,8 @@ import os
 from functools import cache
 
 from cocon.datasets.public.get import is_lacking
-from cocon.timelines.workflow import events
 from cocon.wiring.session import Session
-from cocon.workflow import backend_check, extraction, model, one_pass
+from cocon.workflow import backend_check, extraction, one_pass
 
 
 def lost_videos(session: Session, dataset: str) -> list[str]:
@@ -14,21 +13,6 @@ def lost_videos(session: Session, dataset: str) -> list[str]:
     if not session.workflow.is_main_process or not os.path.exists(session.project.paths.received(dataset)):
         return []
     return session.reruns.marker() if is_lacking(session.config.datasets[dataset]) else []
-
-
-def model_first(session: Session, dataset: str, pretraining: str) -> list[str]:
-    """Return the inputs that let the model go before the probes of other encoders, after a changed table.
-
-    At other times there are none, since they would repeat the probes that happened to finish first.
-    """
-    project = session.project
-    if pretraining == session.config.recipe_of(dataset).evaluation.delivered:
-        return []
-    if f"model_{dataset}" not in session.workflow.dag_settings.targets:
-        return []
-    if not session.reruns.marker_if_changed(events.index_events(project, dataset)):
-        return []
-    return events.evaluated(project, dataset) + model.own_probes(project, dataset)
 
 
 @cache

@@ -19,14 +19,13 @@ from cocon.machine.slurm import cancel_orphans, keep_configuration
 from cocon.machine.storage import keep_bucket, why_no_room
 from cocon.text import messages
 from cocon.text.terminal import printable
-from cocon.timelines.compat.signals import warn_of_misreading
 from cocon.wiring import checked
 from cocon.wiring.downloads import Downloads
 from cocon.wiring.machine import Machine
 from cocon.wiring.patches import cluster, internal, options, planning, rule_names, scheduler
 from cocon.wiring.reruns import Reruns
 from cocon.wiring.settings import read_settings
-from cocon.workflow import extraction
+from cocon.workflow import extraction, form_jobs
 from cocon.workflow.backend_choice import choose_backends
 from cocon.workflow.locks import RunLocks
 from cocon.workflow.plain_errors import PlainErrors
@@ -121,7 +120,7 @@ class Session:
         self.downloads.after_planning()
         self.reruns.after_planning()
         for dataset in sorted(self.reruns.datasets):
-            warn_of_misreading(self.project, dataset)
+            form_jobs.warn_of_results(self.project, dataset)
         self.machine.prepare_conda()
         if not self._is_real_run:
             return

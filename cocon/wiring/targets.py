@@ -4,7 +4,14 @@ from typing import Any
 
 from cocon.wiring.bindings import Bindings
 from cocon.wiring.session import Session
-from cocon.workflow import ablations, encoders, extraction, given_encoders, model, tables, wildcards
+from cocon.workflow import (
+    ablations,
+    encoders,
+    extraction,
+    form_jobs,
+    given_encoders,
+    wildcards,
+)
 
 
 def inputs_by_target(session: Session, bindings: Bindings) -> dict[str, Any]:
@@ -19,9 +26,9 @@ def inputs_by_target(session: Session, bindings: Bindings) -> dict[str, Any]:
         if name in config.variants:  # only the target of its ablation makes it
             continue
         files_by_verb = {
-            "eval": bind(tables.target, dataset=name),
+            "eval": bind(form_jobs.eval_target, dataset=name),
             "pretrain": bind(encoders.target, dataset=name),
-            "model": bind(model.target, dataset=name),
+            "model": bind(form_jobs.model_target, dataset=name),
             "extract": bindings.stored(extraction.target(project, name)),
             "export": f"{project.paths.dataset(name)}/export/{config.recipe_of(name).evaluation.chosen}",
         }

@@ -16,7 +16,6 @@ from cocon.config import merged
 from cocon.config.keys_read import Document
 from cocon.config.schema import Config, Recipe
 from cocon.config.schema.extraction import DECODING
-from cocon.datasets.own.unlabelled import is_untrimmed
 from cocon.datasets.splits import ANY
 from cocon.errors import AssetError, CoConError, ConfigError
 from cocon.files import assets, weights
@@ -98,7 +97,7 @@ def index_for_pretraining(project: Project, dataset: str, suffix: str = "") -> J
     """
     split = split_of_suffix(suffix)
     path = project.paths.training_videos(dataset, suffix)
-    differs = bool(split) or is_untrimmed(project.config.datasets[dataset])
+    differs = bool(split) or project.lists.listing(dataset).has_own_pretraining_list
     job = _table(project, path, dataset, split, labels=False, for_pretraining=differs)
     if project.config.recipe_of(dataset).pretraining.reads_labels:
         job.depends["labels"] = project.lists.training_labels(dataset, split)

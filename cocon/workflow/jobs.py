@@ -15,10 +15,10 @@ import shlex
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cache
 from pathlib import Path
-from typing import Any
+from typing import Any, Self
 
 from pydantic import BaseModel
 
@@ -83,6 +83,15 @@ class Job:
     def dataset(self) -> str:
         """The data set that the results belong to, or "" if they combine several."""
         return self.results[0].rpartition("/")[0].partition("/")[0]
+
+    def extended(self, inputs: Inputs, depends: Document | None = None, /, **options: Any) -> Self:
+        """Return the job with further inputs, settings that its results depend on, and options."""
+        return replace(
+            self,
+            inputs={**self.inputs, **inputs},
+            depends={**self.depends, **(depends or {})},
+            options=[*self.options, *cli_options(**options)],
+        )
 
 
 def cli_options(**options: Any) -> list[str]:

@@ -19,11 +19,11 @@ from cocon.config.schema import Config, Dataset, Pretraining
 from cocon.config.schema.extraction import DECODING, Extraction
 from cocon.data.training_videos import check_batches
 from cocon.datasets.findings import check_videos
+from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
-from cocon.datasets.registry import Listing, listing_of
+from cocon.datasets.registry import listing_of
 from cocon.datasets.splits import (
     ANY,
-    check_labels,
     evaluated_splits,
     limited_to,
     pretraining_splits,
@@ -105,7 +105,7 @@ class VideoLists:
         videos = self.listing(dataset).pretrained
         if dataset in self._with_current_roles:
             return videos
-        if self.splits_independent(dataset) or self.listing(dataset).untrimmed:
+        if self.splits_independent(dataset):
             return videos
         return as_pretrained(
             self.config, dataset, videos, lambda kept: table_of(kept, self.files(dataset), labels=False)
@@ -122,8 +122,10 @@ class VideoLists:
         """Return the size and time of each video's file, or None if these are not tracked."""
         if dataset in self.config.variants:
             return self.files(self.config.original_of(dataset))
-        videos, _, pretrained, untrimmed = self.listing(dataset)
-        listed = [*videos, *pretrained] if untrimmed else videos
+        listing = self.listing(dataset)
+        listed = (
+            [*listing.videos, *listing.pretrained] if listing.has_own_pretraining_list else listing.videos
+        )
         return states_of(listed) if tracked(self.config.datasets[dataset]) else None
 
     def restore_times(self, dataset: str) -> None:
@@ -206,7 +208,7 @@ class VideoLists:
 
     def _table(self, dataset: str, labels: bool, split: str) -> Identity:
         # The features of marked ranges change with their times, and the pretraining does not.
-        marked = split == ANY and self.listing(dataset).untrimmed
+        marked = split == ANY and self.listing(dataset).has_own_pretraining_list
         videos = self.videos(dataset) if labels or marked else self.pretrained(dataset)
         return table_of(videos, self.files(dataset), labels=labels, split=split)
 
@@ -214,14 +216,9 @@ class VideoLists:
         """Return the identity of the videos to pretrain on, for a split, ``common`` or ``all``."""
         return training_of(self.pretrained(dataset), self.files(dataset), split)
 
-    def events(self, dataset: str) -> str:
-        """Return a fingerprint of the events of untrimmed recordings."""
-        untrimmed = self.listing(dataset).untrimmed
-        return _digest(map(repr, untrimmed.events if untrimmed else ()))
-
     def training_labels(self, dataset: str, split: str) -> str:
         """Return a fingerprint of the labels that choose the best epoch; no split tests their videos."""
-        return _digest(
+        return digest_of(
             f"{video.id}\t{video.label}"
             for video in self._for_pretraining(dataset, split)
             if video.label and TRAIN in video.splits.values() and TEST not in video.splits.values()
@@ -262,13 +259,9 @@ class VideoLists:
         Raises:
             CoConError: a split has no labelled videos to train or to test with, or a class lacks one of them.
         """
-        videos = self.videos(dataset)
+        listing = self.listing(dataset)
         with _named(dataset):
-            if self.listing(dataset).untrimmed and not self.listing(dataset).has_events:
-                raise CoConError(
-                    "its table has no event to learn from", "add rows with video, start, end and label"
-                )
-            check_labels(self.config.datasets[dataset], videos)
+            listing.check_labels(self.config.datasets[dataset])
 
     def _check_batches(self, dataset: str) -> Pretraining:
         """Check that the videos of a data set fill the batches of its trainings, with the labels they need.
@@ -423,10 +416,10 @@ def _by_id(videos: Iterable[Video]) -> tuple[list[str], list[Video]]:
 
 def _identity(ids: list[str], rows: list[str], files: Mapping[str, FileState] | None) -> Identity:
     """Return the number of videos, and fingerprints of their sorted rows and of their files."""
-    identity: Identity = {"number": len(ids), "rows": _digest(rows)}
+    identity: Identity = {"number": len(ids), "rows": digest_of(rows)}
     if files is not None:
         states = ((name, files[name]) for name in ids)
-        identity["files"] = _digest(f"{n}\t{state.size}\t{state.modified // 10**9}" for n, state in states)
+        identity["files"] = digest_of(f"{n}\t{state.size}\t{state.modified // 10**9}" for n, state in states)
     return identity
 
 
@@ -435,7 +428,7 @@ def as_text(identity: Identity) -> str:
     return "-".join(str(part) for part in identity.values())
 
 
-def _digest(lines: Iterable[str]) -> str:
+def digest_of(lines: Iterable[str]) -> str:
     """Return 16 hexadecimal digits that identify some lines."""
     text = "\n".join([*lines, ""])
     return hashlib.sha256(text.encode("utf-8", "surrogateescape")).hexdigest()[:16]

@@ -7,7 +7,6 @@ from pathlib import Path
 
 from cocon.config.schema.datasets import check_name_of_view
 from cocon.datasets.given_views import GivenViews
-from cocon.datasets.manifest import TEST
 from cocon.errors import DatasetError
 from cocon.files import fingerprint
 from cocon.files.videos import videos_below
@@ -15,7 +14,6 @@ from cocon.shards.signals import SHARD
 from cocon.signals.clock import SignalFile
 from cocon.signals.matching import is_overlay
 from cocon.signals.recordings import files_in
-from cocon.timelines.recordings.listing import Untrimmed
 from cocon.versions import STAGES
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
@@ -74,7 +72,7 @@ def identity(project: Project, dataset: str, view: str, split: str = "") -> str:
         view: the name of the tracks or the sensor.
         split: if given, only the recordings that this split pretrains on count.
     """
-    listed = _listed(project, dataset)
+    listed = project.lists.listing(dataset)
     files, layout = listed.observed[view]
     names = files.keys() & listed.pretrained_on(split) if split else files
     contents = {name: _file_identity(files[name]) for name in names}
@@ -82,27 +80,9 @@ def identity(project: Project, dataset: str, view: str, split: str = "") -> str:
 
 
 def _file_identity(file: SignalFile) -> list[object]:
-    content: list[object] = [file.outline.checksum, *file.extent]
-    # The records of release 0.9.0 have no more than this. The difference lets --new-defaults measure anew.
-    return content if file.options.legacy else [*content, file.until]
-
-
-def seen_training_views(project: Project, dataset: str) -> list[str]:
-    """Return the training views of which the encoders have seen groups that the metrics hold out."""
-    names = [name for name, view in project.config.observed_of(dataset).items() if view.training_only]
-    if not names:
-        return []
-    listed = _listed(project, dataset)
-    section = project.config.datasets[dataset]
-    # Without a test split, each group is held out in turn.
-    held_out = [row for row in listed.events if row.split == TEST] or listed.events
-    groups = {row.group for row in held_out}
-    seen = listed.pretrained_on(section.pretrained_on(section.first_split))
-    seen &= {row.recording for row in listed.events if row.group in groups}
-    return [name for name in names if seen & listed.observed[name].files.keys()]
-
-
-def _listed(project: Project, dataset: str) -> Untrimmed:
-    listed = project.lists.listing(dataset).untrimmed
-    assert listed, dataset
-    return listed
+    """Return what decides the samples of a file: its content, and its place on the recording's clock."""
+    start, end = file.extent
+    if file.options.legacy:
+        # A project of release 0.9.0 has recorded these three, and a fourth would repeat its trainings.
+        return [file.outline.checksum, start, end]
+    return [file.outline.checksum, start, end, file.until]

@@ -15,7 +15,6 @@ from cocon.files import sha256_of
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
 from cocon.registry.views import shards_of, view_named
 from cocon.shards.signals import SHARD
-from cocon.timelines.classifier.files import EVALUATION
 from cocon.workflow.jobs import GIVEN_ENCODERS, Inputs, Job, Records, cli_options
 from cocon.workflow.lists import VideoLists
 
@@ -34,6 +33,10 @@ class Paths:
     def dataset(self, dataset: str = "{dataset}") -> str:
         """Return the folder of a data set's results."""
         return f"{self.config.results}/{dataset}"
+
+    def owner(self, dataset: str, make_job: Callable[..., Job], *wildcards: str) -> str:
+        """Return the data set in whose folder the result of a job lies; only sweeps share results."""
+        return dataset
 
     def run(self, dataset: str = "{dataset}", run: str = "{run}") -> str:
         """Return the folder of one set of encoders and their evaluations, with a final slash."""
@@ -183,21 +186,6 @@ class Paths:
     def all_features(self, dataset: str, run: str, pretraining: str) -> list[str]:
         """Return the feature files of all trained views."""
         return [self.features(dataset, run, pretraining, view) for view in self.config.views_of(dataset)]
-
-    def instants(self, dataset: str = "{dataset}", view: str = "{view}", encoders: str = "") -> str:
-        """Return the file with the features of all time steps in one view.
-
-        ``encoders`` is ``<run><pretraining>/``, or "" for the encoders of the model.
-        """
-        return f"{self.dataset(dataset)}/instants/{encoders}{view}.npz"
-
-    def event_table(self, dataset: str = "{dataset}") -> str:
-        """Return the table of the events and the background of untrimmed recordings."""
-        return f"{self.dataset(dataset)}/events.csv"
-
-    def events(self, dataset: str = "{dataset}") -> str:
-        """Return the file with the accuracy of timelines; their classifiers lie beside it."""
-        return f"{self.dataset(dataset)}/events/{EVALUATION}"
 
     def evaluation(self, dataset: str, run: str, pretraining: str) -> str:
         """Return the folder with the metrics and scores of one pretraining."""

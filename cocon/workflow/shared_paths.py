@@ -11,8 +11,7 @@ from cocon.config.sweeps import subsets, variant_name
 from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.registry.protocols import FRAMES, PROTOCOLS
 from cocon.registry.views import ENSEMBLES
-from cocon.timelines.workflow import events
-from cocon.workflow import ablations, encoders, evaluation, extraction, observed
+from cocon.workflow import ablations, encoders, evaluation, extraction, form_jobs, observed
 from cocon.workflow.jobs import Job
 from cocon.workflow.project import Paths, Project
 
@@ -32,13 +31,9 @@ class SharedPaths(Paths):
         """Return the table of videos, which depends on no recipe."""
         return super().manifest(self.config.original_of(dataset), suffix)
 
-    def event_table(self, dataset: str = "{dataset}") -> str:
-        """Return the table of events, which depends on no recipe."""
-        return super().event_table(self.config.original_of(dataset))
-
     def training_videos(self, dataset: str = "{dataset}", suffix: str = "") -> str:
         """Return the owner's table of the videos to pretrain on."""
-        return super().training_videos(self._owner(dataset, extraction.index_for_pretraining, suffix), suffix)
+        return super().training_videos(self.owner(dataset, extraction.index_for_pretraining, suffix), suffix)
 
     def among_results(self, dataset: str, view: str, shard: str) -> str:
         """Return where the owner's shard would lie without ``shard_storage``."""
@@ -58,44 +53,40 @@ class SharedPaths(Paths):
 
     def features(self, dataset: str, run: str, pretraining: str, view: str = "{view}") -> str:
         """Return the owner's features of clips."""
-        owner = self._owner(dataset, evaluation.features, run, pretraining, view)
+        owner = self.owner(dataset, evaluation.features, run, pretraining, view)
         return super().features(owner, run, pretraining, view)
-
-    def instants(self, dataset: str = "{dataset}", view: str = "{view}", encoders: str = "") -> str:
-        """Return the owner's features of time steps."""
-        return super().instants(self._owner(dataset, events.instants, view, encoders), view, encoders)
 
     def metrics(self, dataset: str, run: str, pretraining: str, view: str, protocol: str, split: str) -> str:
         """Return the owner's metrics."""
         cell = (run, pretraining, view, protocol, split)
-        return super().metrics(self._owner(dataset, _metrics_job, *cell), *cell)
+        return super().metrics(self.owner(dataset, _metrics_job, *cell), *cell)
 
     def scores(self, dataset: str, run: str, pretraining: str, view: str, protocol: str, split: str) -> str:
         """Return the scores beside the owner's metrics."""
         cell = (run, pretraining, view, protocol, split)
-        return super().scores(self._owner(dataset, _metrics_job, *cell), *cell)
+        return super().scores(self.owner(dataset, _metrics_job, *cell), *cell)
 
     def relations(self, dataset: str, run: str, pretraining: str, split: str) -> str:
         """Return the owner's relations of classes."""
-        owner = self._owner(dataset, ablations.relations, run, pretraining, split)
+        owner = self.owner(dataset, ablations.relations, run, pretraining, split)
         return super().relations(owner, run, pretraining, split)
 
     def neighbours(self, dataset: str, run: str, pretraining: str, split: str) -> str:
         """Return the owner's similarities within classes."""
-        owner = self._owner(dataset, ablations.neighbours, run, pretraining, split)
+        owner = self.owner(dataset, ablations.neighbours, run, pretraining, split)
         return super().neighbours(owner, run, pretraining, split)
 
     def _shard_owner(self, dataset: str, view: str) -> str:
-        return self._owner(dataset, _shard_job, view)
+        return self.owner(dataset, _shard_job, view)
 
     def _encoder_owner(self, dataset: str, run: str, pretraining: str, view: str) -> str:
         if pretraining == RANDOM:
-            return self._owner(dataset, encoders.initialise, run, view)
+            return self.owner(dataset, encoders.initialise, run, view)
         if pretraining == STAGE1:
-            return self._owner(dataset, encoders.pretrain_stage1, run, view)
-        return self._owner(dataset, encoders.pretrain_stage2, run, pretraining)
+            return self.owner(dataset, encoders.pretrain_stage1, run, view)
+        return self.owner(dataset, encoders.pretrain_stage2, run, pretraining)
 
-    def _owner(self, dataset: str, make_job: Callable[..., Job], *wildcards: str) -> str:
+    def owner(self, dataset: str, make_job: Callable[..., Job], *wildcards: str) -> str:
         """Return the data set in whose folder the result of a job lies."""
         variant = self.config.variants.get(dataset)
         if variant is None:
@@ -136,7 +127,7 @@ def _metrics_job(
     """Return the job of whichever rule computes these metrics."""
     settings = project.config.recipe_of(dataset).evaluation
     if settings.reads_steps(protocol):
-        return events.segmentation(project, dataset, run, pretraining, view, protocol, split)
+        return form_jobs.segmentation(project, dataset, run, pretraining, view, protocol, split)
     if view in ENSEMBLES:
         return evaluation.ensemble(project, dataset, run, pretraining, protocol, split, view)
     if PROTOCOLS[settings.kind(protocol)].reads == FRAMES:

@@ -3,18 +3,14 @@
 import os
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import replace
 from typing import Any
 
 from cocon.config.keys_read import protocol_settings, shown_in_report
-from cocon.datasets.own.unlabelled import has_classes, why_no_accuracy
+from cocon.datasets.own.unlabelled import why_no_accuracy
 from cocon.errors import DatasetError
 from cocon.evaluation.paper import TESTED_ON
 from cocon.registry.protocols import FEATURES, PROTOCOLS
 from cocon.registry.views import PHOTOGRAPH
-from cocon.timelines.motifs.result import NO_ACCURACY
-from cocon.timelines.workflow import events
-from cocon.timelines.workflow.motifs import motif_files
 from cocon.versions import STAGES
 from cocon.workflow.encoders import check_training
 from cocon.workflow.evaluated import Cell, cells_of, cells_of_paper, joined_views, setting_of
@@ -65,32 +61,35 @@ def audit(project: Project, dataset: str) -> Job:
 
 
 def summary(project: Project, dataset: str) -> Job:
-    """Return the job that collects all metrics of a data set."""
-    if motif_files(project, dataset):
-        job = _summary(project, project.paths.summary(dataset), dataset, [], no_accuracy=NO_ACCURACY)
-        return replace(job, inputs={**job.inputs, "audit": []})
+    """Return the job that collects all metrics of a data set of clips."""
     project.lists.check_labels(dataset)
-    cells = cells_of(project.paths, dataset, project.lists.splits(dataset))
-    options: dict[str, Any] = {
-        "seen": project.lists.seen(dataset),
-        "encoders": project.paths.trainings(dataset),
-    }
-    if reason := why_no_accuracy(project.config.datasets[dataset], project.lists.videos(dataset)):
-        reads_steps = project.config.recipe_of(dataset).evaluation.reads_steps
-        cells = [cell for cell in cells if reads_steps(cell.protocol) and events.evaluated(project, dataset)]
-        if not cells:
-            options = {"no_accuracy": reason}
-    options["metrics"] = [project.paths.metrics(dataset, *cell) for cell in cells]
-    audited = _audited(project, dataset)
-    job = _summary(project, project.paths.summary(dataset), dataset, cells, audit=audited, **options)
-    return replace(job, inputs={**job.inputs, "audit": audited})
+    reason = why_no_accuracy(project.config.datasets[dataset], project.lists.videos(dataset))
+    cells = [] if reason else cells_of(project.paths, dataset, project.lists.splits(dataset))
+    return summary_job(project, dataset, cells, audit=[project.paths.audit(dataset)], no_accuracy=reason)
 
 
-def _audited(project: Project, dataset: str) -> list[str]:
-    """Return a list with the audit's file, which is empty for recordings without a classifier of clips."""
-    listing = project.lists.listing(dataset)
-    as_clips = has_classes(listing.videos) and project.config.recipe_of(dataset).evaluation.of_clips
-    return [] if listing.untrimmed and not as_clips else [project.paths.audit(dataset)]
+def summary_job(
+    project: Project, dataset: str, cells: Sequence[Cell], *, audit: list[str], no_accuracy: str
+) -> Job:
+    """Build the job that writes the summary of a data set.
+
+    Args:
+        project: the configuration and the paths.
+        dataset: the name of the data set.
+        cells: the metrics to collect.
+        audit: the file of the audit, if there is one.
+        no_accuracy: what the summary says if there are no cells.
+    """
+    paths = project.paths
+    options: dict[str, Any] = {"no_accuracy": no_accuracy}
+    if cells:
+        options = {
+            "seen": project.lists.seen(dataset),
+            "encoders": paths.trainings(dataset),
+            "metrics": [paths.metrics(dataset, *cell) for cell in cells],
+        }
+    job = _summary(project, paths.summary(dataset), dataset, cells, audit=audit, **options)
+    return job.extended({"audit": audit})
 
 
 def paper_cells(project: Project, dataset: str) -> Job:
@@ -145,8 +144,7 @@ def page(project: Project, dataset: str) -> Job:
         {
             "manifest": paths.manifest(dataset),
             "summary": paths.summary(dataset),
-            "audit": _audited(project, dataset),
-            "events": _timelines(project, dataset),
+            "audit": [paths.audit(dataset)],
             "shards": paths.all_shards(dataset),
             "truth": paths.truth_figures(dataset),
         },
@@ -160,16 +158,9 @@ def page(project: Project, dataset: str) -> Job:
     )
 
 
-def _timelines(project: Project, dataset: str) -> list[str]:
-    """Return the evaluation of timelines, or the motifs and the table that shows that there is no event."""
-    if motifs := motif_files(project, dataset):
-        return [*motifs, project.paths.event_table(dataset)]
-    return events.evaluated(project, dataset)
-
-
 def target(project: Project, dataset: str) -> list[str]:
     """Return the files of ``eval_<dataset>``."""
     cells = cells_of(project.paths, dataset, project.lists.splits(dataset))
     check_training(project, dataset, {cell.pretraining for cell in cells})
     report = f"{project.paths.dataset(dataset)}/report.html"
-    return [report, project.paths.summary(dataset), *_timelines(project, dataset)]
+    return [report, project.paths.summary(dataset)]

@@ -13,7 +13,8 @@ import pytest
 import yaml
 
 from cocon.commands.run import new_defaults, run
-from cocon.commands.run_folder import Choices, describe_folder
+from cocon.commands.run_folder import describe_folder
+from cocon.commands.run_guide import Choices
 from cocon.commands.run_progress import Progress, RunningJob, sentence, stage_of
 from cocon.config import PROGRAM
 from cocon.config.compat.defaults import kept_keys
@@ -24,6 +25,7 @@ from cocon.errors import ConfigError
 from cocon.machine.gpu import Card, Survey
 from cocon.versions import __version__
 from tests import warm
+from tests.conftest import RULE_FILES
 from tests.workflow.conftest import jobs_in, official_lists, shipped_with_few_shards, stand_in_videos
 
 CONFIG = PROGRAM / "config.yaml"
@@ -100,7 +102,7 @@ def test_the_example_in_the_settings_is_one_and_published_models_use_a_gpu(
     clips: Path, count: int, gpus: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     found = Survey((Card(0, "A", 1, "8.6"),) * gpus)
-    monkeypatch.setattr("cocon.workflow.new_project.find_gpus", lambda: found)
+    monkeypatch.setattr("cocon.workflow.chooser.find_gpus", lambda: found)
     put(clips, [f"{label}/v{i}.mp4" for label in ("walking", "running") for i in range(count)])
     described(clips)
     settings = Path("my_clips.yaml")
@@ -329,7 +331,7 @@ def test_errors_and_long_waits_without_an_event_are_shown() -> None:
 
 
 def test_every_rule_that_runs_something_has_a_stage(repository: Path) -> None:
-    for path in (repository / "workflow" / "rules").glob("*.smk"):
+    for path in RULE_FILES:
         for block in re.split(r"(?m)^ *rule", path.read_text())[1:]:
             name = re.match(r" (\w+):|:\s+name:\s+f?\"(\w+)", block)
             if name and re.search(r"^ +shell:", block, re.M):

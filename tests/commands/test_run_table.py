@@ -5,11 +5,12 @@ from pathlib import Path
 import pytest
 
 from benchmarks.video_files import moving, write
-from cocon.commands.run_folder import Choices, describe_folder
+from cocon.commands.run_folder import describe_folder
+from cocon.commands.run_guide import Choices
 from cocon.config.load import load_config
 from cocon.datasets.registry import list_videos
 from cocon.workflow.evaluation import features
-from cocon.workflow.model import model
+from cocon.workflow.form_jobs import model
 from cocon.workflow.project import Project
 from tests.commands.test_run import CONFIG, cocon_run
 

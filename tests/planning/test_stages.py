@@ -11,7 +11,7 @@ from cocon.planning.amount import Roles, count, roles_of
 from cocon.planning.document import document_of, tables
 from cocon.planning.extraction import ExtractionCosts, ViewCost
 from cocon.planning.rates import Rate, Rates
-from cocon.planning.stages import Plan, PlannedJobs, hours
+from cocon.planning.stages import Plan, PlannedJobs, hours, plan_class
 from cocon.timelines.recordings import recording
 from cocon.timelines.recordings.listing import list_untrimmed
 from cocon.training.memory import Footprint
@@ -178,7 +178,8 @@ def test_recordings_count_by_their_chunks_and_instants(
     assert ([video.id for video in extracted], roles.videos, roles.labelled) == (["a", "b"], 2, 12)
     assert roles.pretrained == len(list_untrimmed(settings.datasets["mine"]).stretches) / 2
     usual = plan(settings)
-    found = replace(usual, roles=roles, extraction=replace(usual.extraction, frames=3600))
+    costs = replace(usual.extraction, frames=3600)
+    found = plan_class(settings.datasets["mine"])(settings, "mine", roles, costs, usual.rates, 0, None)
     assert (found.windows, found.instants) == (len(eval_windows(90, found.recipe.clip)), 600)
     assert jobs(found)["instants rgb"].seconds == pytest.approx(600 * 2 / 8 * 0.25)
     assert jobs(found)["events"].count == 1

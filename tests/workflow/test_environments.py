@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 import yaml
 
+from tests.conftest import RULE_FILES
 from tests.workflow.conftest import (
     REPOSITORY,
     document_with,
@@ -176,7 +177,7 @@ def test_all_else_runs_beside_snakemake(configured, conda, tmp_path: Path):
 def test_only_commands_that_use_an_environment_name_one(repository: Path):
     """With --sdm conda `python` is that of the environment; `cocon` is the one beside Snakemake."""
     rules = 0
-    for path in (repository / "workflow" / "rules").glob("*.smk"):
+    for path in RULE_FILES:
         for text in re.split(r"^ *(?:rule|checkpoint)(?: \w+)?:$", path.read_text(), flags=re.M)[1:]:
             if "shell:" not in text:
                 continue
@@ -227,7 +228,7 @@ def test_every_rule_has_the_image(configured, apptainer: Path):
     workflow = configured({}, container="docker://host/cocon:cuda")
     output = workflow.run("extract_mine", "--dry-run", "--sdm", "apptainer")
     assert re.findall(r"Singularity image (\S+) will be pulled", output) == ["docker://host/cocon:cuda"]
-    for path in (REPOSITORY / "workflow" / "rules").glob("*.smk"):
+    for path in RULE_FILES:
         assert not re.search(r"^ *container(ized)?:", path.read_text(), re.M), "an image of its own"
 
 

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 import yaml
 
+from tests.conftest import RULE_FILES
 from tests.workflow.conftest import DEMO, document_with
 
 
@@ -17,7 +18,7 @@ def slurm(repository: Path) -> dict[str, Any]:
 
 @pytest.fixture
 def rules(repository: Path) -> set[str]:
-    text = "".join(path.read_text() for path in (repository / "workflow" / "rules").glob("*.smk"))
+    text = "".join(path.read_text() for path in RULE_FILES)
     return set(re.findall(r"^ *rule (\w+):", text, re.M))
 
 

@@ -8,6 +8,7 @@ import pytest
 
 from cocon.errors import ConfigError
 from cocon.wiring.patches import cluster, options, planning, scheduler
+from tests.conftest import RULE_FILES
 
 PATCHES = {
     "_build_dag": lambda other: planning.around_planning(other, print, print),
@@ -37,6 +38,6 @@ def test_local_jobs_have_no_rate_limit() -> None:
 
 
 def test_the_rules_leave_snakemake_s_workflow_alone(repository: Path) -> None:
-    files = [repository / "Snakefile", *(repository / "workflow" / "rules").glob("*.smk")]
+    files = [repository / "Snakefile", *RULE_FILES]
     text = "\n".join(re.sub(r"#.*", "", path.read_text()) for path in files)
     assert set(re.findall(r"(?<![\w./])workflow\.(\w+)", text)) == {"basedir"}

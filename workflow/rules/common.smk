@@ -1,23 +1,22 @@
 # The names that all rules use.
 #
-# Each rule has a function of the same name in cocon/workflow/, which describes its job. `inputs` gives the
-# rule the files of that job, by the kinds that `reads` lists. `parameters` gives it the options of its command,
-# and a last command that records the settings which the result was made with.
+# Most rules take their job from a function in cocon/workflow/, whose docstring explains jobs and records.
+# `inputs` gives the rule the files of that job, by the kinds that `reads` lists. `parameters` gives it the
+# options of its command, and a last command that writes the record of the result.
 
 from cocon.config.schema.jobs import GpuJob
 from cocon.machine.host import code_for_others
-from cocon.timelines.motifs.result import MOTIFS
+from cocon.registry.forms import rule_files
 from cocon.registry.pretrainings import PRESETS, PRETRAININGS
-from cocon.registry.protocols import FEATURES, FRAMES, STEPS
+from cocon.registry.protocols import FEATURES, FRAMES
 from cocon.registry.views import ENSEMBLES, SKELETON
 from cocon.shards.signals import SHARD
 from cocon.wiring import checked, extra_inputs
 from cocon.wiring.bindings import Bindings, output_folder, shards_folder, snakemake_environment
 from cocon.wiring.session import Session
 from cocon.wiring.targets import inputs_by_target
-from cocon.workflow import ablations, backend_check, encoders, evaluation, extraction, model, observed, tables
-from cocon.timelines.workflow import events as event_jobs
-from cocon.timelines.workflow import motifs as motif_jobs
+from cocon.workflow import ablations, backend_check, encoders, evaluation, extraction, form_jobs
+from cocon.workflow import observed, tables
 from cocon.workflow import wildcards as values
 from cocon.workflow.input_folders import common_folder
 from cocon.workflow.jobs import cli_options

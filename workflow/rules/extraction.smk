@@ -323,3 +323,28 @@ rule score_backends:
     shell:
         "cocon lease --gpus {resources.gpu} -- view-extractors compare --manifest {input.manifest:q}"
         " {params.options:q} --output {output:q} > {log:q} 2>&1 && {params.record}"
+
+
+rule extract_signals:
+    input:
+        unpack(inputs(observed.extract_signals, reads=[])),
+    output:
+        stored(PATHS.shard(shard=SHARD)),
+    log:
+        f"{RESULTS}/{{dataset}}/logs/extract/{{view}}_{SHARD}.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/extract/{{view}}_{SHARD}.tsv"
+    wildcard_constraints:
+        view=values.any_of(values.observed(CONFIG)),
+    conda:
+        snakemake_environment
+    resources:
+        **growing(mem_mb=4000, runtime=60),
+        disk_mb=DISK_MB,
+    params:
+        **parameters(observed.extract_signals),
+    message:
+        "Reading the files of the view {wildcards.view} of {wildcards.dataset}"
+    shell:
+        "cocon signals --view {wildcards.view} {params.options:q} --output {output:q} > {log:q} 2>&1"
+        " && {params.record}"

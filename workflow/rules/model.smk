@@ -5,7 +5,7 @@ rule model:
     input:
         unpack(
             inputs(
-                model.model,
+                form_jobs.model,
                 reads=["manifest", "shards", "encoders", "features", "summary", "metrics", "events"],
             )
         ),
@@ -23,7 +23,7 @@ rule model:
         gpu=bind_wildcards(GPUS.of_job),
         disk_mb=DISK_MB,
     params:
-        **parameters(model.model),
+        **parameters(form_jobs.model),
     message:
         "Fitting the model of {wildcards.dataset}"
     shell:

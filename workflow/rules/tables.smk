@@ -26,7 +26,7 @@ rule audit:
 
 rule summary:
     input:
-        unpack(inputs(tables.summary, reads=["metrics", "audit"])),
+        unpack(inputs(form_jobs.summary, reads=["metrics", "audit"])),
     output:
         json=f"{RESULTS}/{{dataset}}/summary.json",
         table=report(
@@ -44,7 +44,7 @@ rule summary:
     resources:
         **growing(mem_mb=2000, runtime=10),
     params:
-        **parameters(tables.summary),
+        **parameters(form_jobs.summary),
     message:
         "Summarising the results of {wildcards.dataset}"
     shell:
@@ -100,7 +100,7 @@ rule reproduce_paper:
 
 rule page:
     input:
-        unpack(inputs(tables.page, reads=["manifest", "summary", "audit", "events", "shards", "truth"])),
+        unpack(inputs(form_jobs.page, reads=["manifest", "summary", "audit", "events", "shards", "truth"])),
     output:
         report(
             f"{RESULTS}/{{dataset}}/report.html",
@@ -118,7 +118,7 @@ rule page:
         **growing(mem_mb=4000, runtime=60),
         disk_mb=DISK_MB,
     params:
-        **parameters(tables.page),
+        **parameters(form_jobs.page),
         results=output_folder,
     message:
         "Writing the report of {wildcards.dataset}"

@@ -28,6 +28,7 @@ from cocon.config.schema.base import (
     sections_of_parts,
 )
 from cocon.errors import ConfigError
+from cocon.registry.forms import CLIPS, RECORDINGS
 from cocon.registry.published_models import PINNED
 from cocon.registry.views import REGISTRY, SWAY, WHOLE
 from cocon.signals.options import ColumnRole
@@ -40,6 +41,8 @@ COMMON = "common"
 ALL = "all"
 #: The names of motifs have two digits, so that they sort by their number.
 MOST_MOTIFS = 99
+#: New projects get this number of motifs. The report has a colour for each of them.
+USUAL_MOTIFS = 12
 ONLY_FOR_RECORDINGS = "tracks and sensors are for recordings with a table of events, and not for clips"
 
 
@@ -120,6 +123,11 @@ class _Dataset(Section):
     def own(self) -> bool:
         """Whether its videos and their table are a user's."""
         return not (self.rendered or self.published)
+
+    @property
+    def form(self) -> str:
+        """Its entry in :mod:`cocon.registry.forms`."""
+        return CLIPS
 
     @property
     def idle(self) -> dict[str, str]:
@@ -417,6 +425,11 @@ class FolderDataset(_Dataset):
             if view not in possible:
                 raise ValueError(f"extra_views has '{view}', but may only have {', '.join(possible)}")
         return self
+
+    @property
+    def form(self) -> str:
+        """Its entry in :mod:`cocon.registry.forms`."""
+        return RECORDINGS if self.untrimmed else CLIPS
 
     @property
     def in_place_of_videos(self) -> str:

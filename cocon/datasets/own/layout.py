@@ -1,11 +1,9 @@
 """Reads a folder's ``layout.csv``, which defines recordings as regions of a file or as several files."""
 
-import math
 import os
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
-from itertools import pairwise
 from pathlib import Path, PurePosixPath
 
 from cocon.config.schema import Columns
@@ -16,8 +14,7 @@ from cocon.datasets.video_table import read_videos
 from cocon.errors import DatasetError
 from cocon.files.videos import video_id
 from cocon.text.tables import open_table
-from cocon.timelines.annotations.layout import LaidOut
-from cocon.video import Footage, VideoError, file_starts
+from cocon.video import Footage
 
 LAYOUTS = ("layout.csv", "layout.xlsx")
 
@@ -57,25 +54,6 @@ def layout_to_train(folder: Path) -> list[Video]:
             video = replace(video, id=video_id(PurePosixPath(name), video.path))
         by_path[video.path] = video
     return list(by_path.values())
-
-
-def laid_out(folder: Path) -> list[LaidOut]:
-    """Return a layout's recordings in the form that the readers of annotations need.
-
-    Raises:
-        DatasetError: a file of a divided recording cannot be read, so its times are unknown.
-    """
-    recordings = []
-    for video in layout_to_train(folder):
-        name = os.path.relpath(video.path, folder)
-        files = [os.path.relpath(file, folder) for file in Footage.of(video.path).files]
-        try:
-            starts = file_starts(video.path) if len(files) > 1 else (0.0, math.inf)
-        except VideoError as error:
-            raise DatasetError(f"{video.origin}: {error.message}", "correct its row, or delete it") from None
-        times = dict(zip(files, pairwise(starts), strict=True))
-        recordings.append(LaidOut(video.id, name, times, video.span or (0.0, math.inf), video.cells))
-    return recordings
 
 
 def of_recordings(rows: Sequence[Video], layout: Sequence[Video]) -> list[Video]:

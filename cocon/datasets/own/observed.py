@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.chunks import extent_of
+from cocon.datasets.own.label_columns import label_columns
 from cocon.datasets.own.offsets import Offsets
 from cocon.errors import DatasetError
 from cocon.signals.alignment import align_files
@@ -21,7 +22,6 @@ from cocon.signals.options import DEFAULT_OPTIONS, ReadOptions
 from cocon.signals.recordings import as_recordings, files_in, signal_at
 from cocon.signals.signal import Signal
 from cocon.text.words import counted, listed
-from cocon.timelines.annotations.sample_labels import label_columns
 from cocon.video import Footage
 
 _OTHERS = "the other files"

@@ -19,7 +19,6 @@ from cocon.machine.host import available_cores
 from cocon.report.inputs import Inputs, Missing, Values
 from cocon.report.sections.resources import read_stages
 from cocon.shards import ShardSet
-from cocon.shards.ranges import range_of
 from cocon.text.terminal import duration
 from cocon.training.provenance import processor, revision
 from cocon.versions import __version__
@@ -97,12 +96,8 @@ def _data(inputs: Inputs) -> Facts:
     if videos:
         labels = {video.label for video in videos} - {""}
         groups = {video.group for video in videos}
-        if inputs.events or inputs.motifs:  # the manifest lists their chunks and marked ranges
-            facts["Recordings"] = f"{len({range_of(video.id)[0] for video in videos}):,}"
-        else:
-            facts["Videos"] = f"{len(videos):,}"
-        if not inputs.motifs:
-            facts["Classes"] = f"{len(inputs.events.classes if inputs.events else labels):,}"
+        counts = inputs.lead.counts if inputs.lead else {"Videos": len(videos), "Classes": len(labels)}
+        facts |= {name: f"{number:,}" for name, number in counts.items()}
         facts["Groups"] = f"{len(groups):,}" if all(groups) else ""
     frames = [sum(row.frames for row in shards.videos.values()) for shards in inputs.shards.values()]
     return facts | {"Frames per view": f"{max(frames):,}" if any(frames) else ""}

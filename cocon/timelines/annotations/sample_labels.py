@@ -4,38 +4,18 @@ from itertools import pairwise
 
 import numpy as np
 
-from cocon.config.schema import Columns
-from cocon.datasets.columns import BEHAVIOUR, COLUMNS, named, to_type
+from cocon.datasets.columns import named, to_type
+from cocon.datasets.own.label_columns import LABEL_NAMES, label_columns
 from cocon.signals.clock import SignalFile
 from cocon.text.words import listed
 from cocon.timelines.annotations.annotation import NONE, Annotation, Context, Export, NoAnnotationsError
 
-#: The names of a column of labels, the likeliest first.
-_USUAL_NAMES = (
-    "label",
-    *BEHAVIOUR,
-    *COLUMNS["label"],
-    "activity id",
-    "act",
-    "annotation",
-    "gesture",
-    "event",
-    "state",
-)
 _NO_LABEL = ("", "-", "none", "background", "nan", "na", "null")
 _OFF = (*_NO_LABEL, "0", "false", "no")
 _ON = ("1", "true", "yes", "x")
 #: A label does not last across a pause of more than so many seconds, and so many sampling intervals.
 _PAUSE_SECONDS = 1.0
 _PAUSE_STEPS = 3
-
-
-def label_columns(file: SignalFile, columns: Columns) -> list[str]:
-    """Return the columns of a file that hold its labels: those that are named, or one with a usual name."""
-    candidates = file.outline.details.labels
-    if columns.label:
-        return list(named(candidates, columns.label).values())
-    return list(named(candidates, _USUAL_NAMES).values())[:1]
 
 
 def read_sample_labels(file: SignalFile, context: Context) -> Export:
@@ -78,6 +58,6 @@ def _labelled_runs(column: str, changes: list[tuple[int, str]]) -> list[tuple[in
     """Return the sample at which each run begins, and its class or :data:`NONE`."""
     changes = [(sample, cell.removesuffix(".0")) for sample, cell in changes]
     is_switch = all(cell.lower() in (*_OFF, *_ON) for _, cell in changes)
-    if is_switch and not named([column], _USUAL_NAMES):
+    if is_switch and not named([column], LABEL_NAMES):
         return [(sample, column if cell.lower() in _ON else NONE) for sample, cell in changes]
     return [(sample, NONE if cell.lower() in _NO_LABEL else cell) for sample, cell in changes]

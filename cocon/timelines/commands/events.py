@@ -7,7 +7,6 @@ from pathlib import Path
 from cocon.commands.ensemble import parse_inputs
 from cocon.config.load import parse_settings
 from cocon.config.schema import FolderDataset
-from cocon.datasets.registry import listing_of
 from cocon.files import output_folder
 from cocon.registry.protocols import STEP
 from cocon.text.terminal import say
@@ -16,6 +15,7 @@ from cocon.timelines.evaluation.protocol import train, write_trained
 from cocon.timelines.evaluation.summary import format_evaluation
 from cocon.timelines.features.components import StepFeatures
 from cocon.timelines.recordings.events import read_events
+from cocon.timelines.recordings.listing import list_untrimmed
 from cocon.timelines.workflow.time_step import frames_of
 
 log = logging.getLogger(__name__)
@@ -43,14 +43,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> None:
     """Write the classifiers and their evaluation, and print that."""
     if args.self_training:
-        log.warning("--self-training is not read: it does not improve timelines")
+        log.warning("--self-training is not read: timelines self-train by themselves around marked excerpts")
     features = {
         view: StepFeatures.read(file) for view, file in parse_inputs(args.instants, "--instants").items()
     }
     rows = read_events(args.table)
     frame = 1 / args.frame_rate if args.frame_rate else None
     section = parse_settings(args.dataset, FolderDataset) if args.dataset else None
-    listed = listing_of(section).untrimmed if section else None
+    listed = list_untrimmed(section) if section and section.untrimmed else None
     frames: dict[str, float] | float | None = frame
     if listed:  # each recording has a frame rate of its own
         frames = {row.recording: frame or STEP for row in rows} | frames_of(listed)

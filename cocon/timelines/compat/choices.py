@@ -10,11 +10,12 @@ from cocon.config.compat.releases import is_chosen, number, release_for
 from cocon.config.reading import read_file
 from cocon.config.schema import Config
 from cocon.datasets.manifest import TRAIN
-from cocon.datasets.registry import Listing
 from cocon.registry.protocols import STEP
 from cocon.registry.views import WHOLE
 from cocon.timelines.recordings.events import NONE, Event
-from cocon.workflow.recipe_choice import OF_RECORDINGS, Choice, choice_for, without_persons
+from cocon.timelines.recordings.listing import Untrimmed
+from cocon.timelines.workflow.recipe_choice import OF_RECORDINGS, choice_for
+from cocon.workflow.recipe_choice import Choice, without_persons
 from cocon.workflow.subjects import Subjects, share_of_subject
 
 _CROPPED = "recordings_cropped"
@@ -28,7 +29,7 @@ _SLOW = 1.5
 def former_choice(
     config: Config,
     name: str,
-    listing: Listing,
+    listing: Untrimmed,
     results: Path,
     stored: Path | None,
     step: float,
@@ -47,8 +48,7 @@ def former_choice(
         subjects: what the recordings show, if the user has said so.
         look: finds the subjects in the recordings otherwise.
     """
-    assert listing.untrimmed
-    only_quick = step < STEP and _was_only_quick(listing.untrimmed.events, stored, name)
+    only_quick = step < STEP and _was_only_quick(listing.events, stored, name)
     subjects = subjects or ("other" if only_quick else look())
     has_masks = is_chosen("mask", results)
     share = share_of_subject(listing.stored)

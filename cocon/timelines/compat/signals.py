@@ -25,8 +25,8 @@ def warn_of_misreading(project: Project, dataset: str) -> None:
     settings = project.config.datasets.get(dataset)
     if not (isinstance(settings, FolderDataset) and settings.legacy_signals and settings.observed):
         return
-    listing = project.lists.listing(dataset).untrimmed
-    if listing and (notice := misreading_notice(dataset, settings, listing)):
+    listing = project.lists.listing(dataset)
+    if isinstance(listing, Untrimmed) and (notice := misreading_notice(dataset, settings, listing)):
         log.warning("%s", printable(notice))
 
 

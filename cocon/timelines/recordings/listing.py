@@ -4,25 +4,28 @@ import logging
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from operator import attrgetter
 from pathlib import Path
 
 import numpy as np
 
 from cocon.config.schema import Columns, FolderDataset
+from cocon.config.schema.datasets import Dataset
 from cocon.datasets.chunks import chunks_of, range_id, stretches_of
+from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, splits_of
 from cocon.datasets.own.folder import with_dealt_roles
-from cocon.datasets.own.observed import ObservedFiles, observed_files, with_own_files
+from cocon.datasets.own.observed import observed_files, with_own_files
 from cocon.datasets.own.ranges import by_file, overlapping
 from cocon.datasets.splits import pretraining_videos
-from cocon.errors import DatasetError
+from cocon.errors import CoConError, DatasetError
 from cocon.signals.clock import SignalFile
 from cocon.text.words import counted
 from cocon.timelines.annotations import NONE
 from cocon.timelines.annotations.observers import SecondOpinion
 from cocon.timelines.recordings.background import describe, events_of, watched_parts
 from cocon.timelines.recordings.budget import within_budget
-from cocon.timelines.recordings.events import Event
+from cocon.timelines.recordings.events import Event, write_events
 from cocon.timelines.recordings.recording import Recording, length, recordings_of
 from cocon.timelines.recordings.rows import Rows, read_table
 from cocon.video import Span
@@ -35,8 +38,8 @@ _CARELESS = 0.25
 _SHORTEST = 0.1
 
 
-@dataclass(frozen=True)
-class Untrimmed:
+@dataclass(frozen=True, kw_only=True)
+class Untrimmed(Listing):
     """The lists of a data set of recordings.
 
     Attributes:
@@ -47,7 +50,6 @@ class Untrimmed:
         seconds: the total duration of the recordings, and that of the chunks.
         summary: one line on what the unmarked time was taken for.
         second_opinions: what further observers say; it is not learned from.
-        observed: the files of tracks and sensors, by the name of their view.
         groups: the group of each recording to which the table gives one.
     """
 
@@ -58,7 +60,6 @@ class Untrimmed:
     seconds: tuple[float, float]
     summary: str
     second_opinions: Sequence[SecondOpinion] = ()
-    observed: Mapping[str, ObservedFiles] = field(default_factory=dict)
     groups: Mapping[str, str] = field(default_factory=dict)
 
     @property
@@ -74,6 +75,31 @@ class Untrimmed:
     def has_events(self) -> bool:
         """Whether there is an event to learn from."""
         return any(event.label != NONE and event.split == TRAIN for event in self.events)
+
+    def motifs_to_find(self, settings: Dataset) -> int:
+        """Return the number of motifs that the recordings get; 0 as soon as there are events."""
+        assert isinstance(settings, FolderDataset)
+        return 0 if self.has_events else settings.motifs or 0
+
+    def rows_for_pretraining(self, settings: Dataset, videos: list[Video]) -> list[Video]:
+        """Return the stretches and their chunks, which have no labels."""
+        return self.pretrained
+
+    def has_report(self, settings: Dataset) -> bool:
+        """Return whether there are events, motifs, or marked ranges to test."""
+        return bool(self.has_events or self.motifs_to_find(settings) or super().has_report(settings))
+
+    def check_labels(self, settings: Dataset) -> None:
+        """Raise a ``CoConError`` if there is no event, or if the marked ranges cannot be evaluated."""
+        if not self.has_events:
+            raise CoConError(
+                "its table has no event to learn from", "add rows with video, start, end and label"
+            )
+        super().check_labels(settings)
+
+    def write_events(self, path: Path) -> None:
+        """Write the table of all annotated time."""
+        write_events(path, self.events)
 
 
 def list_untrimmed(settings: FolderDataset) -> Untrimmed:
@@ -130,8 +156,20 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
     listed = [replace(chunk, splits=dict.fromkeys(splits, UNUSED)) for _, chunk in kept]
     summary = describe(settings, recordings, parts, events, seconds[1])
     groups = {row.id: row.group for row in table.rows if row.group != row.id}
+    by_id = attrgetter("id")
     return Untrimmed(
-        ranges, listed, stretches, events, seconds, summary, table.second_opinions, observed, groups
+        videos=sorted([*ranges, *listed], key=by_id),
+        stored=sorted(listed, key=by_id),
+        pretrained=sorted([*stretches, *listed], key=by_id),
+        observed=observed,
+        ranges=ranges,
+        chunks=listed,
+        stretches=stretches,
+        events=events,
+        seconds=seconds,
+        summary=summary,
+        second_opinions=table.second_opinions,
+        groups=groups,
     )
 
 

@@ -1,24 +1,18 @@
 """Reads the event annotations of a data set, with a cache for commands that need them several times."""
 
-import contextlib
-from collections.abc import Iterator
+import math
+import os
+from itertools import pairwise
+from pathlib import Path
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.own.layout import laid_out
+from cocon.datasets.own.layout import layout_to_train
+from cocon.errors import DatasetError
+from cocon.files.read_once import open_cache
+from cocon.timelines.annotations.layout import LaidOut
 from cocon.timelines.annotations.read import Reading, read_annotations
-
-#: One cache per open :func:`read_once` block, keyed by the settings and by ``untrimmed``.
-_caches: list[dict[tuple[str, bool], Reading]] = []
-
-
-@contextlib.contextmanager
-def read_once() -> Iterator[None]:
-    """Cache the annotations that are read within the block. Their files must not change meanwhile."""
-    _caches.append({})
-    try:
-        yield
-    finally:
-        _caches.pop()
+from cocon.video import Footage, VideoError
+from cocon.video.source import file_starts
 
 
 def annotations_of(settings: FolderDataset) -> Reading | None:
@@ -29,7 +23,7 @@ def annotations_of(settings: FolderDataset) -> Reading | None:
     """
     if not settings.table:
         return None
-    cache = _caches[-1] if _caches else {}
+    cache: dict[tuple[str, bool], Reading] = open_cache()  # by the settings and by ``untrimmed``
     key = repr((settings.table.absolute(), settings.videos, settings.columns, settings.literal_labels))
     if view := settings.in_place_of_videos:  # Events are placed by the clocks of these files.
         key += repr((settings.observed[view], settings.legacy_signals))
@@ -39,7 +33,7 @@ def annotations_of(settings: FolderDataset) -> Reading | None:
         settings.columns,
         literal=settings.literal_labels,
         maybe_clips=not settings.untrimmed,
-        layout=laid_out(settings.videos),
+        layout=_laid_out(settings.videos),
     )
     if not reading:
         return None
@@ -48,3 +42,22 @@ def annotations_of(settings: FolderDataset) -> Reading | None:
     if reading.is_complete:
         cache[key, True] = reading
     return reading if settings.ranges or not reading.is_table else None
+
+
+def _laid_out(folder: Path) -> list[LaidOut]:
+    """Return a layout's recordings in the form that the readers of annotations need.
+
+    Raises:
+        DatasetError: a file of a divided recording cannot be read, so its times are unknown.
+    """
+    recordings = []
+    for video in layout_to_train(folder):
+        name = os.path.relpath(video.path, folder)
+        files = [os.path.relpath(file, folder) for file in Footage.of(video.path).files]
+        try:
+            starts = file_starts(video.path) if len(files) > 1 else (0.0, math.inf)
+        except VideoError as error:
+            raise DatasetError(f"{video.origin}: {error.message}", "correct its row, or delete it") from None
+        times = dict(zip(files, pairwise(starts), strict=True))
+        recordings.append(LaidOut(video.id, name, times, video.span or (0.0, math.inf), video.cells))
+    return recordings

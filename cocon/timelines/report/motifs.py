@@ -2,9 +2,9 @@
 
 from collections import Counter, defaultdict
 
-from cocon.report.animations import animate
-from cocon.report.inputs import Inputs, Missing, Values
-from cocon.timelines.motifs.result import NO_ACCURACY, Bout, Motif, Motifs
+from cocon.report.inputs import Inputs, Lead, Missing, Values
+from cocon.timelines.motifs.result import NO_ACCURACY, Bout, Motif, Motifs, current_motifs
+from cocon.timelines.report.animations import animate
 from cocon.video import Span
 
 #: The number of examples of each motif, and the least and the most seconds that one shows.
@@ -16,9 +16,17 @@ _DRAWN = 200
 _OPEN = 12
 
 
+def lead(inputs: Inputs) -> Lead | None:
+    """Read the motifs, unless there are none or labels have replaced them."""
+    if not (motifs := current_motifs(inputs.results)):
+        return None
+    return Lead(motifs, "recordings without labels", {"Recordings": inputs.count_files()}, accuracy=None)
+
+
 def section(inputs: Inputs, missing: Missing) -> Values:
     """Return the values of the template, or nothing for a data set without motifs."""
-    if (motifs := inputs.motifs) is None:
+    motifs = inputs.lead and inputs.lead.result
+    if not isinstance(motifs, Motifs):
         return {}
     return {
         "motifs": motifs,

@@ -3,9 +3,11 @@
 from collections.abc import Iterable
 
 from cocon.datasets.chunks import range_id
-from cocon.report.inputs import Inputs, Missing, Values
+from cocon.registry.report_sections import ReportSection
+from cocon.report.inputs import Inputs, Lead, Missing, Values
+from cocon.timelines.classifier.files import EVALUATION
 from cocon.timelines.evaluation import summary
-from cocon.timelines.evaluation.result import Interval, Timeline
+from cocon.timelines.evaluation.result import Evaluation, Interval, Timeline, read_evaluation
 from cocon.video import Span
 
 #: recordings that are drawn, and those of them that are open at first
@@ -17,9 +19,24 @@ _WIDTH = 1000
 _MARGIN = 0.3
 
 
+def lead(inputs: Inputs) -> Lead | None:
+    """Read the evaluation of timelines, if the results have one."""
+    path = inputs.results / "events" / EVALUATION
+    if not path.exists():
+        return None
+    evaluation = read_evaluation(path)
+    if inputs.settings.recipe.evaluation.of_clips:
+        accuracy = ReportSection("clips", "The marked ranges as clips", "Clips")
+    else:
+        accuracy = ReportSection("probes", "What each view and the pretraining add", "Probes")
+    counts = {"Recordings": inputs.count_files(), "Classes": len(evaluation.classes)}
+    return Lead(evaluation, "untrimmed recordings", counts, accuracy)
+
+
 def section(inputs: Inputs, missing: Missing) -> Values:
     """Return the values of the template, or nothing for a data set without events."""
-    if (evaluation := inputs.events) is None:
+    evaluation = inputs.lead and inputs.lead.result
+    if not isinstance(evaluation, Evaluation):
         return {}
     films = []
     for mistake in evaluation.mistakes:

@@ -6,6 +6,7 @@ from pathlib import PurePath
 
 from cocon.config.keys_read import clip_settings, mirror_settings
 from cocon.config.schema import Config, FolderDataset
+from cocon.datasets.manifest import TEST
 from cocon.datasets.own.unlabelled import is_untrimmed
 from cocon.errors import ConfigError
 from cocon.files import fingerprint
@@ -19,19 +20,44 @@ from cocon.registry.views import (
     shards_of,
     view_named,
 )
+from cocon.timelines.classifier.files import EVALUATION
 from cocon.timelines.compat.choices import former_whole_views
+from cocon.timelines.recordings.listing import Untrimmed
 from cocon.timelines.workflow.time_step import frame_of
 from cocon.versions import STAGES, version_of
-from cocon.workflow.evaluated import joined_views
+from cocon.workflow.evaluated import cells_of, joined_views
 from cocon.workflow.jobs import Job, changed_keys
-from cocon.workflow.lists import as_text
-from cocon.workflow.observed import seen_training_views
-from cocon.workflow.project import Project
+from cocon.workflow.lists import as_text, digest_of
+from cocon.workflow.project import Paths, Project
 
 #: If less than this share of the recordings is stored, ``max_hours`` has limited them.
 _WHOLE = 0.99
 #: The threads of the job that fits the model and its five folds, if the machine has so many cores.
 THREADS = 3
+
+
+def listed_recordings(project: Project, dataset: str) -> Untrimmed:
+    """Return the lists of a data set of recordings. Raises ConfigError for one of clips."""
+    listing = project.lists.listing(dataset)
+    if not isinstance(listing, Untrimmed):
+        raise ConfigError(f"{dataset} has clips, and no recordings", "set `untrimmed: true` in its settings")
+    return listing
+
+
+def instants_file(paths: Paths, dataset: str = "{dataset}", view: str = "{view}", encoders: str = "") -> str:
+    """Return the file with the features of all time steps in one view, which :func:`instants` writes."""
+    owner = paths.owner(dataset, instants, view, encoders)
+    return f"{paths.dataset(owner)}/instants/{encoders}{view}.npz"
+
+
+def event_table(paths: Paths, dataset: str = "{dataset}") -> str:
+    """Return the table of the events and the background, which all variants of a sweep share."""
+    return f"{paths.dataset(paths.config.original_of(dataset))}/events.csv"
+
+
+def evaluation_file(paths: Paths, dataset: str = "{dataset}") -> str:
+    """Return the file with the accuracy of timelines; their classifiers lie beside it."""
+    return f"{paths.dataset(dataset)}/events/{EVALUATION}"
 
 
 def views_of_steps(config: Config, dataset: str) -> dict[str, str]:
@@ -90,7 +116,7 @@ def instants(project: Project, dataset: str, view: str, encoders: str = "") -> J
     files = paths.encoders(config.trained_on(dataset), run, pretraining, trained)
     table = paths.training_videos(dataset, project.table_suffix(dataset, split))
     return project.job(
-        paths.instants(dataset, view, encoders),
+        instants_file(paths, dataset, view, encoders),
         f"instants of {dataset}",
         {"manifest": table, "shards": paths.shards_read(dataset, cropped or [source]), "encoder": files},
         {
@@ -114,18 +140,10 @@ def segmentation(
     """Return the job that probes the step features of a view or an ensemble.
 
     The arguments after ``project`` are the wildcards of the rule.
-
-    Raises:
-        ConfigError: the data set is one of clips.
     """
     config = project.config
     paths = project.paths
     evaluation = project.config.recipe_of(dataset).evaluation
-    if not is_untrimmed(config.datasets[dataset]):
-        raise ConfigError(
-            f"the protocol {protocol} needs recordings and a table of events, and {dataset} has clips",
-            "choose another recipe, or other evaluation.protocols",
-        )
     model_encoders = (
         paths.run_for(dataset, evaluation.delivered, project.lists.splits(dataset)[0]),
         evaluation.delivered,
@@ -133,12 +151,13 @@ def segmentation(
     encoders = "" if (run, pretraining) == model_encoders else f"{run}{pretraining}/"
     views = joined_views(config, dataset, pretraining, view, protocol) if view in ENSEMBLES else [view]
     files = {
-        name: paths.instants(dataset, name, encoders if view_named(name).is_encoded else "") for name in views
+        name: instants_file(paths, dataset, name, encoders if view_named(name).is_encoded else "")
+        for name in views
     }
     return project.job(
         paths.metrics(dataset, run, pretraining, view, protocol, split),
         f"{protocol} of {dataset}",
-        {"table": paths.event_table(dataset), "instants": list(files.values())},
+        {"table": event_table(paths, dataset), "instants": list(files.values())},
         {"version": version_of(SEGMENTATION), "views": sorted(files)},
         instants=[f"{name}={file}" for name, file in files.items()],
         pretraining=pretraining,
@@ -151,11 +170,11 @@ def segmentation(
 
 def index_events(project: Project, dataset: str) -> Job:
     """Return the job that writes the annotated time. A second observer's changes repeat it too."""
-    listed = project.lists.listing(dataset).untrimmed
-    opinions = [opinion.content for opinion in listed.second_opinions] if listed else []
-    table = project.lists.events(dataset) + (fingerprint(opinions) if opinions else "")
+    listed = listed_recordings(project, dataset)
+    opinions = [opinion.content for opinion in listed.second_opinions]
+    table = digest_of(map(repr, listed.events)) + (fingerprint(opinions) if opinions else "")
     return project.job(
-        project.paths.event_table(dataset),
+        event_table(project.paths, dataset),
         f"events of {dataset}",
         {},
         {"version": STAGES["index"], "events": table},
@@ -168,24 +187,54 @@ def events(project: Project, dataset: str) -> Job:
     """Return the job that fits the classifiers of timelines and measures their accuracy."""
     config = project.config
     paths = project.paths
-    listed = project.lists.listing(dataset).untrimmed
+    listed = listed_recordings(project, dataset)
     # Second observers are compared, and points are matched by the frame rate of their own recording.
-    reads_table = listed and (listed.second_opinions or any(row.start == row.end for row in listed.events))
-    files = {view: paths.instants(dataset, view) for view in views_of_steps(config, dataset)}
+    reads_table = listed.second_opinions or any(row.start == row.end for row in listed.events)
+    files = {view: instants_file(paths, dataset, view) for view in views_of_steps(config, dataset)}
     return project.job(
-        paths.events(dataset),
+        evaluation_file(paths, dataset),
         f"timelines of {dataset}",
-        {"table": paths.event_table(dataset), "instants": list(files.values())},
+        {"table": event_table(paths, dataset), "instants": list(files.values())},
         {"version": STAGES["events"], "views": sorted(files)},
         dataset=changed_keys(config.datasets[dataset]) if reads_table else None,
         instants=[f"{view}={file}" for view, file in files.items()],
-        seen_views=seen_training_views(project, dataset),
-        events_first=bool(listed and listed.seconds[1] < _WHOLE * listed.seconds[0]),
+        seen_views=_seen_training_views(project, dataset),
+        events_first=listed.seconds[1] < _WHOLE * listed.seconds[0],
         framing=config.recipe_of(dataset).clip.framing,
-        frame_rate=round(1 / frame_of(listed), 3) if listed else None,
+        frame_rate=round(1 / frame_of(listed), 3),
     )
+
+
+def _seen_training_views(project: Project, dataset: str) -> list[str]:
+    """Return the training views whose files include a group that the accuracy is measured on.
+
+    A training view is a tracker or a sensor that only pretraining reads. New recordings will lack it, so the
+    accuracy may be too good if the encoders have learned from it on held-out groups, and the report says so.
+    """
+    names = [name for name, view in project.config.observed_of(dataset).items() if view.training_only]
+    if not names:
+        return []
+    listed = listed_recordings(project, dataset)
+    section = project.config.datasets[dataset]
+    # Without a test split, each group is held out in turn.
+    held_out_rows = [row for row in listed.events if row.split == TEST] or listed.events
+    held_out_groups = {row.group for row in held_out_rows}
+    held_out = {row.recording for row in listed.events if row.group in held_out_groups}
+    pretrained = listed.pretrained_on(section.pretrained_on(section.first_split))
+    return [name for name in names if held_out & pretrained & listed.observed[name].files.keys()]
 
 
 def evaluated(project: Project, dataset: str) -> list[str]:
     """Return the result of :func:`events` as an input of other jobs; nothing without events."""
-    return [project.paths.events(dataset)] if project.lists.listing(dataset).has_events else []
+    return [evaluation_file(project.paths, dataset)] if listed_recordings(project, dataset).has_events else []
+
+
+def own_probes(project: Project, dataset: str) -> list[str]:
+    """Return the metrics files of the probes on the time steps of the model's own encoders."""
+    paths = project.paths
+    evaluation = project.config.recipe_of(dataset).evaluation
+    return [
+        paths.metrics(dataset, *cell)
+        for cell in cells_of(paths, dataset, project.lists.splits(dataset)[:1])
+        if evaluation.reads_steps(cell.protocol) and cell.pretraining == evaluation.delivered
+    ]

@@ -8,7 +8,8 @@ import openpyxl
 import pytest
 
 from cocon.cli import main
-from cocon.commands.run_folder import Choices, describe_folder
+from cocon.commands.run_folder import describe_folder
+from cocon.commands.run_guide import Choices
 from cocon.config import PROGRAM
 from cocon.config.load import load_config
 from cocon.config.schema import Columns, FolderDataset

@@ -6,7 +6,8 @@ from typing import Any
 
 import pytest
 
-from cocon.commands.run_folder import Choices, describe_folder
+from cocon.commands.run_folder import describe_folder
+from cocon.commands.run_guide import Choices
 from cocon.config.compat.releases import keep_release
 from cocon.config.load import load_config
 from cocon.config.schema import Config
@@ -55,7 +56,7 @@ def test_a_table_without_labels_names_the_individuals() -> None:
         write_tracks(f"rec/{name}.csv", [])
     Path("animals.csv").write_text("video,label,group\na.csv,,Ida\n")
     project = Project(describe(views=RATE, table=Path("animals.csv"))[1])
-    assert project.lists.listing("rec").untrimmed.groups == {"a": "Ida"}
+    assert project.lists.listing("rec").groups == {"a": "Ida"}
     assert "--dataset" in motifs(project, "rec").options
 
 

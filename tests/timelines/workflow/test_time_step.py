@@ -5,7 +5,8 @@ import pytest
 import yaml
 
 from benchmarks.video_files import write
-from cocon.commands.run_folder import Choices, describe_folder
+from cocon.commands.run_folder import describe_folder
+from cocon.commands.run_guide import Choices
 from cocon.config import PROGRAM
 from cocon.config.compat.releases import keep_release
 from cocon.config.load import load_config

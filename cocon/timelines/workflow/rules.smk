@@ -1,36 +1,18 @@
 # Untrimmed recordings: features of every time step, which no label changes, and their classifier.
+# The Snakefile includes this file after workflow/rules/common.smk, whose names it uses.
 
-
-rule extract_signals:
-    input:
-        unpack(inputs(observed.extract_signals, reads=[])),
-    output:
-        stored(PATHS.shard(shard=SHARD)),
-    log:
-        f"{RESULTS}/{{dataset}}/logs/extract/{{view}}_{SHARD}.log",
-    benchmark:
-        f"{RESULTS}/{{dataset}}/benchmarks/extract/{{view}}_{SHARD}.tsv"
-    wildcard_constraints:
-        view=values.any_of(values.observed(CONFIG)),
-    conda:
-        snakemake_environment
-    resources:
-        **growing(mem_mb=4000, runtime=60),
-        disk_mb=DISK_MB,
-    params:
-        **parameters(observed.extract_signals),
-    message:
-        "Reading the files of the view {wildcards.view} of {wildcards.dataset}"
-    shell:
-        "cocon signals --view {wildcards.view} {params.options:q} --output {output:q} > {log:q} 2>&1"
-        " && {params.record}"
+from cocon.registry.protocols import STEPS
+from cocon.timelines.motifs.result import MOTIFS
+from cocon.timelines.workflow import events as event_jobs
+from cocon.timelines.workflow import motifs as motif_jobs
+from cocon.timelines.workflow.extra_inputs import model_first
 
 
 rule instants:
     input:
         unpack(inputs(event_jobs.instants, reads=["manifest", "shards", "encoder"])),
     output:
-        PATHS.instants(encoders="{encoders}"),
+        event_jobs.instants_file(PATHS, encoders="{encoders}"),
     log:
         f"{RESULTS}/{{dataset}}/logs/instants/{{encoders}}{{view}}.log",
     benchmark:
@@ -67,7 +49,7 @@ rule index_events:
     input:
         unpack(inputs(event_jobs.index_events, reads=[])),
     output:
-        PATHS.event_table(),
+        event_jobs.event_table(PATHS),
     log:
         f"{RESULTS}/{{dataset}}/logs/index_events.log",
     benchmark:
@@ -86,8 +68,8 @@ rule index_events:
 
 rule segmentation:
     input:
-        unpack(inputs(event_jobs.segmentation, reads=["table", "instants"])),
-        after=bind_wildcards(extra_inputs.model_first),
+        unpack(inputs(form_jobs.segmentation, reads=["table", "instants"])),
+        after=bind_wildcards(model_first),
     output:
         metrics=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.json",
         scores=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.npz",
@@ -111,7 +93,7 @@ rule segmentation:
     resources:
         **growing(mem_mb=4000, runtime=60),
     params:
-        **parameters(event_jobs.segmentation),
+        **parameters(form_jobs.segmentation),
     message:
         "Evaluating {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}: {wildcards.protocol}"
     shell:
@@ -123,7 +105,7 @@ rule events:
     input:
         unpack(inputs(event_jobs.events, reads=["table", "instants"])),
     output:
-        PATHS.events(),
+        event_jobs.evaluation_file(PATHS),
     log:
         f"{RESULTS}/{{dataset}}/logs/events.log",
     benchmark:

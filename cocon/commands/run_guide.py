@@ -1,0 +1,148 @@
+"""What ``cocon run`` checks and says for a data set of clips. Other forms of data sets extend it."""
+
+import logging
+import shlex
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from pkgutil import resolve_name
+from typing import Any, ClassVar
+
+from cocon.config.schema import Config, FolderDataset
+from cocon.config.schema.datasets import ONLY_FOR_RECORDINGS, Dataset
+from cocon.datasets.findings import named, without_file
+from cocon.datasets.given_views import GivenViews
+from cocon.datasets.listing import Listing
+from cocon.datasets.manifest import TRAIN, Video, read_manifest
+from cocon.datasets.own.folder_table import unlisted
+from cocon.datasets.own.likely_files import with_likely_file
+from cocon.datasets.own.unlabelled import takes_any_table, uses_unlabelled
+from cocon.datasets.own.unobeyed import refuse_unobeyed
+from cocon.errors import ConfigError, DatasetError
+from cocon.registry.forms import form_named
+from cocon.text.terminal import say
+from cocon.workflow.chooser import refuse_motifs
+from cocon.workflow.subjects import Subjects
+
+log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True)
+class Choices:
+    """What the command line says about a folder's settings.
+
+    Attributes:
+        recipe: the name of the recipe; None: as the settings say, or the default.
+        published_models: pretrained models to add as frozen views; None: as the settings say, or the default.
+        dry_run: whether nothing will run, so that pretrained models need not be within reach.
+        table: the user's table of the videos; None: that of the settings, or one is written.
+        subjects: what the videos show; None: as the settings have it, or a few frames tell.
+        unmarked: what the unmarked time of recordings is; None: as the settings say.
+        columns: the keys of ``columns`` that change.
+        views: tracks and sensors that are added or changed.
+        motifs: the number of motifs; None: as the settings say.
+        new_defaults: whether a project that was begun without labels takes the time step that they need.
+    """
+
+    recipe: str | None = None
+    published_models: Sequence[str] | None = None
+    dry_run: bool = False
+    table: Path | None = None
+    subjects: Subjects | None = None
+    unmarked: str | None = None
+    columns: Mapping[str, Any] = field(default_factory=dict)
+    views: GivenViews = field(default_factory=GivenViews)
+    motifs: int | None = None
+    new_defaults: bool = False
+
+
+@dataclass(frozen=True)
+class Guide:
+    """Leads the user through the run of one data set. Its methods stand in the order of their calls.
+
+    Attributes:
+        config: the configuration.
+        name: the name of the data set.
+        preloaded: commands whose imports are worth starting while Snakemake plans.
+    """
+
+    config: Config
+    name: str
+    preloaded: ClassVar[tuple[str, ...]] = ()
+
+    @property
+    def results(self) -> Path:
+        """The folder of the data set's results."""
+        return self.config.results / self.name
+
+    @staticmethod
+    def keys_to_take_over(section: FolderDataset) -> dict[str, Any]:
+        """Return the keys that give this form to a data set of another, if its new table calls for that."""
+        return {}
+
+    def keys_of_options(self, section: Dataset, choices: Choices) -> dict[str, Any]:
+        """Return the keys that the options of this form change. Those of other forms raise ConfigError."""
+        if choices.views:
+            raise ConfigError(ONLY_FOR_RECORDINGS)
+        if choices.unmarked:
+            raise ConfigError(f"--unmarked is for a table with times, and {self.name} is a data set of clips")
+        if choices.motifs:
+            refuse_motifs(self.name)
+        return {}
+
+    def renew_settings(self, settings: Path, section: FolderDataset) -> None:
+        """Write into the file of the settings what ``--new-defaults`` chooses anew; for clips, nothing."""
+
+    def check_table(self, section: FolderDataset, listing: Listing, choices: Choices) -> None:
+        """Check the table before anything is planned; ``section`` has the changes of the command line.
+
+        Raises:
+            DatasetError: a later table of a project names a file that does not exist, or a new project would
+                pass over a region or a start.
+        """
+        if takes_any_table(section):
+            _check_new_rows(listing.videos, self.results / "manifest.csv")
+        if not (self.results / "shards").exists():  # what was learned without them stays
+            refuse_unobeyed(section)
+
+    def describe_table(self, section: FolderDataset, listing: Listing) -> None:
+        """Say which videos the table lacks, and which of its labels are not used."""
+        if line := unlisted(section, listing.videos):
+            say(line)
+        idle = [video.id for video in listing.videos if video.label and not any(video.splits.values())]
+        if idle and uses_unlabelled(section):
+            say(f"{section.table}: the labels of {named(idle)} are not used; the split 'train' uses them")
+
+    def lacks_labels(self, section: FolderDataset, listing: Listing) -> bool:
+        """Return whether the run learns no classes of the user's, so that the encoders are its result."""
+        return not listing.has_report(section)
+
+    def say_what_to_label(self) -> None:
+        """After the run, name the command that suggests further labels, if there is anything to label."""
+        if not uses_unlabelled(self.config.datasets[self.name]):
+            return
+        videos = read_manifest(self.results / "manifest.csv")
+        if any(not video.label and TRAIN in video.splits.values() for video in videos):
+            project = shlex.quote(str(self.results))
+            say(f"  choose what to label: cocon suggest {project} -n 20 --output label.html")
+        if len(classes := {video.label for video in videos} - {""}) == 1:
+            log.warning("all labels are '%s': the model labels videos once there is a second class", *classes)
+
+
+def guide_for(config: Config, name: str, section: Dataset | None = None) -> Guide:
+    """Return the guide of a data set; ``section`` is its settings if the command line has changed them."""
+    section = section or config.datasets[name]
+    guide: Guide = resolve_name(form_named(section.form).guide)(config, name)
+    return guide
+
+
+def _check_new_rows(videos: Sequence[Video], manifest: Path) -> None:
+    """Refuse a misspelt name in a later table: as one more video, it would repeat the pretraining."""
+    if manifest.is_file() and (missing := without_file(videos)):
+        known = {video.path for video in read_manifest(manifest)}
+        if wrong := [video for video in missing if video.path not in known]:
+            more = f", nor of {len(wrong) - 1:,} more rows" if len(wrong) > 1 else ""
+            raise DatasetError(
+                f"{wrong[0].origin}: there is no file {with_likely_file(wrong[0].path)}{more}",
+                "correct the column 'video'; its paths start from the folder of the videos",
+            )

@@ -1,0 +1,59 @@
+"""The lists of a data set: its videos, those that are stored, and those that are pretrained on."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from cocon.config.schema.datasets import Dataset
+from cocon.datasets.manifest import Video
+from cocon.datasets.own.unlabelled import has_report
+from cocon.datasets.splits import check_labels, pretraining_videos, with_labels_to_choose_by
+from cocon.errors import ConfigError
+
+if TYPE_CHECKING:
+    from cocon.datasets.own.observed import ObservedFiles
+
+
+@dataclass(frozen=True)
+class Listing:
+    """The lists of a data set, each sorted by id. For clips all three are the same; other forms extend it.
+
+    Attributes:
+        videos: all videos, with their labels and roles.
+        stored: the videos that are extracted into shards.
+        pretrained: the videos that pretraining draws from.
+        observed: the files of tracks and sensors, by the name of their view.
+    """
+
+    videos: list[Video]
+    stored: list[Video]
+    pretrained: list[Video]
+    observed: Mapping[str, ObservedFiles] = field(default_factory=dict)
+
+    @property
+    def has_own_pretraining_list(self) -> bool:
+        """Whether pretraining draws from other parts of the files than the labelled ones."""
+        return self.pretrained is not self.videos
+
+    def pretrained_on(self, split: str) -> set[str]:
+        """Return the ids of the files that the pretraining of a split sees."""
+        return {video.id for video in pretraining_videos(self.pretrained, split)}
+
+    def rows_for_pretraining(self, settings: Dataset, videos: list[Video]) -> list[Video]:
+        """Return what pretraining reads in the place of these videos: the same, without test labels."""
+        return with_labels_to_choose_by(settings, videos)
+
+    def has_report(self, settings: Dataset) -> bool:
+        """Return whether there is anything to evaluate or to report."""
+        return has_report(settings, self.videos)
+
+    def check_labels(self, settings: Dataset) -> None:
+        """Raise a ``CoConError`` unless the labels allow an evaluation."""
+        check_labels(settings, self.videos)
+
+    def write_events(self, path: Path) -> None:
+        """Write the table of ``cocon index --events``. Clips have none, and raise ConfigError."""
+        raise ConfigError("--events is for untrimmed recordings", "set `untrimmed: true` in the settings")

@@ -1,0 +1,70 @@
+"""The table of the forms of data sets.
+
+A data set's ``kind`` says where its videos come from. Its form says what is labelled in them, and so how they
+are listed and evaluated. The pipeline has clips, which have one label each; timelines add recordings.
+"""
+
+from pathlib import Path
+from typing import NamedTuple
+
+from cocon.errors import ConfigError
+from cocon.registry.plugins import load_built_in
+
+CLIPS = "clips"
+RECORDINGS = "recordings"
+
+
+class Form(NamedTuple):
+    """All that differs between the forms of data sets. Code is named as ``module:name``.
+
+    Attributes:
+        listing: takes a data set's settings, and returns its :class:`~cocon.datasets.listing.Listing`.
+        jobs: its :class:`~cocon.workflow.form_jobs.FormJobs`.
+        chooser: a :class:`~cocon.workflow.chooser.Chooser`, which writes the settings of a new project.
+        guide: a :class:`~cocon.commands.run_guide.Guide`, which speaks for it in ``cocon run``.
+        roles: counts its videos for a plan, like :func:`~cocon.planning.amount.count_clips`.
+        plan: a :class:`~cocon.planning.stages.Plan`, which estimates the cost of its jobs.
+        results: takes the folder of finished results, and returns their tables for the terminal.
+        rules: files with further rules, which the Snakefile includes.
+    """
+
+    listing: str
+    jobs: str
+    chooser: str
+    guide: str
+    roles: str
+    plan: str
+    results: str
+    rules: tuple[Path, ...] = ()
+
+
+FORMS = {
+    CLIPS: Form(
+        listing="cocon.datasets.registry:list_clips",
+        jobs="cocon.workflow.form_jobs:JOBS_OF_CLIPS",
+        chooser="cocon.workflow.chooser:Chooser",
+        guide="cocon.commands.run_guide:Guide",
+        roles="cocon.planning.amount:count_clips",
+        plan="cocon.planning.stages:Plan",
+        results="cocon.commands.summary:format_results",
+    )
+}
+
+
+def all_forms() -> list[Form]:
+    """Return the forms in the order in which a folder is offered to them: clips, which take any, are last."""
+    load_built_in()
+    return list(reversed(FORMS.values()))
+
+
+def form_named(name: str) -> Form:
+    """Return a form. Raises ConfigError if its code has been taken out of this copy of CoCon."""
+    load_built_in()
+    if name not in FORMS:
+        raise ConfigError(f"this copy of CoCon lacks the code for {name}", "install the whole package")
+    return FORMS[name]
+
+
+def rule_files() -> list[str]:
+    """Return the files of the rules that the forms add to the workflow."""
+    return [str(path) for form in all_forms() for path in form.rules]

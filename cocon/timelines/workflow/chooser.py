@@ -1,0 +1,174 @@
+"""Chooses the settings of a new project of recordings."""
+
+from collections.abc import Sequence
+from functools import partial
+from pathlib import Path
+
+from cocon.config import merged
+from cocon.config.compat.releases import is_chosen
+from cocon.config.schema import FolderDataset, Recipe
+from cocon.config.schema.datasets import ONLY_FOR_RECORDINGS, USUAL_MOTIFS, ObservedView
+from cocon.datasets.given_views import GivenViews
+from cocon.datasets.listing import Listing
+from cocon.datasets.own.observed import with_own_files
+from cocon.errors import ConfigError
+from cocon.registry.protocols import STEP
+from cocon.registry.views import SWAY, WHOLE
+from cocon.signals.matching import signal_files
+from cocon.timelines.compat.choices import former_choice
+from cocon.timelines.recordings.listing import Untrimmed
+from cocon.timelines.recordings.rows import has_times, read_table
+from cocon.timelines.recordings.time_step import TimeStep
+from cocon.timelines.workflow.recipe_choice import choice_for, sign_of_recordings, why_clips
+from cocon.timelines.workflow.time_step import keys_of_step, step_for
+from cocon.workflow.chooser import Chooser, Given
+from cocon.workflow.new_settings import NewSettings
+from cocon.workflow.observed import name_of_view
+from cocon.workflow.recipe_choice import RECIPE
+from cocon.workflow.subjects import Subjects, share_of_subject
+
+
+class RecordingsChooser(Chooser):
+    """Adds motifs, the time step and the recipe for recordings to the choices for clips."""
+
+    @property
+    def settings_of_shards(self) -> Path | None:
+        """The settings with which existing shards were extracted, or None if there are no such."""
+        if self.settings.exists() and (self.results / "shards").exists():
+            return self.settings
+        return None
+
+    def choose_listing(self, given: Given) -> bool:
+        """Take the files as recordings if there is a sign of that, and return whether there is."""
+        section = self.new.section.model_copy(update={"table": given.table})
+        if given.is_signals:
+            self._choose_signals(given.views, wants_motifs=bool(given.motifs))
+        elif given.motifs:
+            self._choose_recordings(given.views, "you have asked for motifs")
+        elif self._uses_whole_folder(given) and (sign := sign_of_recordings(section)):
+            self._choose_recordings(given.views, sign)
+        return self.new.section.untrimmed
+
+    def choose_training(self, listing: Listing, given: Given) -> None:
+        """Choose all that depends on the recordings: motifs, recipe, views, shards, time step and batches."""
+        assert isinstance(listing, Untrimmed)
+        new = self.new
+        self._choose_motifs(listing, given.motifs)
+        recordings = listing if is_chosen("time_step", self.results) else None
+        step = step_for(recordings, self.settings_of_shards, new.name)
+        if not new.section.in_place_of_videos:
+            if given.names_recipe or not is_chosen("recipe", self.results):
+                self._keep_usual_or_named_recipe(listing, given)
+            elif reason := why_clips(self.config):
+                self._keep_recipe(reason, listing, given.subjects)
+            else:
+                self._choose_recipe_for_recordings(listing, given.subjects, step)
+            self._choose_shards_by_time(listing)
+        self._choose_precision()
+        recipe = _choose_step(new, self._recipe_as_begun(), step)
+        self._choose_batches(recipe, listing, "chunks")
+        if is_chosen("extra_views", self.results):
+            _choose_extra_views(new, listing)
+
+    def _choose_signals(self, views: GivenViews, wants_motifs: bool) -> None:
+        """Take the folder's tracks or sensors as the recordings; raises ConfigError if they are clips."""
+        new = self.new
+        reason = "The folder has no videos, so its tracks or channels are the recordings."
+        observed = views.on_top_of({name_of_view(new.folder): ObservedView()})
+        new.choose_for_dataset(reason, untrimmed=True, observed=observed)
+        hint = "give --table a file with the columns video,start,end,label"
+        if new.section.table:
+            with with_own_files(new.section):
+                # A table without any label may still name the groups.
+                if not has_times(new.section) and any(row.label for row in read_table(new.section).rows):
+                    raise ConfigError(ONLY_FOR_RECORDINGS, hint)
+        elif not wants_motifs and len({path.parent for path in signal_files(new.folder)}) > 1:
+            hint += f"; or, if the subfolders are no classes, add --motifs {USUAL_MOTIFS}"
+            raise ConfigError(ONLY_FOR_RECORDINGS, hint)
+
+    def _choose_recordings(self, views: GivenViews, cause: str) -> None:
+        """Take the videos as whole recordings, with these tracks and sensors; ``cause`` is a clause."""
+        reason = f"The videos are stored whole, as recordings, since {cause}."
+        self.new.choose_for_dataset(reason, untrimmed=True)
+        if views:
+            reason = "You have given these tracks or sensors."
+            self.new.choose_for_dataset(reason, observed=views.on_top_of({}))
+
+    def _usual_models(self) -> tuple[str, Sequence[str]]:
+        if is_chosen("published_models", self.results):
+            return "Pretrained models do not improve the timelines of recordings.", ()
+        return super()._usual_models()
+
+    def _choose_motifs(self, listing: Untrimmed, count: int | None) -> None:
+        """Let recordings without events get motifs: as many as the user asks for, or the usual number."""
+        if count:
+            check_motifs_possible(self.new.section, listing)
+        elif not listing.has_events and is_chosen("motifs", self.results):
+            count = USUAL_MOTIFS
+        if count:
+            reason = "Until a table has events, the model finds this many recurring behaviours by itself."
+            self.new.choose_for_dataset(reason, motifs=count)
+
+    def _choose_shards_by_time(self, listing: Untrimmed) -> None:
+        """Choose one shard per 10 minutes. Small sets get up to 8, of at least 2 minutes each."""
+        _, stored_seconds = listing.seconds
+        minutes = stored_seconds / 60
+        shards = min(len(listing.stored), round(max(1, minutes / 10, min(8, minutes / 2))))
+        self._choose_shards(shards, f"{minutes:,.1f} minutes")
+
+    def _choose_recipe_for_recordings(
+        self, listing: Untrimmed, subjects: Subjects | None, step: TimeStep
+    ) -> None:
+        """Choose the recipe, views and crops that suit the subject of long recordings."""
+        name = self.new.name
+        detect = partial(self._detect_subjects, self.config, RECIPE, listing)
+        if is_chosen("crops", self.results):
+            subjects = subjects or detect()
+            choice = choice_for(self.config, name, listing.stored, subjects, share_of_subject(listing.stored))
+        else:
+            stored = self.settings_of_shards
+            choice = former_choice(
+                self.config, name, listing, self.results, stored, step.seconds, subjects, detect
+            )
+        self.new.choose(*choice)
+
+
+def check_motifs_possible(section: FolderDataset, listing: Untrimmed) -> None:
+    """Raise ConfigError if the recordings have events, since ``--motifs`` needs them without."""
+    if listing.has_events:
+        raise ConfigError(
+            f"--motifs is for recordings without labels, and {section.table} has some",
+            "leave out --motifs, or work in another folder and without a table",
+        )
+
+
+def _choose_step(new: NewSettings, recipe: Recipe, step: TimeStep) -> Recipe:
+    """Choose a finer time step unless the recipe names its own, and return the recipe with that step."""
+    if step.seconds >= STEP or "time_step" in recipe.evaluation.model_fields_set:
+        return recipe
+    if new.section.in_place_of_videos:
+        keys = {"evaluation": {"time_step": step.seconds}}
+    else:
+        keys = keys_of_step(recipe, step.seconds)
+    new.choose_for_recipe(f"The time step is {step.seconds:.2g} s, since {step.reason}.", **keys)
+    return Recipe.model_validate(merged(recipe.model_dump(by_alias=True, exclude_unset=True), keys))
+
+
+def _choose_extra_views(new: NewSettings, listed: Untrimmed) -> None:
+    """Add the whole picture for quick events of cropped persons, and the sway of sensors."""
+    views: list[str] = []
+    reasons = []
+    # For slow events the whole picture mainly tells the room: the folds of UR Fall lose up to 3 points of F1.
+    if new.in_recipe("clip.framing") == "persons" and new.in_recipe("evaluation.time_step"):
+        views += WHOLE.values()
+        reasons.append("A crop may miss a quick event of another person, so the whole picture is read too.")
+    sensors = [
+        name
+        for name, view in listed.observed.items()
+        if any(file.outline.layout.dimensions == 1 for file in view.files.values())
+    ]
+    if sensors:
+        views += [name + SWAY for name in sensors]
+        reasons.append("What a sensor shows at rest is too faint beside its other measures.")
+    if views:
+        new.choose_for_dataset(" ".join(reasons), extra_views=views)
