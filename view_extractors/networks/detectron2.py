@@ -66,10 +66,13 @@ class Detectron2Network(SharedNetwork):
     def __init__(self, options: RcnnParameters, resources: Resources) -> None:
         self.options: Any = options
         self._device = torch_device(resources)
-        settings = import_for("detectron2", "detectron2.model_zoo", INSTALL).get_config(f"{self.config}.yaml")
+        model_zoo = import_for("detectron2", "detectron2.model_zoo", INSTALL)
+        files = import_for("detectron2", "detectron2.utils.file_io", INSTALL).PathManager
+        if hasattr(files, "set_logging"):
+            files.set_logging(False)  # iopath's telemetry would put a traceback into every log
+        settings = model_zoo.get_config(f"{self.config}.yaml")
         settings.MODEL.DEVICE = self._device.type
         settings.MODEL.ROI_HEADS.SCORE_THRESH_TEST = options.score
-        settings.TEST.DETECTIONS_PER_IMAGE = self.detections(settings.TEST.DETECTIONS_PER_IMAGE)
         self._bgr = settings.INPUT.FORMAT == "BGR"
         network = import_for("detectron2", "detectron2.modeling", INSTALL).build_model(settings)
         load_published(network, self.name)
@@ -88,21 +91,34 @@ class Detectron2Network(SharedNetwork):
         with torch.inference_mode():
             x_BCHW = scaled_by_pillow(frames, size, self._device)
             inputs = [{"image": x_CHW.flip(0) if self._bgr else x_CHW} for x_CHW in x_BCHW]
+            images = self._network.preprocess_image(inputs)
             with half_precision(self._device):
-                outputs = self._network.inference(inputs, do_postprocess=False)
+                outputs = self.run_heads(images, self._network.backbone(images.tensor))
             return self.read(outputs, frames[0].shape, size)
 
-    @abstractmethod
-    def detections(self, usual: int) -> int:
-        """Return how many detections per frame the second head reads; ``usual`` is Detectron2's default."""
+    def run_heads(self, images: Any, features: dict[str, torch.Tensor]) -> Any:
+        """Return the instances of each frame's best persons.
+
+        Detectron2's own ``inference`` would also compute the masks of all other objects, and the class of
+        every pixel.
+
+        Args:
+            images: the padded batch.
+            features: its feature pyramid.
+        """
+        heads = self._network.roi_heads
+        proposals, _ = self._network.proposal_generator(images, features)
+        detections = heads._forward_box(features, proposals)
+        persons = [boxes[boxes.pred_classes == PERSON][: self.options.persons] for boxes in detections]
+        return heads.forward_with_given_boxes(features, persons)
 
     @abstractmethod
     def read(self, found: Any, frame: Sequence[int], size: Sequence[int]) -> list[Any]:
         """Return one result per frame, from the raw output for all of them.
 
         Args:
-            found: what the network's ``inference`` returns with ``do_postprocess=False``; coordinates are px
-                of its input, continuous, with the corner of the first pixel at (0, 0).
+            found: what :meth:`run_heads` returns; coordinates are px of the network's input, continuous,
+                with the corner of the first pixel at (0, 0).
             frame: shape of the frames.
             size: height and width of the input.
         """
@@ -129,19 +145,21 @@ class Detectron2PanopticFpn(Detectron2Network):
     name = "panoptic_fpn_R_101_3x"
     config = "COCO-PanopticSegmentation/panoptic_fpn_R_101_3x"
 
-    def detections(self, usual: int) -> int:
-        """Keep the default, since other classes may outrank persons; ``things`` needs no instances."""
-        return usual if self.options.confidence == "persons" else 1
+    def run_heads(self, images: Any, features: dict[str, torch.Tensor]) -> Any:
+        """Return the persons, or with ``confidence: things`` only the logits of the classes, (B, C, H, W)."""
+        if self.options.confidence == "persons":
+            return super().run_heads(images, features)
+        logits_BCHW, _ = self._network.sem_seg_head(features)
+        return logits_BCHW
 
     def read(self, found: Any, frame: Sequence[int], size: Sequence[int]) -> list[Persons] | list[np.ndarray]:
         """Return each frame's persons with masks, or with ``confidence: things`` a float32 map (h, w)."""
-        all_instances, logits_BCHW = found
         if self.options.confidence == "persons":
-            counts, columns = self.persons(all_instances, ["pred_masks"])
+            counts, columns = self.persons(found, ["pred_masks"])
             boxes_P4, scores_P, masks_P1MM = (column.cpu().numpy() for column in columns)
             return by_frame(Persons(boxes_P4, scores_P, masks_P=list(masks_P1MM[:, 0])), counts, frame, size)
         # The network's input is padded at its right and lower side.
-        return list(logits_BCHW.softmax(dim=1)[:, THINGS].cpu().numpy()[:, : size[0], : size[1]])
+        return list(found.softmax(dim=1)[:, THINGS].cpu().numpy()[:, : size[0], : size[1]])
 
 
 class Detectron2KeypointRcnn(Detectron2Network):
@@ -149,10 +167,6 @@ class Detectron2KeypointRcnn(Detectron2Network):
 
     name = "keypoint_rcnn_R_50_FPN_3x"
     config = "COCO-Keypoints/keypoint_rcnn_R_50_FPN_3x"
-
-    def detections(self, usual: int) -> int:
-        """Return the number of persons: the network has no other class."""
-        return int(self.options.persons)
 
     def read(self, found: Any, frame: Sequence[int], size: Sequence[int]) -> list[Persons]:
         """Return the persons in each frame, with keypoints."""

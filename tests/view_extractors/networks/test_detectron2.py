@@ -1,5 +1,6 @@
 """The backend detectron2. Tests with the mark `conda` compare it with the package, on random weights."""
 
+import contextlib
 import copy
 import importlib.util
 import sys
@@ -111,12 +112,23 @@ def test_probability_of_things_is_the_semantic_branch(networks, frames, predicte
 
 
 @pytest.mark.conda
-def test_the_second_head_reads_what_is_needed(networks):
-    """All detections where other classes compete with persons, which would otherwise take their places."""
-    predictors = {kind: network._network.roi_heads.box_predictor for kind, network in networks.items()}
-    assert [each.test_topk_per_image for each in predictors.values()] == [PERSONS, 100]
-    assert [each.test_score_thresh for each in predictors.values()] == [0.8, 0.8]
-    assert changed(networks[Detectron2Mask], confidence="things").detections(100) == 1
+@pytest.mark.parametrize(
+    ("confidence", "expected"), [("persons", {"mask": PERSONS}), ("things", {"pixels": 1})]
+)
+def test_only_what_is_stored_is_computed(networks, frames, confidence, expected):
+    """The random network detects far more persons than are kept."""
+    network = changed(networks[Detectron2Mask], confidence=confidence)
+    heads = {"mask": network._network.roi_heads.mask_head, "pixels": network._network.sem_seg_head}
+    computed = {}
+    with contextlib.ExitStack() as hooks:
+        for name, head in heads.items():
+            hooks.enter_context(
+                head.predictor.register_forward_hook(
+                    lambda _, __, y, name=name: computed.update({name: len(y)})
+                )
+            )
+        network.infer(frames[:1])
+    assert computed == expected
 
 
 @pytest.mark.conda
