@@ -3,10 +3,11 @@
 # make test-slow: whole workflows, earlier releases, several processes; tests/slow.txt lists them.
 # make test-slurm: those that need SLURM; its daemons are installed where apt-get can, and run for the tests alone.
 # make test-backends: the tests of the backends that need an environment of their own (6 GB).
-# make test-conda: the conda environments, created from conda-forge in .venv-conda (15 GB), with Detectron2 and MMPose.
+# make test-conda: the conda environments, created from conda-forge in .venv-conda, with Detectron2 and MMPose.
 # make test-hub: the tests with pretrained models, which are downloaded from huggingface.co.
 # make test-browser: the tests of the report in Chromium, which is installed where apt-get can.
-# make test-gpu: those that need a GPU; without one they are skipped.
+# make test-gpu: those that need a GPU; without one they are skipped. make test-simulated-gpu: the same on a CPU.
+# make test-journeys: README's eval_hmdb51 from a fresh clone, on a workstation and on a cluster.
 # make coverage: which lines the tests run; make docs: the pages of docs/ as a site, in site/.
 # make lock: the pinned versions of all environments (requirements*.txt) from the bounds in pyproject.toml.
 
@@ -30,7 +31,7 @@ MARKED = -m $(1) $(sort $(shell grep -rlw --include 'test_*.py' 'mark\.$(1)' tes
 # Some containers set it. Every process would compile its modules again: three seconds of a training are torch's.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo test test-slow test-slurm test-backends test-conda conda-environments test-hub test-browser test-gpu test-s3 coverage lint format schema lock docs clean
+.PHONY: demo test test-slow test-slurm test-backends test-conda conda-environments test-hub test-browser test-gpu test-simulated-gpu test-journeys test-s3 coverage lint format schema lock docs clean
 
 demo: .venv/run
 	@$(BIN)/cocon run eval_demo model_demo
@@ -62,7 +63,7 @@ test-backends: .venv-backends/ready
 IN_CONDA = PYTHONPATH="$(ENVS)/pytest" .venv-conda/$(1)/bin/python -m pytest -p no:cacheprovider
 test-conda: .venv/dev conda-environments .venv-conda/ready
 	@failed=0; set -x; \
-	$(call IN_CONDA,detectron2) -m conda --confcutdir tests/view_extractors \
+	$(call IN_CONDA,backends) -m conda --confcutdir tests/view_extractors \
 		tests/view_extractors/networks/test_detectron2.py || failed=1; \
 	$(call IN_CONDA,cocon) tests/data/test_loader.py tests/video/test_decoder.py \
 		tests/text/test_messages.py::test_worker_processes_show_as_much || failed=1; \
@@ -78,6 +79,14 @@ test-browser: .venv/dev
 
 test-gpu: .venv/dev
 	$(BIN)/python -m pytest -m gpu
+
+test-simulated-gpu: .venv/dev .venv-conda/cpu-torch.txt
+	PYTHONPATH="$(CURDIR)/tests/simulated_gpu:$(ENVS)/cpu-torch" $(BIN)/python -m pytest $(call MARKED,gpu) \
+		-m 'gpu and not backends'
+
+test-journeys: .venv/slurm .venv-conda/cpu-torch.txt .venv-conda/weights.txt
+	@sh tests/apt_install.sh "slurmctld slurmd munged" slurm-wlm munge
+	$(BIN)/python -m pytest -n 2 --dist loadfile $(call MARKED,journey)
 
 # Shards on S3-compatible storage, against a local server.
 test-s3: .venv/s3
@@ -152,7 +161,7 @@ docs: .venv-docs/ready .venv/run
 	@echo "installing into .venv-backends, 6 GB ..."
 	@$(BACKENDS)/python $(PIP_INSTALL) --constraint requirements-backends.txt \
 		--editable '.[all,torchvision,dev]'
-	@PATH="$(CURDIR)/$(BACKENDS):$$PATH" sh $(MMPOSE)
+	@sh $(MMPOSE) $(BACKENDS)/python
 	@touch $@
 
 # Each conda environment is created again only if its file changes. They share the files of their packages.
@@ -160,7 +169,7 @@ docs: .venv-docs/ready .venv/run
 # To pip, 0 means --no-compile: Python compiles the few modules that are imported.
 .venv-conda/%: export PIP_NO_COMPILE := 0
 
-conda-environments: .venv-conda/cocon.txt .venv-conda/detectron2.txt .venv-conda/mmpose.txt
+conda-environments: .venv-conda/cocon.txt .venv-conda/weights.txt
 
 .venv-conda/ready: .venv-conda/cocon.txt .venv-conda/pytest.txt pyproject.toml
 	.venv-conda/cocon/bin/python $(PIP_INSTALL) --no-deps --editable .
@@ -178,12 +187,25 @@ conda-environments: .venv-conda/cocon.txt .venv-conda/detectron2.txt .venv-conda
 	$(CONDA) env create --yes --quiet --prefix "$(ENVS)/cocon" --file environment.yml
 	@.venv-conda/cocon/bin/python -m pip list > $@
 
-.venv-conda/mmpose.txt: $(MMPOSE)
-.venv-conda/detectron2.txt .venv-conda/mmpose.txt: .venv-conda/%.txt: workflow/envs/%.yml \
-		| .venv/run .venv-conda/base/.condarc
-	PATH="$(ENVS)/base/condabin:$$PATH" $(BIN)/snakemake $*.txt --force --cores 1 --quiet rules \
-		--snakefile tests/conda/environments.smk --directory .venv-conda --workflow-profile none \
-		--sdm conda --conda-prefix "$(ENVS)/backends"
+# Detectron2 and MMPose in one environment: it tests the first, and makes the random weights of the journeys.
+.venv-conda/backends.txt: workflow/envs/detectron2.yml $(MMPOSE) | .venv-conda/base/.condarc
+	@rm -rf .venv-conda/backends
+	$(CONDA) env create --yes --quiet --prefix "$(ENVS)/backends" --file $<
+	@.venv-conda/backends/bin/python $(PIP_INSTALL) platformdirs pygments scipy
+	@sh $(MMPOSE) .venv-conda/backends/bin/python
+	@.venv-conda/backends/bin/python -m pip list > $@
+
+.venv-conda/weights.txt: tests/conda/random_weights.py .venv-conda/backends.txt .venv-conda/pytest.txt
+	@rm -rf .venv-conda/weights
+	COCON_CACHE="$(ENVS)" PYTHONPATH="$(ENVS)/pytest" .venv-conda/backends/bin/python -m tests.conda.random_weights
+	@ls .venv-conda/weights > $@
+
+# The simulated GPU needs a CPU build of torch. If .venv has another one, it gets PyTorch's in this folder.
+.venv-conda/cpu-torch.txt: requirements.txt | .venv/run
+	@mkdir -p .venv-conda/cpu-torch
+	@$(BIN)/python -c 'import sys, torch; sys.exit(bool(torch.version.cuda))' || $(PIP) --upgrade --no-deps \
+		--target .venv-conda/cpu-torch --index-url https://download.pytorch.org/whl/cpu torch
+	@touch $@
 
 # pytest for the environments above, which stay as their files say
 .venv-conda/pytest.txt: requirements.txt | .venv/run

@@ -1,6 +1,6 @@
 from snakemake.utils import min_version
 
-min_version("9.10")
+min_version("9.27.1")
 
 
 # Use ./config.yaml if it exists, and otherwise the bundled one. --configfile and --config go on top of it.
@@ -30,6 +30,7 @@ wildcard_constraints:
 include: "workflow/rules/targets.smk"
 include: "workflow/rules/downloads.smk"
 include: "workflow/rules/extraction.smk"
+include: "workflow/rules/trial.smk"
 include: "workflow/rules/encoders.smk"
 include: "workflow/rules/evaluation.smk"
 include: "workflow/rules/tables.smk"

@@ -166,6 +166,12 @@ def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
         "stages take turns on one core, unless the network is on a GPU (default: all cores, %(default)s)",
     )
     _add_device(machine)
+    machine(
+        "--speeds",
+        type=output_file,
+        metavar="JSON",
+        help="afterwards, time the backends as `estimate` does, and write their speeds and the machine here",
+    )
 
 
 def _add_fps(parser: argparse.ArgumentParser) -> None:
@@ -220,6 +226,13 @@ def _extract(options: argparse.Namespace) -> None:
             spans={key: row.span for key, row in rows.items() if row.span},
             **{key: getattr(options, key) for key in DECODING},
         )
+    if options.speeds:
+        extractors = [output.extractor for output in outputs]
+        resources = Resources(options.threads, options.device)
+        speeds = estimate.speeds_on(
+            list(videos.values()), extractors, resources, options.batch_size, options.fps
+        )
+        write_json(options.speeds, speeds)
 
 
 def _outputs(options: argparse.Namespace) -> list[Output]:

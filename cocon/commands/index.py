@@ -22,6 +22,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--output", type=output_file, required=True, help="the manifest, a CSV file")
     add("--shard", type=int, metavar="K", help="list part K of the videos (from 0); default: all")
     add("--shards", type=int, default=1, metavar="N", help="of N parts, assigned by id (default 1)")
+    add("--sample", type=int, metavar="N", help="list only N videos whose files exist, evenly spaced")
     add("--split", help="list the roles of this split only, or of common, all, any")
     add(
         "--for-pretraining",
@@ -63,6 +64,9 @@ def run(args: argparse.Namespace) -> None:
         videos = listing.rows_for_pretraining(settings, videos)
     if args.split:
         videos = limited_to(videos, args.split)
+    if args.sample:
+        present = [video for video in videos if video.path.exists()]
+        videos = present[:: max(1, len(present) // args.sample)][: args.sample]
     # The files of a whole data set are not checked: there may be hundreds of thousands on a network, and
     # nothing compares their state. The few files of a shard are: those already missing do not count as
     # failures of its extraction.

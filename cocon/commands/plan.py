@@ -2,7 +2,8 @@
 
 Extraction, training steps, features, probe and retrieval are measured for a few seconds each on this machine,
 then multiplied by the number of videos of the data set, which need not exist yet. Without a GPU, the
-operations of a step are counted and divided by the sustained speed of a GPU (``--gpu-tflops``).
+operations of a step are counted and divided by the sustained speed of a GPU (``--gpu-tflops``). The speeds
+of a run's trial replace these, if it had the same settings.
 """
 
 import argparse
@@ -40,6 +41,7 @@ def run(args: argparse.Namespace) -> None:
     from cocon.planning.extraction import measure_extraction
     from cocon.planning.rates import measure_rates
     from cocon.planning.stages import plan_class
+    from cocon.planning.trial import with_stored_speeds
     from cocon.training.devices import world
     from cocon.workflow.backend_choice import choose_backends
 
@@ -67,5 +69,5 @@ def run(args: argparse.Namespace) -> None:
     plan = plan_class(section)(
         config, args.dataset, roles, extraction, rates, args.gpus, None if measured else args.gpu_tflops
     )
-    document = document_of(plan, args.cpus)
+    document = document_of(with_stored_speeds(plan), args.cpus)
     say(json.dumps(document, indent=2) if args.json else tables(document))

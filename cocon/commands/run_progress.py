@@ -29,7 +29,8 @@ from cocon.workflow.plain_errors import sentence
 #: is a target, which runs nothing.
 STAGES = {
     "videos": "render get index index_for_pretraining index_events",
-    "views": "download check_backend extract_in_one_pass extract extract_persons extract_signals "
+    "trial": "check_backend try_extract try_pretrain_stage1 try_pretrain_stage2 try_finetune trial",
+    "views": "download extract_in_one_pass extract extract_persons extract_signals "
     "score_shards score_backends",
     "encoders": "initialise pretrain_stage1 pretrain_stage2 encoder export",
     "accuracies": "features evaluate_features finetune ensemble relations neighbours frame_size compare",

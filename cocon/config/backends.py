@@ -42,18 +42,22 @@ def stored_backends(config: Config, dataset: str) -> dict[str, str] | None:
 
     Encoders should be evaluated on views like those that they were trained on, so data sets that are linked
     by ``pretrain_on`` follow whichever began first. One that began without a choice gives an empty mapping.
+    Until masks or poses exist, a repaired GPU ends the choice of the light backends, and ``device: cpu`` that
+    of the others.
 
     Raises:
         CoConError: a file that stores the choice is damaged.
     """
     source = config.trained_on(dataset)
     linked = [name for name in config.datasets if config.trained_on(name) == source]
-    for name in (dataset, source, *linked):
-        folder = config.results / config.owner_of_shards(name)
+    folders = [config.results / config.owner_of_shards(name) for name in (dataset, source, *linked)]
+    for folder in filter(_has_begun, folders):
+        return _read(folder / FILE) if (folder / FILE).exists() else {}
+    for folder in folders:
         if (folder / FILE).exists():
-            return _read(folder / FILE)
-        if _has_begun(folder):
-            return {}
+            backends = _read(folder / FILE)
+            if not backends.items() <= LIGHT_BACKENDS.items() and config.device != "cpu":
+                return backends
     return None
 
 

@@ -24,12 +24,15 @@ from cocon.files.assets import cache_folder
 from cocon.machine import gpu_check, gpu_driver
 from cocon.machine.gpu_errors import first_line, gibibytes, is_taken
 from cocon.machine.gpu_lease import device_order, visible_devices
+from cocon.machine.host import processor
 from cocon.text.terminal import say
+from cocon.versions import __version__
 
 log = logging.getLogger(__name__)
 
 #: these variables decide which torch and which driver a process loads
 _SEARCH_PATHS = ("PYTHONPATH", "LD_LIBRARY_PATH")
+_PACKAGES = ("torch", "triton", "torchvision", "detectron2", "mmpose", "av", "snakemake")
 _PATIENCE = 300  # seconds; torch may come from a slow network disk
 
 
@@ -87,9 +90,9 @@ class Survey:
     def require(self) -> None:
         """Raise a ConfigError, with the reason, unless a GPU works."""
         if not self.cards and self.problem:
-            raise ConfigError(self.problem, f"{self.cure}; or set device to auto or cpu")
+            raise ConfigError(self.problem, f"{self.cure}; or {gpu_check.USE_CPU}")
         if not self.cards:
-            raise ConfigError("there is no CUDA device", "set device to auto or cpu")
+            raise ConfigError("there is no CUDA device", gpu_check.USE_CPU)
 
     def environment(self) -> dict[str, str]:
         """Return the variables that show a new process only the working cards, numbered from 0."""
@@ -129,6 +132,36 @@ def choose_device(name: str, part: str, rank: int = 0) -> str:
         return "cpu"
     sys.modules["torch"].cuda.set_device(card.index)  # where Triton and NCCL work
     return f"cuda:{card.index}"
+
+
+def describe_machine(part: str = "") -> dict[str, Any]:
+    """Return the hardware and the versions that this process computes with, for the file of a trial.
+
+    Args:
+        part: the key of :data:`cocon.machine.gpu_check.PARTS` that it computes on a GPU; "" if it uses none.
+
+    Raises:
+        ConfigError: the GPU could not be checked for this part.
+    """
+    versions = {name: gpu_check.version_of(name) for name in _PACKAGES}
+    machine: dict[str, Any] = {
+        "system": platform.platform(),
+        "processor": processor(),
+        "cocon": __version__,
+        "python": platform.python_version(),
+        **{name: version for name, version in versions.items() if version},
+    }
+    if not part:
+        return machine
+    torch = sys.modules["torch"]
+    card = next(card for card in ask_torch().cards if card.index == torch.cuda.current_device())
+    verdict = gpu_check.verdict_of(part, card.index, str(card))
+    if verdict.skipped and gpu_check.is_on():
+        raise ConfigError(
+            f"{verdict.subject} could not be checked: {verdict.skipped}",
+            "`nvidia-smi` lists other programs that use the GPU, and COCON_GPU_CHECK=0 skips the check",
+        )
+    return machine | {"gpu": str(card), "driver": gpu_driver.driver_version(), "cuda": torch.version.cuda}
 
 
 @functools.cache

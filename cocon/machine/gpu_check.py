@@ -28,6 +28,7 @@ from cocon.text.messages import set_up
 from cocon.text.terminal import say
 from cocon.versions import __version__
 
+USE_CPU = "set device to cpu (`--config device=cpu`, `--device cpu`), which is far slower"
 _PATIENCE = 600  # seconds; Triton compiles its kernels meanwhile
 _CRASHES = (signal.SIGSEGV, signal.SIGABRT, signal.SIGBUS, signal.SIGILL, signal.SIGFPE)
 
@@ -90,8 +91,7 @@ class Verdict:
         if self.fault:
             raise ConfigError(
                 self._failure,
-                "with `device: auto` it runs on the CPU; `cocon gpu` repeats the check, and "
-                "COCON_GPU_CHECK=0 skips it",
+                f"`cocon gpu` repeats the check, and COCON_GPU_CHECK=0 skips it; or {USE_CPU}",
             )
 
     @property
@@ -117,7 +117,7 @@ def verdict_of(part: str, index: int, card: str, *, again: bool = False) -> Verd
     if not again and not is_on():
         return Verdict(skipped="COCON_GPU_CHECK is 0")
     compiler = os.environ.get("CC") or shutil.which("gcc") or shutil.which("clang")  # Triton needs one
-    versions = [__version__, version_of("torch"), version_of("triton"), bool(compiler)]
+    versions = [sys.prefix, __version__, version_of("torch"), version_of("triton"), bool(compiler)]
     path = cache_folder() / "gpu" / f"{part}-{fingerprint([card, driver_version(), *versions])[:16]}.json"
     with contextlib.ExitStack() as stack:
         with contextlib.suppress(OSError, CoConError):  # a cache that cannot be written costs only time

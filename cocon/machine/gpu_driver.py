@@ -25,6 +25,8 @@ _DISPLAY = "0x03"  # PCI class
 
 #: the release of torch that has the :data:`BUILDS`
 TORCH = "2.13.0"
+#: the CUDA of conda's builds that we ask for; they run on more drivers and cards than those for CUDA 13
+CONDA_CUDA = "12.9"
 #: the oldest driver by major version of CUDA: NVIDIA, "CUDA Compatibility", Minor Version Compatibility
 DRIVERS = {11: 450, 12: 525, 13: 580}
 #: lowest and highest compute capability by version of CUDA, for x86-64: PyTorch's RELEASE.md, "CUDA Support
@@ -125,6 +127,8 @@ def _branch(driver: str) -> int:
 
 def _cure(card: Hardware, installed: str | None) -> str:
     """Say what to install: another build of torch if one runs with this driver, or else a driver."""
+    if any(Path(sys.prefix, "conda-meta").glob("pytorch-[0-9]*.json")):
+        return _cure_with_conda(card, installed)
     builds = [cuda for cuda, (low, high) in BUILDS.items() if low <= (card.capability or low) <= high]
     if not builds:
         return f"torch {TORCH} has no build for this card; https://pytorch.org/get-started lists all builds"
@@ -140,10 +144,23 @@ def _cure(card: Hardware, installed: str | None) -> str:
     return install if ready else f"{driver}, and {install}"
 
 
+def _cure_with_conda(card: Hardware, installed: str | None) -> str:
+    """Say what to do about conda's torch; pip must not replace it under the packages compiled against it."""
+    if card.driver and _branch(card.driver) < DRIVERS[12]:
+        return f"update NVIDIA's driver to {DRIVERS[12]} or newer"
+    if installed == CONDA_CUDA:
+        return "conda has no build for this card; name a Python that has one under `interpreters`"
+    prefix = shlex.quote(sys.prefix)
+    if Path(f"{sys.prefix}.yaml").exists():  # Snakemake keeps this file beside each environment of its own
+        return f"delete {prefix}, and run the same command again, which creates it for CUDA {CONDA_CUDA}"
+    install = f"conda install --prefix {prefix} -c conda-forge 'pytorch=*=cuda12*'"
+    return f"`CONDA_OVERRIDE_CUDA={CONDA_CUDA} {install}`"
+
+
 def _pip_install(build: str) -> str:
     """Return the command that installs another build; beside torchvision, of the same release."""
     try:
         pins = [f"{name}=={version(name).partition('+')[0]}+{build}" for name in ("torch", "torchvision")]
     except PackageNotFoundError:
-        return f"pip install torch=={TORCH}+{build}"
+        pins = [f"torch=={TORCH}+{build}"]
     return shlex.join([sys.executable, "-m", "pip", "install", *pins])

@@ -1,6 +1,7 @@
 """What a run needs to know of its machine and its process: cores, GPUs, commands and a lock."""
 
 import os
+import platform
 import sys
 from collections.abc import Mapping
 from pathlib import Path
@@ -31,6 +32,14 @@ def is_forked() -> bool:
 def available_cores() -> int:
     """Return the number of CPU cores that this process may use; on macOS, these are all cores."""
     return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+
+
+def processor() -> str:
+    """Return the model of this machine's processor."""
+    info = Path("/proc/cpuinfo")
+    lines = info.read_text(errors="replace").splitlines() if info.exists() else []
+    names = [line.split(":", 1)[1].strip() for line in lines if line.startswith("model name")]
+    return names[0] if names else platform.machine()
 
 
 def gpu_count(environment: Mapping[str, str] = os.environ) -> int:

@@ -1,6 +1,8 @@
 """The costs of extracting a frame, and of training or evaluating on a clip."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
+from typing import Any, Self
 
 from cocon.training.memory import Footprint
 
@@ -20,6 +22,12 @@ class ViewCost:
     bytes: float
     on_gpu: bool
 
+    @classmethod
+    def from_stages(cls, cost: Mapping[str, Any]) -> Self:
+        """Sum up what ``view-extractors`` has measured. With a GPU, its stages run at the same time."""
+        stages = (cost["decode"], cost["inference"], cost["write"])
+        return cls(max(stages) if cost["on_gpu"] else sum(stages), cost["bytes"], cost["on_gpu"])
+
 
 @dataclass(frozen=True)
 class ExtractionCosts:
@@ -37,10 +45,12 @@ class Rate:
     Attributes:
         seconds: as measured.
         flops: floating point operations, a multiplication and an addition being two.
+        loading: the seconds that one core takes to load it, if they are known.
     """
 
     seconds: float
     flops: float
+    loading: float = 0.0
 
 
 @dataclass(frozen=True)

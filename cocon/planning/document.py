@@ -68,7 +68,9 @@ def _assumed(plan: Plan) -> Iterator[str]:
         epochs, steps = plan.length(name)
         yield f"{name} trains for {epochs:,} epochs of {steps:,} steps"
     yield from plan.extraction.assumed
-    if plan.gpu_tflops is None:
+    if plan.tried:
+        yield f"a run's trial has measured its extraction, and {', '.join(plan.tried)}"
+    elif plan.gpu_tflops is None:
         yield f"training steps measured on {where}, with frames in memory: the disks and the decoder keep up"
     else:
         yield (

@@ -80,9 +80,7 @@ def measure_extraction(config: Config, name: str, videos: Sequence[Video]) -> Ex
             frames = round(answer["frames"] * len(videos) / len(present)) if present else answer["frames"]
             assumed += [line for line in answer["assumed"] if "cores" not in line]
             for view, cost in answer["views"].items():
-                stages = (cost["decode"], cost["inference"], cost["write"])
-                seconds = max(stages) if cost["on_gpu"] else sum(stages)
-                costs[view] = ViewCost(seconds, cost["bytes"], cost["on_gpu"])
+                costs[view] = ViewCost.from_stages(cost)
     return ExtractionCosts(costs, frames, tuple(dict.fromkeys(assumed)))
 
 

@@ -16,7 +16,7 @@ from cocon.evaluation.paper import TESTED_ON
 from cocon.files.hub import is_cached
 from cocon.files.weights import WEIGHTS
 from cocon.planning.stages import PlannedJobs, hours
-from cocon.planning.typical import GPU_TFLOPS, typical_plan
+from cocon.planning.typical import GPU_TFLOPS, PARTIAL_TARGETS, rows_by_dataset, typical_plan
 from cocon.registry.backends import backend_named
 from cocon.registry.published_models import published_model
 from cocon.workflow.backend_choice import conda_python, explain_choice
@@ -24,12 +24,6 @@ from cocon.workflow.downloads import is_awaited, new_to
 from cocon.workflow.extraction import backend_of, weights_of
 from cocon.workflow.paper_differences import paper_differences, splits_seen_in_pretraining
 
-#: The targets that stop before the evaluation, each with the prefixes of its rows in a plan.
-_PARTIAL_TARGETS = {
-    "extract": ("extract",),
-    "pretrain": ("extract", "pretrain"),
-    "export": ("extract", "pretrain"),
-}
 #: A run does not start without room for this share of the estimated results.
 _REQUIRED_SHARE = 0.5
 #: From this many hours on, a time is given in days.
@@ -66,7 +60,7 @@ class Notice:
         """Return the text of the notice: a title, and one entry per topic."""
         source_name = self.config.trained_on(self.dataset)
         title = self._title(self.dataset)
-        if source_name != self.dataset and self.verb not in _PARTIAL_TARGETS:
+        if source_name != self.dataset and self.verb not in PARTIAL_TARGETS:
             title += f", pretrained on {self._title(source_name)}"
         rows = {
             "download": self._download(),
@@ -118,21 +112,9 @@ class Notice:
     @cached_property
     def _stages(self) -> list[list[PlannedJobs]]:
         """The planned jobs by stage, including those of other data sets that give shards or encoders."""
-        config = self.config
-        rows = dict.fromkeys(self._new_datasets, _PARTIAL_TARGETS["extract"])
-        if (
-            self.verb not in _PARTIAL_TARGETS
-            and config.owner_of_shards(config.trained_on(self.dataset)) in self._new_datasets
-        ):
-            rows[config.trained_on(self.dataset)] = _PARTIAL_TARGETS["pretrain"]
-        rows[self.dataset] = _PARTIAL_TARGETS.get(self.verb, ("",))
         stages = []
-        for name, prefixes in rows.items():
-            if not config.datasets[name].published:  # the length of its videos is unknown
-                continue
-            for stage in typical_plan(config, name, self.gpus, self.listings.get(name)).stages():
-                if needed := [jobs for jobs in stage if jobs.row.startswith(prefixes)]:
-                    stages.append(needed)
+        for name, rows in rows_by_dataset(self.config, self.verb, self.dataset, self._new_datasets).items():
+            stages += typical_plan(self.config, name, self.gpus, self.listings.get(name)).stages_with(rows)
         return stages
 
     @cached_property
@@ -185,7 +167,7 @@ class Notice:
     def _bytes_by_disk(self, share: float) -> Counter[Path]:
         """Return the bytes needed on each disk, by a folder on it; estimated sizes count with ``share``."""
         jobs = [jobs for stage in self._stages for jobs in stage]
-        elsewhere = _PARTIAL_TARGETS["extract"] if self.config.shard_storage else ()
+        elsewhere = PARTIAL_TARGETS["extract"] if self.config.shard_storage else ()
         needs = [(self.config.results, share * sum(j.bytes for j in jobs if not j.row.startswith(elsewhere)))]
         needs += self._unpacked.items()
         needs += self._weights().items()
@@ -214,10 +196,13 @@ class Notice:
         if self._hours is None or self.verb == "ablation":
             return f"`cocon plan {self.dataset} --cpus N --gpus N` measures that of eval_{self.dataset}"
         speed = f" ({GPU_TFLOPS:g} TFLOP/s a GPU)" if self.gpus else ""
+        typical = f"roughly {duration(self._hours)} at typical speeds{speed}"
+        if self.config.jobs.extract.trial:
+            return f"{typical}; a trial of every stage measures yours first"
         measure = f"cocon plan {self.dataset} --cpus {self.cores}"
         if self.gpus:
             measure += f" --gpus {self.gpus}"
-        return f"roughly {_duration(self._hours)} at typical speeds{speed}; `{measure}` measures yours"
+        return f"{typical}; `{measure}` measures yours"
 
     def _backends(self) -> list[str]:
         on_cluster = self.cores is None
@@ -239,7 +224,7 @@ class Notice:
 
     def _seen_test_videos(self) -> str:
         splits = splits_seen_in_pretraining(self.config, self.dataset)
-        if not splits or self.verb in _PARTIAL_TARGETS:
+        if not splits or self.verb in PARTIAL_TARGETS:
             return ""
         noun = "splits" if len(splits) > 1 else "split"
         return f"pretraining includes test videos of {noun} {', '.join(splits)}, without their labels"
@@ -249,7 +234,7 @@ class Notice:
         twin = f"{self.dataset}_small"
         if (self._hours or 0) >= _LONG_RUN_HOURS and twin in self.config.datasets:
             time = Notice(self.config, self.verb, twin, self.cores, self.gpus)._hours
-            takes = f" takes roughly {_duration(time)}" if time else " is far smaller"
+            takes = f" takes roughly {duration(time)}" if time else " is far smaller"
             yield f"The target {self.verb}_{twin}{takes}: {self._title(twin)} alone, with small networks."
 
 
@@ -257,7 +242,7 @@ def _gb(size: float) -> str:
     return f"{size / 1e9:,.{1 if size < 1e10 else 0}f} GB"
 
 
-def _duration(time: float) -> str:
+def duration(time: float) -> str:
     """Format hours as days, hours or minutes, to about two significant digits."""
     if time >= _LONG_RUN_HOURS:
         return f"{float(f'{time / 24:.2g}'):,.0f} days"

@@ -5,8 +5,8 @@ Only jobs that take time are counted: tables, random encoders, fusing, summary a
 
 import math
 from collections import Counter
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
 from functools import cached_property
 from pkgutil import resolve_name
 
@@ -30,6 +30,8 @@ from cocon.workflow.project import Paths
 _FLOAT_BYTES = 4
 #: A checkpoint is this many times as large as the weights, because Adam keeps two moments of each.
 _CHECKPOINT_FACTOR = 3
+#: This many cores are assumed to load the clips of a GPU that was not measured.
+_LOADING_CORES = 7
 
 
 @dataclass(frozen=True)
@@ -89,6 +91,7 @@ class Plan:
         rates: measured costs of a clip.
         gpus: GPUs of all machines together; 0: training runs on CPUs.
         gpu_tflops: the speed that one of them sustains, if it was not measured; None: it was measured.
+        tried: the seconds per clip that a trial measured, by name of the jobs; they replace ``rates``.
     """
 
     config: Config
@@ -98,6 +101,7 @@ class Plan:
     rates: Rates
     gpus: int
     gpu_tflops: float | None
+    tried: Mapping[str, float] = field(default_factory=dict)
 
     @property
     def recipe(self) -> Recipe:
@@ -181,6 +185,11 @@ class Plan:
         ]
         return [jobs for stage in stages if (jobs := list(stage))]
 
+    def stages_with(self, rows: tuple[str, ...]) -> list[list[PlannedJobs]]:
+        """Return the :meth:`stages` with only the jobs whose row begins with one of these words."""
+        stages = ([jobs for jobs in stage if jobs.row.startswith(rows)] for stage in self.stages())
+        return [stage for stage in stages if stage]
+
     def _extraction(self) -> Iterator[PlannedJobs]:
         shards = self.config.datasets[self.dataset].shards
         costs = self.extraction
@@ -219,14 +228,17 @@ class Plan:
         training_cost = 4 / 3 if caches_gradients else 1  # caching needs a second forward pass
         clips = self.length(preset)[0] * videos * ((1 - held_out) * training_cost + held_out / 3)
         gpus = self._gpu * job.nodes * job.gpus
+        # Processes of a node without GPUs share its threads.
+        seconds = self._seconds(rate) / (gpus or job.nodes)
+        if tried := self.tried.get(f"{stage} {name}"):
+            seconds = tried / training_cost
         kept = int(running_settings(job, settings).get("keep_checkpoints", job.keep_checkpoints))
         weights = _FLOAT_BYTES * sum(self.rates.parameters[view] for view in views)
         return PlannedJobs(
             f"{stage} {name}",
             f"pretrain_{stage}",
             trainings,
-            # Processes of a node without GPUs share its threads.
-            clips * self._seconds(rate) / (gpus or job.nodes),
+            clips * seconds,
             job.nodes * job.threads_with(self._gpu * job.gpus),
             gpus,
             trainings * weights * (1 + _CHECKPOINT_FACTOR * kept),
@@ -240,7 +252,7 @@ class Plan:
                 f"features {view}",
                 "features",
                 runs,
-                videos * self.windows * self._seconds(self.rates.evaluated[view]),
+                videos * self.windows * self._inference_seconds(view),
                 self.config.jobs.features.threads_with(self._gpu),
                 self._gpu,
                 runs * videos * len(ARRAYS) * self.recipe.network.features * _FLOAT_BYTES,
@@ -276,8 +288,9 @@ class Plan:
         kind = self.recipe.evaluation.kind(protocol)
         assert isinstance(section, Finetune)
         roles = self.roles
-        evaluated = self._seconds(self.rates.evaluated[view])
+        evaluated = self._inference_seconds(view)
         trained = self._seconds(self.rates.alone[view]) if section.backbone_rate else evaluated
+        trained = self.tried.get(f"{protocol} {view}", trained)
         batch = section.model_copy(update={"batch_size": min(section.batch_size, max(1, roles.train))})
         clips = section.whole_epochs(_steps(roles.train, batch)) * roles.train
         return PlannedJobs(
@@ -295,9 +308,14 @@ class Plan:
         """GPUs of a process that trains or evaluates."""
         return 0 if self.config.device == "cpu" else min(1, self.gpus)
 
+    def _inference_seconds(self, view: str) -> float:
+        return self.tried.get(f"features {view}") or self._seconds(self.rates.evaluated[view])
+
     def _seconds(self, rate: Rate) -> float:
         """Return the seconds per clip: as measured, or from its operations for a GPU that is not here."""
-        return rate.flops / (self.gpu_tflops * 1e12) if self._gpu and self.gpu_tflops else rate.seconds
+        if self._gpu and self.gpu_tflops:
+            return max(rate.flops / (self.gpu_tflops * 1e12), rate.loading / _LOADING_CORES)
+        return rate.seconds
 
 
 def plan_class(settings: Dataset) -> type[Plan]:

@@ -4,6 +4,8 @@ Times are those of one core of the machine of the benchmarks. Other processors, 
 backends without an entry here may be off by a factor of two or more.
 """
 
+from collections.abc import Sequence
+
 from cocon.config.schema import Config, Recipe
 from cocon.datasets.listing import Listing
 from cocon.datasets.published import Extent
@@ -17,12 +19,18 @@ from cocon.registry.views import VIEWS
 from cocon.video.decoder import share_kept
 from cocon.workflow.extraction import backend_of
 
+#: The targets that stop before the evaluation, each with the prefixes of its rows in a plan.
+PARTIAL_TARGETS = {
+    "extract": ("extract",),
+    "pretrain": ("extract", "pretrain"),
+    "export": ("extract", "pretrain"),
+}
 #: 10^12 operations a second that a GPU keeps up in a training
 GPU_TFLOPS = 10.0
 #: The operations per second of one core in a training.
 _CORE_FLOPS = 4e10
-#: The seconds for reading and augmenting one view of a clip.
-_LOADING_SECONDS = 0.004
+#: The seconds for reading and cropping one frame of a clip; a mask is far smaller than the other views.
+_LOADING_SECONDS = {"rgb": 5e-4, "mask": 5e-5}
 #: seconds for a frame of 320 x 240 px, by backend or pretrained model; TV-L1 by its preset
 _SECONDS = {"decode": 0.002, "exact": 0.094, "fast": 0.04, "tvl1_opencv": 1.2, "dis": 0.01, "farneback": 0.02}
 _SECONDS |= {"movenet": 0.028, "selfie": 0.007, "blazepose": 0.015, "motion": 0.002}
@@ -39,6 +47,21 @@ _VECTOR_BYTES = 1500
 _PROBE_SECONDS = 2e-6
 #: The seconds of a retrieval per pair of videos.
 _SEARCH_SECONDS = 2e-8
+
+
+def rows_by_dataset(
+    config: Config, verb: str, dataset: str, new_datasets: Sequence[str]
+) -> dict[str, tuple[str, ...]]:
+    """Return the rows of each public data set's plan that ``<verb>_<dataset>`` needs, as prefixes.
+
+    Other data sets give shards or encoders, and count if they are among the ``new_datasets``.
+    """
+    rows = dict.fromkeys(new_datasets, PARTIAL_TARGETS["extract"])
+    pretrained_on = config.trained_on(dataset)
+    if verb not in PARTIAL_TARGETS and config.owner_of_shards(pretrained_on) in new_datasets:
+        rows[pretrained_on] = PARTIAL_TARGETS["pretrain"]
+    rows[dataset] = PARTIAL_TARGETS.get(verb, ("",))
+    return {name: prefixes for name, prefixes in rows.items() if config.datasets[name].published}
 
 
 def typical_plan(config: Config, dataset: str, gpus: int, listing: Listing | None = None) -> Plan:
@@ -90,17 +113,20 @@ def typical_view_cost(recipe: Recipe, view: str, extent: Extent, device: str) ->
 
 
 def _rates(config: Config, recipe: Recipe, views: list[str]) -> Rates:
-    def rate(flops: float, threads: int, loaded: int = 1) -> Rate:
-        return Rate((flops / _CORE_FLOPS + loaded * _LOADING_SECONDS) / threads, flops)
+    def rate(flops: float, threads: int, *loaded: str) -> Rate:
+        per_frame = sum(_LOADING_SECONDS.get(view, _LOADING_SECONDS["rgb"]) for view in loaded)
+        loading = recipe.clip.frames * per_frame
+        return Rate((flops / _CORE_FLOPS + loading) / threads, flops, loading)
 
     jobs = config.jobs
     forward = {view: forward_flops(recipe, view) for view in views}
     return Rates(
         alone={
-            view: rate(3 * flops, jobs.pretrain_stage1.threads_with(0)) for view, flops in forward.items()
+            view: rate(3 * flops, jobs.pretrain_stage1.threads_with(0), view)
+            for view, flops in forward.items()
         },
-        evaluated={view: rate(flops, jobs.features.threads_with(0)) for view, flops in forward.items()},
-        together=rate(3 * sum(forward.values()), jobs.pretrain_stage2.threads_with(0), len(views)),
+        evaluated={view: rate(flops, jobs.features.threads_with(0), view) for view, flops in forward.items()},
+        together=rate(3 * sum(forward.values()), jobs.pretrain_stage2.threads_with(0), *views),
         probe=_PROBE_SECONDS,
         search=_SEARCH_SECONDS,
         parameters=dict.fromkeys(views, 0),  # little beside the shards

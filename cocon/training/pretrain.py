@@ -28,6 +28,7 @@ from cocon.errors import ConfigError
 from cocon.files import check_output, fingerprint, sha256_of
 from cocon.losses.clip_vectors import ClipQueue
 from cocon.losses.cocon import CoConLoss, canonical_order
+from cocon.machine.host import processor
 from cocon.models.network import ViewNetwork
 from cocon.registry.pretrainings import PRESETS, STAGE1, WITHOUT_STAGE1
 from cocon.registry.views import shards_of, view_named
@@ -49,7 +50,6 @@ from cocon.training.network_file import (
     save_encoder,
 )
 from cocon.training.probe import probe_videos
-from cocon.training.provenance import processor
 from cocon.training.schedule import depends_on_length
 from cocon.training.source_code import training_code
 from cocon.training.state import RunState

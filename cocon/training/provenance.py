@@ -19,14 +19,6 @@ def provenance() -> dict[str, str]:
     return {"python": platform.python_version(), "cocon": __version__, **versions, "git": revision()}
 
 
-def processor() -> str:
-    """Return the model of this machine's processor."""
-    info = Path("/proc/cpuinfo")
-    lines = info.read_text(errors="replace").splitlines() if info.exists() else []
-    names = [line.split(":", 1)[1].strip() for line in lines if line.startswith("model name")]
-    return names[0] if names else platform.machine()
-
-
 @cache
 def revision() -> str:
     """Return the git revision of this code, with ``-dirty`` if it has changes; "" if there is none."""

@@ -22,6 +22,8 @@ from cocon.training.loop import RunContext
 from cocon.training.state import RunState
 from cocon.training.trainer import Trainer
 
+#: A schedule is made for a length, and a few steps have none.
+ENDLESS = {"schedule": "constant", "warmup_epochs": 0.0, "warmup_steps": 0}
 _VIEWS = ("rgb", "flow")
 #: without dropout, which every device draws for itself
 _TINY = {
@@ -52,6 +54,12 @@ class _Noise(Dataset[Clips]):
         return Clips(str(key[1]), views)
 
 
+def unsaved_run(world: World) -> RunContext:
+    """Return the context of a training that ends no epoch, and so writes no checkpoint and no log."""
+    with tempfile.TemporaryDirectory() as folder:
+        return RunContext(world, 0, RunState(Path(folder), {}), Reporter("trial", silent=True), Loggers(None))
+
+
 def trainer_on_noise(
     recipe: Recipe, views: Sequence[str], device: torch.device, stage: str, batch_size: int
 ) -> tuple[Trainer, Clips]:
@@ -64,25 +72,19 @@ def trainer_on_noise(
         stage: ``stage1`` or ``stage2``.
         batch_size: replaces the batch of the recipe.
     """
-    # A schedule is made for a length, and these few steps have none.
-    endless = {"workers": 0, "schedule": "constant", "warmup_epochs": 0.0, "warmup_steps": 0}
-    with tempfile.TemporaryDirectory() as folder:  # nothing is saved: no epoch ends
-        context = RunContext(
-            World(device), 0, RunState(Path(folder), {}), Reporter("trial", silent=True), Loggers(None)
-        )
-        trainer = Trainer(
-            context,
-            {view: initial_network(view, recipe.network, 0) for view in views},
-            _Noise(views, recipe.clip, batch_size),  # type: ignore[arg-type]
-            None,
-            stage=getattr(recipe.pretraining, stage).model_copy(
-                update={"batch_size": batch_size, "global_batch_size": None, "accumulate": 1}
-            ),
-            epochs=1,
-            settings=recipe.pretraining.model_copy(update=endless),
-            loss=CoConLoss(recipe.pretraining.loss, "cpc" if stage == "stage1" else "cocon"),
-            stage_name=stage,
-        )
+    trainer = Trainer(
+        unsaved_run(World(device)),
+        {view: initial_network(view, recipe.network, 0) for view in views},
+        _Noise(views, recipe.clip, batch_size),  # type: ignore[arg-type]
+        None,
+        stage=getattr(recipe.pretraining, stage).model_copy(
+            update={"batch_size": batch_size, "global_batch_size": None, "accumulate": 1}
+        ),
+        epochs=1,
+        settings=recipe.pretraining.model_copy(update=ENDLESS | {"workers": 0}),
+        loss=CoConLoss(recipe.pretraining.loss, "cpc" if stage == "stage1" else "cocon"),
+        stage_name=stage,
+    )
     trainer.model.train()
     return trainer, next(iter(trainer.loader))
 

@@ -15,7 +15,6 @@ from snakemake.logging import logger
 
 from cocon.config.schema import Hmdb51Dataset, Ucf101Dataset
 from cocon.errors import CoConError, ConfigError
-from cocon.machine.host import available_cores
 from cocon.text.terminal import printable
 from cocon.wiring import checked
 from cocon.wiring.machine import Machine
@@ -73,7 +72,7 @@ class Downloads:
             return [self._project.paths.received(name) for name in awaited]
 
         def results(wildcards: Any) -> Any:
-            self._wait(verb, dataset)
+            self.wait(verb, dataset)
             return files(wildcards) if callable(files) else files
 
         return [receipts, results]
@@ -83,7 +82,7 @@ class Downloads:
         for file in self._postponed_files[dataset]:
             if target := downloads.target_of(self._config, file):
                 self._announce_once(*target)
-                self._wait(*target)
+                self.wait(*target)
         return self._postponed_files[dataset]
 
     def before_planning(self) -> None:
@@ -120,7 +119,7 @@ class Downloads:
         downloaders = map(self._downloader, downloads.read_by(self._config, verb, dataset))
         return [name for name in downloaders if name]
 
-    def _wait(self, verb: str, dataset: str) -> None:
+    def wait(self, verb: str, dataset: str) -> None:
         """Make Snakemake call the present input function again after the downloads of a target."""
         for name in self._awaited_by(verb, dataset):
             self._checkpoints.get.get(dataset=name)
@@ -142,9 +141,7 @@ class Downloads:
             return
         from cocon.planning.notice import Notice  # imports OpenCV, which other runs need not wait for
 
-        cores = None
-        if not self._machine.is_cluster():
-            cores = min(available_cores(), workflow.resource_settings.cores or available_cores())
+        cores = self._machine.cores()
         gpus = self._machine.gpus.here if self._machine.gpus.of_job() else 0
         conda_prefix = None
         if self._machine.uses_conda or any(uses_conda(self._config, name) for name in new_datasets):

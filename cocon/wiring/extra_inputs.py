@@ -5,7 +5,7 @@ from functools import cache
 
 from cocon.datasets.public.get import is_lacking
 from cocon.wiring.session import Session
-from cocon.workflow import backend_check, extraction, one_pass
+from cocon.workflow import extraction, one_pass
 
 
 def lost_videos(session: Session, dataset: str) -> list[str]:
@@ -58,30 +58,3 @@ def only_if_one_network(session: Session, dataset: str) -> list[str]:
     if ("pose", "mask") in extraction.passes(config.recipe_of(dataset), config.views_of(dataset)):
         return []
     return [f"{session.project.paths.dataset(dataset)}/.no_shared_network"]
-
-
-@cache
-def _pending_checks(session: Session, dataset: str) -> dict[str, str]:
-    workflow = session.workflow
-    if not workflow.is_main_process or workflow.touch or workflow.dag_settings.allowed_rules:
-        return {}
-    return backend_check.pending_checks(session.project, dataset)
-
-
-def after_backend_checks(session: Session, dataset: str, shard: str, view: str) -> list[str]:
-    """Return the inputs by which an extraction waits for the checks of the backends.
-
-    All views wait, because a run keeps going after a failure, and would extract and train the others for
-    days. If the targets are files, which may not need mask and pose, a view waits only for its own check.
-    """
-    markers = _pending_checks(session, dataset)
-    if not markers or not backend_check.needs_extraction(session.project, dataset, shard, view):
-        return []
-    if any("/" in str(target) for target in session.workflow.dag_settings.targets):
-        return [markers[view]] if view in markers else []
-    return list(markers.values())
-
-
-def one_pass_checks(session: Session, dataset: str) -> list[str]:
-    """Return the inputs by which the pass over all views waits for the checks of the backends."""
-    return list(_pending_checks(session, dataset).values())

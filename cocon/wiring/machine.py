@@ -7,16 +7,21 @@ from snakemake.logging import logger
 from snakemake.settings.types import DeploymentMethod
 
 from cocon.machine.gpu import Survey, find_gpus
-from cocon.machine.host import gpu_count
+from cocon.machine.gpu_driver import CONDA_CUDA
+from cocon.machine.host import available_cores, gpu_count
 from cocon.wiring.patches.planning import enable_conda, plans_for_cluster
 from cocon.workflow import backend_choice
 from cocon.workflow.gpu_start import GpuWork, prepare_gpus
 from cocon.workflow.project import Project
 from cocon.workflow.resources import Gpus
 
-_RULES_WITH_BACKENDS = ("check_backend", "extract")
-#: The CUDA version that conda assumes for the nodes of a cluster; its builds run on any driver of CUDA 12.
-_CLUSTER_CUDA = "12.9"
+_RULES_WITH_BACKENDS = ("check_backend", "try_extract", "extract")
+#: Conda's variables for environments whose jobs get a GPU. Unasked, it may install builds for the CPU, and on
+#: a login node it always does.
+_CUDA_BUILDS = {
+    "CONDA_OVERRIDE_CUDA": CONDA_CUDA,
+    "CONDA_PINNED_PACKAGES": "pytorch=*=cuda*&torchvision=*=cuda*&detectron2=*=cuda*",
+}
 
 
 class Machine:
@@ -31,10 +36,17 @@ class Machine:
         self._project = project
         self._survey: Survey | None = None
         self.gpus = Gpus(project.config, gpu_count(), self.is_cluster)
+        project.has_gpu = lambda: self.gpus.of_job() > 0
 
     def is_cluster(self) -> bool:
         """Return whether jobs go to a cluster, or this is one of them. It is known once planning begins."""
         return plans_for_cluster(self._workflow)
+
+    def cores(self) -> int | None:
+        """Return the number of this machine's cores that jobs may use, or None if they go to a cluster."""
+        if self.is_cluster():
+            return None
+        return min(available_cores(), self._workflow.resource_settings.cores or available_cores())
 
     @property
     def uses_conda(self) -> bool:
@@ -48,9 +60,9 @@ class Machine:
         datasets = {job.wildcards.dataset for job in jobs if job.conda_env_spec}
         if any(backend_choice.uses_conda(config, dataset) for dataset in datasets):
             enable_conda(self._workflow)
-        if self.uses_conda and self.gpus.of_job() and not self.gpus.here:
-            # On a login node without a GPU, conda would install torch and Detectron2 without CUDA.
-            os.environ.setdefault("CONDA_OVERRIDE_CUDA", _CLUSTER_CUDA)
+        if self.uses_conda and self.gpus.of_job():
+            for name, value in _CUDA_BUILDS.items():
+                os.environ.setdefault(name, value)
 
     def count_gpus(self, *, ask_torch: bool) -> None:
         """Let as many local jobs have a GPU at a time as there are GPUs, unless ``--resources`` is given.
@@ -66,6 +78,8 @@ class Machine:
             self._ask_torch()
         if "gpu" not in self._workflow.global_resources:
             self._workflow.register_resource("gpu", max(1, self.gpus.here))
+        if self.gpus.here:
+            self.gpus.cores_per_gpu = (self._workflow.resource_settings.cores or 0) // self.gpus.here
 
     def _ask_torch(self) -> None:
         survey = find_gpus()
@@ -77,14 +91,19 @@ class Machine:
         self._survey = survey
         self.gpus.here = len(survey.cards) * int(os.environ.get("SLURM_JOB_NUM_NODES", "1"))
 
-    def check_gpus(self) -> None:
+    def check_gpus(self, *, required: bool) -> None:
         """Name the device of the run.
+
+        Args:
+            required: whether a GPU that is there, but cannot be used, is an error also with ``device: auto``.
 
         Raises:
             ConfigError: a planned job could not use it.
         """
         if self._survey is None:
             return
+        if required and self._survey.problem:
+            self._survey.require()
         jobs = [job for job in self._workflow.dag.needrun_jobs() if job.resources.get("gpu")]
         work = [GpuWork(job.rule.name, dict(job.wildcards.items())) for job in jobs]
         prepare_gpus(self._project, self._survey, work, logger)

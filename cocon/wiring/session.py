@@ -1,18 +1,19 @@
 """One invocation of Snakemake: what happens before its planning, before its first job, and at its end."""
 
 from collections.abc import Mapping
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
 from snakemake.logging import logger
 
-from cocon.config.backends import store_backends
+from cocon.config.backends import GPU_BACKENDS, store_backends
 from cocon.config.compat.defaults import kept_keys
 from cocon.config.compat.releases import keep_release, release_for
 from cocon.config.ignored import notices
 from cocon.config.sweeps import add_variants
 from cocon.errors import OutputError
-from cocon.files import check_folder
+from cocon.files import assets, check_folder
 from cocon.machine.host import put_commands_on_path
 from cocon.machine.preloader import preload_jobs
 from cocon.machine.slurm import cancel_orphans, keep_configuration
@@ -22,17 +23,15 @@ from cocon.text.terminal import printable
 from cocon.wiring import checked
 from cocon.wiring.downloads import Downloads
 from cocon.wiring.machine import Machine
-from cocon.wiring.patches import cluster, internal, options, planning, rule_names, scheduler
+from cocon.wiring.patches import check_version, cluster, internal, options, planning, rule_names, scheduler
 from cocon.wiring.reruns import Reruns
 from cocon.wiring.settings import read_settings
-from cocon.workflow import extraction, form_jobs
-from cocon.workflow.backend_choice import choose_backends
+from cocon.workflow import downloads, extraction, form_jobs, prerequisites, trial
+from cocon.workflow.backend_choice import choose_backends, uses_conda
 from cocon.workflow.locks import RunLocks
 from cocon.workflow.plain_errors import PlainErrors
 from cocon.workflow.project import Project
 from cocon.workflow.shared_paths import SharedPaths
-
-_EXTRACTING_RULES = ("check_backend", "extract", "extract_persons")
 
 
 class Session:
@@ -59,6 +58,7 @@ class Session:
         self.storage = storage
         put_commands_on_path()
         PlainErrors(lambda: [rule.name for rule in workflow.rules]).install()
+        check_version()
         if workflow.is_main_process:
             check_folder(Path(".snakemake/iocache"))  # in another user's folder, Snakemake gives a traceback
             messages.forward_to(logger)
@@ -80,6 +80,7 @@ class Session:
         """Install the patches; the Snakefile calls this after its last rule."""
         cluster.join_options(self.workflow.rules)
         rule_names.overwrite_as_named(self.workflow, logger.warning)
+        rule_names.overwrite_trials(self.workflow)
         if self.workflow.is_main_process:
             planning.around_planning(self.workflow, self._before_planning, self._after_planning)
 
@@ -87,6 +88,14 @@ class Session:
     def _is_real_run(self) -> bool:
         """Whether results may be changed: not by a dry run, ``--summary``, ``--list-changes`` and so on."""
         return internal(self.workflow, "executor_plugin") is not None and not self.workflow.dryrun
+
+    @cached_property
+    def goals(self) -> list[trial.Goal]:
+        """What the targets of the command line ask for."""
+        targets = list(self.workflow.dag_settings.targets)
+        if not targets or "all" in targets:
+            targets += [f"eval_{name}" for name in self.default_datasets]
+        return trial.goals_of(self.config, targets)
 
     def _report_settings(self) -> None:
         """Name the keys that nothing reads, and the defaults of earlier releases that still apply."""
@@ -165,30 +174,48 @@ class Session:
         self.machine.prepare_conda()
         self._lock()
         if not self.workflow.touch:
+            self.machine.check_gpus(required=self._insists_on_gpu())
             self._fetch_models()
-            self.machine.check_gpus()
         self._prepare_results()
 
-    def _fetch_models(self) -> None:
-        """Say which weights and pretrained models are downloaded, and stop if they are out of reach."""
+    def _planned_jobs(self) -> list[tuple[str, str, str]]:
+        """Return the rule, data set and view of each job, and of the extractions that follow a download."""
         jobs = [
             (job.rule.name, job.wildcards.get("dataset"), job.wildcards.get("view"))
             for job in self.workflow.dag.needrun_jobs()
         ]
+        if options.waiting_targets(self.workflow.dag) and not self.is_partial:
+            for goal in self.goals:
+                for dataset in downloads.new_to(self.config, goal.verb, goal.dataset):
+                    jobs += [("extract", dataset, view) for view in self.config.views_of(dataset)]
+        return jobs
+
+    def _insists_on_gpu(self) -> bool:
+        long_rules = (*trial.RULES, "extract_persons")
+        datasets = {dataset for rule, dataset, _ in self._planned_jobs() if rule in long_rules}
+        return any(map(self.project.insists_on_gpu, datasets))
+
+    def _fetch_models(self) -> None:
+        """Get the weights, say which pretrained models are downloaded, and stop if any are out of reach."""
+        jobs = self._planned_jobs()
         for line in extraction.announce_models(self.config, jobs):
             logger.warning(printable(line))
-        if self.machine.is_cluster() or self.config.container:
-            return  # their jobs may have another cache and another network
-        if not self.machine.uses_conda:
-            extraction.check_environments(self.config, jobs)
-        extraction.fetch_weights(self.config, jobs, conda=self.machine.uses_conda)
+        if self.config.container:
+            return  # it has its own packages, and may have another cache
+        views = prerequisites.extracted_views(jobs)
+        for dataset, view in views:
+            if not self.machine.uses_conda and not uses_conda(self.config, dataset):
+                prerequisites.check_installed(self.config, dataset, view)
+        prerequisites.fetch_weights(self.config, views)
+        if self.machine.is_cluster() and any(rule.startswith("render") for rule, _, _ in jobs):
+            assets.fetch("makehuman")
 
     def _prepare_results(self) -> None:
         """Note the release and the backends that apply, and guard the results against an interruption."""
         for dataset in self.reruns.datasets:
             keep_release(self.config.results / dataset, release_for(self.config, dataset))
-        jobs = [job for job in self.workflow.dag.needrun_jobs() if job.rule.name in _EXTRACTING_RULES]
-        for dataset in {job.wildcards.dataset for job in jobs}:
+        views = prerequisites.extracted_views(self._planned_jobs())
+        for dataset in {dataset for dataset, view in views if view in GPU_BACKENDS}:
             store_backends(self.config, dataset)
         if not self.workflow.touch:
             self.reruns.before_jobs()

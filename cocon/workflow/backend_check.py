@@ -7,21 +7,27 @@ repeats a finished one.
 
 from cocon.config.schema import Config
 from cocon.registry.backends import backend_named
-from cocon.workflow.extraction import backend_of, extract, settings_of_extraction
+from cocon.workflow.extraction import backend_of, device_of, extract, settings_of_extraction
 from cocon.workflow.jobs import changed_keys, cli_options
 from cocon.workflow.project import Project
+
+
+def is_checked(config: Config, dataset: str, view: str) -> bool:
+    """Return whether the backend of a view is compared with MoveNet before it extracts."""
+    if not config.jobs.extract.check_backends or view not in ("mask", "pose"):
+        return False
+    backend = backend_named(view, backend_of(config.recipe_of(dataset), view))
+    return bool(backend.environment) and not backend.part
 
 
 def pending_checks(project: Project, dataset: str) -> dict[str, str]:
     """Return the marker file of the check for each view that a large backend has yet to extract."""
     config = project.config
-    if not config.jobs.extract.check_backends:
-        return {}
     markers: dict[str, str] = {}
-    for view in ("mask", "pose"):
-        backend = backend_named(view, backend_of(config.recipe_of(dataset), view))
-        if view not in config.views_of(dataset) or not backend.environment or backend.part:
+    for view in config.views_of(dataset):
+        if not is_checked(config, dataset, view):
             continue
+        backend = backend_named(view, backend_of(config.recipe_of(dataset), view))
         shards = (f"{number:05d}" for number in range(config.shard_count(dataset)))
         if any(needs_extraction(project, dataset, shard, view) for shard in shards):
             markers[view] = project.paths.backend_check(dataset, view, backend.name)
@@ -46,6 +52,10 @@ def listing(config: Config, dataset: str) -> list[str]:
     return cli_options(settings=changed_keys(config.datasets[dataset]))
 
 
-def options(config: Config, dataset: str, view: str) -> list[str]:
+def options(project: Project, dataset: str, view: str) -> list[str]:
     """Return the options of ``view-extractors check`` for a view of a data set."""
-    return cli_options(settings=settings_of_extraction(config, dataset, view), device=config.device)
+    return cli_options(
+        settings=settings_of_extraction(project.config, dataset, view),
+        device=device_of(project, dataset, view),
+        required=project.config.datasets[dataset].published,  # their videos are known to show persons
+    )

@@ -65,7 +65,7 @@ def explain_choice(config: Config, dataset: str, target: str, *, has_gpu: bool) 
     if stored_backends(config, dataset) is not None:
         reason = "the project began with these"
     elif not has_gpu:
-        reason = "there is no GPU"
+        reason = "there is no GPU to use"
     elif config.container:
         reason = "the container has no conda"
     else:

@@ -95,7 +95,7 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
         views=views,
         split=split,
         seed=seed,
-        device=config.device,
+        device=project.device_of(dataset),
         settings=merged(settings, {"pretraining": running_settings(job, recipe.pretraining)}),
         state=f"{paths.run(dataset, run)}pretrain/.state",
         shard_count=config.shard_count(dataset),

@@ -162,7 +162,7 @@ def finetune(
         _clips(config, dataset, view),
         {"clip": changed_keys(recipe.clip), kind: running_settings(job, section)},
         state=f"{project.paths.run(dataset, run)}evaluation/.state",
-        device=config.device,
+        device=project.device_of(dataset),
         shard_count=config.shard_count(dataset),
     )
     return replace(training, code=training_code("finetune", [recipe.network.of(view)]), is_training=True)

@@ -8,7 +8,6 @@ import shlex
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import lru_cache
-from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
@@ -17,16 +16,16 @@ from cocon.config.keys_read import Document
 from cocon.config.schema import Config, Recipe
 from cocon.config.schema.extraction import DECODING
 from cocon.datasets.splits import ANY
-from cocon.errors import AssetError, CoConError, ConfigError
-from cocon.files import assets, weights
+from cocon.errors import CoConError, ConfigError
+from cocon.files import weights
 from cocon.files.hub import check_available, model_files
 from cocon.registry.backends import backend_named
 from cocon.registry.published_models import PUBLISHED, published_model
-from cocon.registry.views import VIEWS, view_named
+from cocon.registry.views import view_named
 from cocon.shards.writer import previous_shard
 from cocon.training.source_code import plugin_code
 from cocon.versions import STAGES, extraction_version
-from cocon.workflow.backend_choice import configfile_option, uses_conda
+from cocon.workflow.backend_choice import uses_conda
 from cocon.workflow.jobs import Job, as_json, changed_keys, chosen_keys, cli_options
 from cocon.workflow.lists import as_text, identity_of_table, said_by_shard
 from cocon.workflow.project import Project, split_of_suffix
@@ -158,62 +157,6 @@ def announce_models(config: Config, jobs: Iterable[tuple[str, str, str]]) -> Ite
         yield f"pretrained model {model.title}: {size}licence: {model.licence}; downloaded once, then cached"
 
 
-def fetch_weights(config: Config, jobs: Iterable[tuple[str, str, str]], *, conda: bool = False) -> None:
-    """Download the weights for mask and pose before the first job.
-
-    Args:
-        config: the configuration.
-        jobs: rule, data set and view of the jobs that are about to run.
-        conda: whether backends get their environments; then the weights of MMPose are fetched too, whose
-            server has been down for days.
-
-    Raises:
-        AssetError: they are neither cached nor reachable.
-    """
-    recipes = [(config.recipe_of(dataset), view) for dataset, view in _extracted(jobs)]
-    backends = [backend_named(view, backend_of(recipe, view)) for recipe, view in recipes]
-    mmpose = [
-        weights_of(recipe, view) for recipe, view in recipes if conda and backend_of(recipe, view) == "mmpose"
-    ]
-    try:
-        for name in sorted({name for backend in backends for name in backend.assets}):
-            assets.fetch(name)
-        for name in sorted({name for names in mmpose for name in names}):
-            weights.fetch(name)
-    except AssetError as error:
-        way_out = "add `--config 'views=[rgb,flow]'` to run without these views"
-        if mmpose and any(config.datasets[dataset].published for dataset, _ in _extracted(jobs)):
-            way_out = f"add `{configfile_option('light_backends.yaml')}` to use the light backends"
-        raise AssetError(
-            f"the weights for mask and pose are not in the cache and out of reach ({error.message})",
-            f"{way_out}; or {error.hint}",
-        ) from error
-
-
-def _extracted(jobs: Iterable[tuple[str, str, str]]) -> list[tuple[str, str]]:
-    """Return the (data set, view) pairs that some jobs extract with a backend."""
-    pairs = set()
-    for rule, dataset, view in jobs:
-        views = {"extract": [view], "extract_persons": ["mask", "pose"]}.get(rule, [])
-        pairs |= {(dataset, name) for name in views if name in VIEWS}
-    return sorted(pairs)
-
-
-def check_environments(config: Config, jobs: Iterable[tuple[str, str, str]]) -> None:
-    """Check that the backends of some jobs are installed, in a run without conda.
-
-    Raises:
-        ConfigError: one needs an environment of its own.
-    """
-    for dataset, view in _extracted(jobs):
-        backend = backend_named(view, backend_of(config.recipe_of(dataset), view))
-        if backend.advice and backend.name not in config.interpreters and not find_spec(backend.package):
-            raise ConfigError(
-                f"the backend {backend.name}, for {view} of {dataset}, is not installed",
-                "add `--sdm conda`, which creates its environment; or name its Python under `interpreters`",
-            )
-
-
 def source_of(config: Config, dataset: str, view: str) -> str:
     """Return the name or folder of the pretrained model behind a view.
 
@@ -265,10 +208,22 @@ def _of_all_shards(project: Project, dataset: str, view: str) -> tuple[list[str]
     options = {
         **decoding_options(recipe),
         "max_failed_fraction": config.max_failed_fraction(dataset),
-        "device": config.device,
+        "device": device_of(project, dataset, views[-1]),
         "settings": settings_of_extraction(config, dataset, views[-1]),
     }
     return views, depends, options
+
+
+def device_of(project: Project, dataset: str, view: str) -> str:
+    """Return the ``--device`` that extracts a view: ``cuda`` where a fallback to the CPU would take weeks."""
+    config = project.config
+    if config.device != "auto" or view_named(view).is_pretrained:
+        return config.device
+    backend = backend_named(view, backend_of(config.recipe_of(dataset), view))
+    if backend.gpu != "auto":
+        return config.device
+    was_chosen_for_gpu = view in config.chosen_backends.get(config.original_of(dataset), {})
+    return "cuda" if was_chosen_for_gpu else project.device_of(dataset)
 
 
 def decoding_options(recipe: Recipe) -> dict[str, Any]:
@@ -358,8 +313,6 @@ def environment(config: Config, dataset: str, view: str = "pose") -> str | None:
     """Return the conda environment of a view's backend, or None if it needs none.
 
     The path is relative to the rules. The default view stands for the job that extracts mask and pose.
-
-    As the rules see it; None for most backends. Without a view, of the pass that gives mask and pose.
     """
     if not view_named(view).is_picture:
         return None

@@ -37,9 +37,13 @@ class GpuWork:
     rule: str
     wildcards: Mapping[str, str]
 
+    def insists(self, project: Project) -> bool:
+        """Return whether the job fails rather than compute on the CPU, also with ``device: auto``."""
+        return "dataset" in self.wildcards and project.insists_on_gpu(self.wildcards["dataset"])
+
     def part(self, config: Config) -> str:
         """Return which of :data:`cocon.machine.gpu_check.PARTS` the job computes."""
-        if not self.rule.startswith("extract"):
+        if not self.rule.startswith(("extract", "try_extract", "check_backend")):
             return "training"
         view = self.wildcards.get("view", "pose")
         if view_named(view).is_pretrained:
@@ -76,7 +80,7 @@ def prepare_gpus(project: Project, found: Survey, work: Sequence[GpuWork], log: 
     for part in dict.fromkeys(job.part(config) for job in work):
         for kind, index in kinds.items():
             verdict = gpu_check.verdict_of(part, index, kind)
-            if required:
+            if required or any(job.insists(project) for job in work if job.part(config) == part):
                 verdict.require()
             for line in filter(None, [verdict.warning, *verdict.slower]):
                 log.warning(line)

@@ -256,6 +256,9 @@ class Project:
     Args:
         config: the configuration.
         look: whether to check that the videos exist, see :class:`~cocon.workflow.lists.VideoLists`.
+
+    Attributes:
+        has_gpu: tells whether the jobs of this run get GPUs, which is unknown until the planning begins.
     """
 
     def __init__(self, config: Config, look: bool = True) -> None:
@@ -263,7 +266,20 @@ class Project:
         self.lists = VideoLists(config, look)
         self.paths = Paths(config)
         self.records = Records(config.results)
+        self.has_gpu: Callable[[], bool] = lambda: False
         self._checksum = cache(sha256_of)
+
+    def insists_on_gpu(self, dataset: str) -> bool:
+        """Return whether a GPU that cannot be used stops a data set's jobs, for the CPU would take months.
+
+        That holds for public data sets, unless their recipe is the one for CPUs or the trial is off.
+        """
+        section = self.config.datasets[dataset]
+        return section.published and section.recipe != "small" and self.config.jobs.extract.trial
+
+    def device_of(self, dataset: str) -> str:
+        """Return the ``--device`` of a data set's jobs that use a GPU where there is one."""
+        return "cuda" if self.has_gpu() and self.insists_on_gpu(dataset) else self.config.device
 
     def job(
         self,

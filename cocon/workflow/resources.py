@@ -13,6 +13,8 @@ from cocon.workflow.project import Project
 
 #: up to this many videos, the classifiers of features get their basic memory and time
 _BASIC_VIDEOS = 50_000
+#: more threads than this load clips faster than a GPU trains on them
+_MOST_THREADS_PER_GPU = 16
 
 
 def scaled_by_videos(project: Project, dataset: str, amount: int) -> int:
@@ -34,11 +36,13 @@ class Gpus:
         config: the configuration.
         here: the number of GPUs of this machine.
         cluster: tells whether jobs go to a cluster, which is unknown until the planning begins.
+        cores_per_gpu: the cores of a run on this machine, divided by its GPUs; 0 on a cluster.
     """
 
     config: Config
     here: int
     cluster: Callable[[], bool]
+    cores_per_gpu: int = 0
 
     def of_job(self, count: int = 1) -> int:
         """Return ``count`` if jobs may use GPUs, and otherwise 0. A cluster is assumed to have some."""
@@ -64,8 +68,13 @@ class Gpus:
         return self.threads(self.config.jobs.features) if view_named(view).is_encoded else 1
 
     def threads(self, job: GpuJob, count: int = 1) -> int:
-        """Return the threads of a job that uses ``count`` GPUs where there are any."""
-        return job.threads_with(self.of_job(count))
+        """Return the threads of a job that uses ``count`` GPUs where there are any.
+
+        Unless its threads are set, it gets its GPUs' share of the cores, which load its clips.
+        """
+        gpus = self.of_job(count)
+        share = gpus * min(self.cores_per_gpu, _MOST_THREADS_PER_GPU)
+        return job.threads or max(job.threads_with(gpus), share)
 
     def memory_mb(self, job: GpuJob, count: int = 1) -> int:
         """Return the memory, in MB, of a job that uses ``count`` GPUs where there are any."""

@@ -1,4 +1,7 @@
-"""Random weights in the published files' formats, read by the project's own loader."""
+"""Random weights in the published files' formats, read by the project's own loader.
+
+As a program, it puts those of the journeys into ``$COCON_CACHE``.
+"""
 
 import pickle
 from pathlib import Path
@@ -8,7 +11,9 @@ import torch
 
 from cocon.files.assets import cache_folder, cache_lock
 from cocon.files.weights import WEIGHTS, Weights
+from view_extractors.base import Resources
 from view_extractors.networks import checkpoints, detectron2, openmmlab
+from view_extractors.registry import extractor_of
 
 
 def write(network: torch.nn.Module, path: Path) -> None:
@@ -41,3 +46,10 @@ def use(patch: pytest.MonkeyPatch) -> None:
     torch.manual_seed(0)
     for module in (detectron2, openmmlab):
         patch.setattr(module, "load_published", load)
+
+
+if __name__ == "__main__":
+    use(pytest.MonkeyPatch())
+    small_mmpose = "{backend: mmpose, mmpose: {model: rtmpose-t, detector: frame}}"
+    for extractor in (extractor_of("mask", "{backend: detectron2}"), extractor_of("pose", small_mmpose)):
+        extractor.network(extractor.options, Resources(device="cpu"))

@@ -24,6 +24,7 @@ import numpy as np
 from cocon.datasets import registry
 from cocon.datasets.published import Extent
 from cocon.errors import CoConError
+from cocon.machine.gpu import describe_machine
 from cocon.machine.host import available_cores
 from cocon.registry.backends import BACKENDS
 from cocon.text.terminal import aligned, duration, say
@@ -258,6 +259,31 @@ def measure(
         stages = own_decode, infer + spent["process"], spent["write"]
         costs.append(Cost(extractor.view, extractor.backend, gpu, shares, *stages, spent["bytes"]))
     return costs
+
+
+def speeds_on(
+    videos: Sequence[Path],
+    extractors: Sequence[Extractor],
+    resources: Resources,
+    batch_size: int | None,
+    fps: float,
+) -> dict[str, Any]:
+    """Return the machine, and the costs by view that :func:`measure` finds on a few readable ``videos``."""
+    samples = list(itertools.islice(filter(_is_readable, videos), _MEASURED))
+    if not samples:
+        raise CoConError("no video can be read, so no speed was measured")
+    costs = measure(extractors, samples, resources, batch_size, fps)
+    part = ""
+    for cost in costs:
+        if cost.on_gpu:
+            part = BACKENDS[cost.view][cost.backend].gpu_part if cost.view in BACKENDS else "published"
+    return {"machine": describe_machine(part), "per_frame": {cost.view: asdict(cost) for cost in costs}}
+
+
+def _is_readable(path: Path) -> bool:
+    with contextlib.suppress(VideoError), open_video(path) as video:
+        return sum(1 for _ in itertools.islice(video, _FRAMES)) > 1
+    return False
 
 
 def _time_steps(

@@ -1,7 +1,7 @@
 """Check a backend of mask or pose against MoveNet, on a few frames that clearly show a person.
 
 Wrong weights or an incompatible version of a package give wrong results without an error. This finds them
-before a long extraction. With too few such frames, or without MoveNet, it only says that nothing was checked.
+before a long extraction. With too few such frames it says that nothing was checked.
 """
 
 import argparse
@@ -33,10 +33,8 @@ _MAX_FRAMES = 12
 _MIN_AGREEMENT = 0.7
 #: This share of the frames must agree. BlazePose finds blurred ice hockey players in only a third of them.
 _MIN_SHARE = 0.25
-_HINT = (
-    "its weights or its installation are probably wrong; choose another backend, or switch this check off "
-    "with `--config 'jobs={extract: {check_backends: false}}'`"
-)
+_SWITCH_OFF = "switch this check off with `--config 'jobs={extract: {check_backends: false}}'`"
+_HINT = f"its weights or its installation are probably wrong; choose another backend, or {_SWITCH_OFF}"
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -47,23 +45,29 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--manifest", type=Path, required=True, help="CSV table of videos, with the columns id and path")
     add("--settings", default="{}", metavar="JSON", help="the view's settings, which name the backend")
     add("--python", default=sys.executable, help="the Python that has the backend (default: this one)")
+    add("--required", action="store_true", help="fail if too few frames clearly show a person")
 
 
 def run(options: argparse.Namespace) -> None:
     """Print how well the backend agrees with MoveNet, or why it was not checked.
 
     Raises:
-        CoConError: the backend fails, or disagrees with MoveNet.
+        CoConError: the backend fails or disagrees with MoveNet, or the check cannot be made.
     """
     backend = extractor_of(options.view, options.settings).backend
     subject = f"the {options.view}s of {backend}"
     try:
         references = _choose_references(options.manifest)
     except AssetError as error:
-        say(f"{subject} were not checked, because MoveNet is not available: {error.message}")
-        return
+        raise AssetError(
+            f"{subject} were not checked, because MoveNet is not available: {error.message}",
+            f"{error.hint}; or {_SWITCH_OFF}",
+        ) from error
     if len(references) < _MIN_FRAMES:
-        say(f"{subject} were not checked, because too few frames clearly show a person")
+        unchecked = f"{subject} were not checked, because too few frames clearly show a person"
+        if options.required:
+            raise CoConError(unchecked, f"`cocon data check` looks for broken videos; or {_SWITCH_OFF}")
+        say(unchecked)
         return
     agreeing = require_agreement(options.view, backend, references, _extract(references, options))
     say(f"{subject} agree with MoveNet on {agreeing} of {len(references)} frames")

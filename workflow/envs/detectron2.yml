@@ -1,4 +1,5 @@
 # The backend detectron2, for `snakemake --sdm conda`: conda-forge builds it, the package index does not.
+# Where jobs get a GPU, the run pins the CUDA builds: see cocon/wiring/machine.py.
 channels:
   - conda-forge
 dependencies:
@@ -11,7 +12,9 @@ dependencies:
   - numpy >=1.26
   - opencv >=4.13
   - pydantic >=2.8
+  - python-xxhash >=3.4
+  - pytorch >=2.6,<2.15
   - pyyaml >=6
   - setuptools <82 # Detectron2 imports pkg_resources, which later versions do not have
+  - torchvision >=0.21
   - tqdm >=4.66
-  - python-xxhash >=3.4

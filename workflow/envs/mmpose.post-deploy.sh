@@ -1,8 +1,13 @@
 #!/bin/sh
-# Installs MMPose into the environment whose python comes first on the path, beside torch and torchvision.
+# Installs MMPose beside torch and torchvision: for the Python that is given, or else in the active conda environment.
 # Without dependencies: those that the packages declare would bring a second OpenCV and need a compiler.
 set -eu
-exec python -m pip --disable-pip-version-check install --quiet --no-compile --no-deps \
+# A plain `python` may be that of the user's venv, which stays ahead of a conda environment on the path.
+python=${1:-${CONDA_PREFIX:+$CONDA_PREFIX/bin/}python}
+# These settings of pip would refuse a conda environment, or install elsewhere.
+export PIP_REQUIRE_VIRTUALENV=0 PIP_USER=0
+unset PIP_PREFIX PIP_TARGET
+exec "$python" -I -m pip --disable-pip-version-check install --quiet --no-compile --no-deps \
     mmcv-lite==2.1.0 mmdet==3.3.0 mmengine==0.10.7 mmpose==1.3.2 \
     addict==2.4.0 contourpy==1.3.3 cycler==0.12.1 fonttools==4.68.0 kiwisolver==1.5.1 \
     markdown-it-py==4.4.0 matplotlib==3.11.2 mdurl==0.1.2 munkres==3.0.0 pycocotools==2.0.11 \

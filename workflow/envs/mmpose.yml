@@ -1,25 +1,24 @@
-# The backend mmpose, for `snakemake --sdm conda`; mmpose.post-deploy.sh adds the rest. The same versions as
-# in requirements-backends.txt; a test keeps the two in step.
+# The backend mmpose, for `snakemake --sdm conda`; mmpose.post-deploy.sh adds MMPose itself.
+# Where jobs get a GPU, the run pins the CUDA builds: see cocon/wiring/machine.py.
 channels:
   - conda-forge
 dependencies:
-  - python =3.11
+  - python =3.12
+  - av >=17,<19
+  - h5py >=3.11
+  - lz4 >=4.3
+  - numba >=0.61
+  - numpy >=1.26
+  - opencv >=4.13
+  - packaging
   - pip
-  - pip:
-      - av==18.1.0
-      - h5py==3.16.0
-      - lz4==4.4.5
-      - numba==0.68.1
-      - numpy==2.4.6
-      - opencv-contrib-python-headless==5.0.0.93
-      - packaging==25.0
-      - pillow==13.0.0
-      - platformdirs==4.14.7
-      - pydantic==2.14.3
-      - pygments==2.21.0
-      - pyyaml==6.0.3
-      - scipy==1.17.1
-      - torch==2.14.1
-      - torchvision==0.29.1
-      - tqdm==4.70.1
-      - xxhash==4.1.0
+  - platformdirs
+  - pydantic >=2.8
+  - pygments
+  - python-xxhash >=3.4
+  - pytorch >=2.6,<2.15
+  - pyyaml >=6
+  - scipy >=1.13
+  - setuptools <82 # MMEngine imports pkg_resources, which later versions do not have
+  - torchvision >=0.21
+  - tqdm >=4.66

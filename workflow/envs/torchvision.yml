@@ -1,20 +1,18 @@
-# The backends torchvision and raft, for `snakemake --sdm conda`. The same versions as in
-# requirements-backends.txt; a test keeps the two in step.
+# The backends torchvision and raft, for `snakemake --sdm conda`.
+# Where jobs get a GPU, the run pins the CUDA builds: see cocon/wiring/machine.py.
 channels:
   - conda-forge
 dependencies:
-  - python =3.11
-  - pip
-  - pip:
-      - av==18.1.0
-      - h5py==3.16.0
-      - lz4==4.4.5
-      - numba==0.68.1
-      - numpy==2.4.6
-      - opencv-contrib-python-headless==5.0.0.93
-      - pydantic==2.14.3
-      - pyyaml==6.0.3
-      - torch==2.14.1
-      - torchvision==0.29.1
-      - tqdm==4.70.1
-      - xxhash==4.1.0
+  - python =3.12
+  - av >=17,<19
+  - h5py >=3.11
+  - lz4 >=4.3
+  - numba >=0.61
+  - numpy >=1.26
+  - opencv >=4.13
+  - pydantic >=2.8
+  - python-xxhash >=3.4
+  - pytorch >=2.6,<2.15
+  - pyyaml >=6
+  - torchvision >=0.21
+  - tqdm >=4.66

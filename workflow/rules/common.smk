@@ -12,11 +12,12 @@ from cocon.registry.protocols import FEATURES, FRAMES
 from cocon.registry.views import ENSEMBLES, SKELETON
 from cocon.shards.signals import SHARD
 from cocon.wiring import checked, extra_inputs
+from cocon.wiring import trial as trial_inputs
 from cocon.wiring.bindings import Bindings, output_folder, shards_folder, snakemake_environment
 from cocon.wiring.session import Session
 from cocon.wiring.targets import inputs_by_target
 from cocon.workflow import ablations, backend_check, encoders, evaluation, extraction, form_jobs
-from cocon.workflow import observed, tables
+from cocon.workflow import observed, tables, trial
 from cocon.workflow import wildcards as values
 from cocon.workflow.input_folders import common_folder
 from cocon.workflow.jobs import cli_options

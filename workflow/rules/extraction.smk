@@ -173,7 +173,7 @@ rule extract_in_one_pass:
     input:
         videos=bind_wildcards(extraction.rendered),
         models=bind_wildcards(extra_inputs.one_pass_models),
-        checks=bind_wildcards(extra_inputs.one_pass_checks),
+        checks=bind_wildcards(trial_inputs.before_all_views),
     output:
         temp(touch(PATHS.one_pass())),
     log:
@@ -204,7 +204,7 @@ rule extract:
     input:
         unpack(inputs(extraction.extract, reads=["videos", "model"])),
         one_pass=bind_wildcards(extra_inputs.after_one_pass),
-        checks=bind_wildcards(extra_inputs.after_backend_checks),
+        checks=bind_wildcards(trial_inputs.before_extraction),
     output:
         stored(PATHS.shard()),
     log:
@@ -243,6 +243,7 @@ rule extract_persons:
         unpack(inputs(extraction.extract, reads=["videos", "model"])),
         one_pass=bind_wildcards(extra_inputs.after_one_pass),
         one_network=bind_wildcards(extra_inputs.only_if_one_network),
+        checks=bind_wildcards(trial_inputs.before_extraction),
     output:
         mask=stored(PATHS.shard(view="mask")),
         pose=stored(PATHS.shard(view="pose")),

@@ -68,6 +68,9 @@ class ExtractionJob(GpuJob):
         description="stop before the extraction if masks or poses of Detectron2, MMPose or torchvision "
         "disagree with MoveNet",
     )
+    trial: bool = Field(
+        True, description="try every stage on a few videos, before the long extraction of a public data set"
+    )
 
 
 class PretrainingJob(GpuJob, Running, Probing):

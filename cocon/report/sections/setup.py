@@ -15,12 +15,12 @@ from safetensors import safe_open
 from cocon.config import flat
 from cocon.config.schema import Clip, Network, Recipe
 from cocon.files.checked import parse_object
-from cocon.machine.host import available_cores
+from cocon.machine.host import available_cores, processor
 from cocon.report.inputs import Inputs, Missing, Values
 from cocon.report.sections.resources import read_stages
 from cocon.shards import ShardSet
 from cocon.text.terminal import duration
-from cocon.training.provenance import processor, revision
+from cocon.training.provenance import revision
 from cocon.versions import __version__
 
 _PACKAGES = ("torch", "numpy", "opencv-contrib-python-headless", "av", "h5py", "numba",

@@ -4,20 +4,35 @@
 * ``options``: command-line options that would otherwise fail before a download, or leave files behind.
 * ``scheduler``: the speed of local runs.
 * ``cluster``: options, time limits and errors of SLURM jobs.
-* ``rule_names``: former names of rules.
+* ``rule_names``: former names of rules, and rules that share the resources of others.
 
 Patches go through :func:`internal` and :func:`replace`, so a version of Snakemake that lacks a name stops the
 run with one sentence. Only ``rule_names`` is optional, and does nothing in that case.
 """
 
+import shlex
+import sys
 from importlib import metadata
 from operator import attrgetter
 from typing import Any
 
+from packaging.version import Version
+
 from cocon.errors import ConfigError
 
-#: the newest version of Snakemake that the patches were tested with
-TESTED_VERSION = "9.27.1"
+#: The versions of Snakemake that the tests run with: that of requirements.txt, and that of environment.yml.
+OLDEST_VERSION = "9.27.1"
+NEWEST_VERSION = "9.27.2"
+_INSTALL = shlex.join([sys.executable, "-m", "pip", "install", f"snakemake=={NEWEST_VERSION}"])
+
+
+def check_version() -> None:
+    """Raise a ``ConfigError`` unless the patches are known to fit the installed Snakemake."""
+    installed = metadata.version("snakemake")
+    if not Version(OLDEST_VERSION) <= Version(installed) <= Version(NEWEST_VERSION):
+        raise ConfigError(
+            f"CoCon needs Snakemake {OLDEST_VERSION} to {NEWEST_VERSION}, and this is {installed}", _INSTALL
+        )
 
 
 def internal(owner: object, name: str) -> Any:
@@ -32,7 +47,7 @@ def internal(owner: object, name: str) -> Any:
         raise ConfigError(
             f"CoCon does not work with Snakemake {metadata.version('snakemake')}, "
             f"which has no {type(owner).__name__}.{name}",
-            f"pip install snakemake=={TESTED_VERSION}",
+            _INSTALL,
         ) from None
 
 

@@ -1,12 +1,10 @@
 """Patches of how Snakemake plans a run, that is, how it builds its graph of jobs (the DAG)."""
 
 import gc
-import inspect
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
-from snakemake.api import DAGApi
 from snakemake.io import IOFile
 from snakemake.logging import logger
 from snakemake.settings.types import DeploymentMethod
@@ -112,13 +110,10 @@ def plans_for_cluster(workflow: Any) -> bool:
         return bool(workflow.non_local_exec or workflow.remote_exec)
     if workflow.resource_settings.nodes is None:  # a cluster requires --jobs
         return False
-    # A dry run hides the executor. In newer versions, one that is not local leaves this trace.
-    if "pseudo_executor" in inspect.signature(DAGApi.execute_workflow).parameters:
-        return bool(internal(workflow, "execution_settings.use_threads"))
-    return True
+    # A dry run hides the executor, but one that is not local leaves this trace.
+    return bool(internal(workflow, "execution_settings.use_threads"))
 
 
 def ignores_handlers(workflow: Any) -> bool:
-    """Return whether Snakemake ignores ``onstart`` of this Snakefile, as newer versions do in modules."""
-    modifier = internal(workflow, "modifier")
-    return hasattr(modifier, "is_main_snakefile") and not modifier.is_main_snakefile()
+    """Return whether Snakemake ignores ``onstart`` of this Snakefile, as it does in modules."""
+    return not internal(workflow, "modifier.is_main_snakefile")()

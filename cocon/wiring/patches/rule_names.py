@@ -9,6 +9,8 @@ from collections.abc import Callable, Collection
 from contextlib import suppress
 from typing import Any
 
+from cocon.wiring.patches import internal
+
 RULES = {
     "linear": "evaluate_features",
     "retrieval": "evaluate_features",
@@ -73,6 +75,19 @@ def overwrite_as_named(workflow: Any, warn: Callable[[str], object]) -> None:
         for name, resources in settings._parsed_overwrite_resources.items():
             if name not in tuple(rules) and name in rules:
                 rules[name].resources.update(resources)
+
+
+def overwrite_trials(workflow: Any) -> None:
+    """Give the rules of a trial the partition, GPU and so on that a profile sets for the rules they try."""
+    settings = workflow.resource_settings
+    threads = internal(settings, "_parsed_overwrite_threads")
+    resources = internal(settings, "_parsed_overwrite_resources")
+    for rule in workflow.rules:
+        tried = "extract" if rule.name == "check_backend" else rule.name.removeprefix("try_")
+        if tried in threads and rule.name not in threads:
+            rule.resources["_cores"] = threads[tried]
+        if tried in resources and rule.name not in resources:
+            rule.resources.update(resources[tried])
 
 
 def group_as_named(workflow: Any) -> None:

@@ -19,11 +19,19 @@ MASK_HW = 1.0 - REFERENCES[0].background(30, 40)
 NOISE = np.random.default_rng(0)
 
 
-def check(view: str, videos: Iterable[Path], folder: Path) -> int:
+def check(view: str, videos: Iterable[Path], folder: Path, *options: str) -> int:
     rows = [{"id": number, "path": path.resolve()} for number, path in enumerate(videos)]
     write_csv(folder / "videos.csv", rows, ["id", "path"])
     return main(
-        ["check", view, "--manifest", str(folder / "videos.csv"), "--settings", "{backend: blazepose}"]
+        [
+            "check",
+            view,
+            "--manifest",
+            str(folder / "videos.csv"),
+            "--settings",
+            "{backend: blazepose}",
+            *options,
+        ]
     )
 
 
@@ -63,12 +71,13 @@ def test_without_persons_nothing_is_checked(tmp_path: Path, moving, write_video,
     write_video(tmp_path / "texture.mp4", moving(3, 16, 128))
     assert check("pose", [tmp_path / "texture.mp4", tmp_path / "missing.mp4"], tmp_path) == 0
     assert "not checked, because too few frames" in capsys.readouterr().out
+    assert check("pose", [tmp_path / "texture.mp4"], tmp_path, "--required") == 2
 
 
-def test_without_movenet_nothing_is_checked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys) -> None:
+def test_without_movenet_the_check_fails(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys) -> None:
     def fetch(name: str) -> None:
         raise AssetError("no network")
 
     monkeypatch.setattr(assets, "fetch", fetch)
-    assert check("pose", [tmp_path / "a.mp4"], tmp_path) == 0
-    assert "not checked, because MoveNet is not available: no network" in capsys.readouterr().out
+    assert check("pose", [tmp_path / "a.mp4"], tmp_path) == 2
+    assert "not checked, because MoveNet is not available: no network" in capsys.readouterr().err

@@ -1,0 +1,209 @@
+"""Takes a few steps of a training at its real size, on the frames of a few videos, and measures them."""
+
+import contextlib
+import itertools
+import tempfile
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from time import perf_counter
+from typing import Any
+
+import torch
+from torch.utils.data import Dataset
+
+from cocon.config.schema import Finetune
+from cocon.data.augmentation import to_network_input
+from cocon.data.clips import ClipDataset
+from cocon.data.loader import workers_watched
+from cocon.errors import ShardError
+from cocon.evaluation.finetune import ClassifierTrainer
+from cocon.evaluation.labelled_clips import LabelledClips
+from cocon.losses.clip_vectors import ClipQueue
+from cocon.losses.cocon import CoConLoss, canonical_order
+from cocon.machine.gpu_errors import sized_by
+from cocon.models.classifier import Classifier
+from cocon.registry.pretrainings import PRESETS, STAGE1
+from cocon.shards import ShardSet
+from cocon.training.devices import World
+from cocon.training.initialise import initial_network
+from cocon.training.loop import Loop
+from cocon.training.pretrain import PretrainSettings
+from cocon.training.step import in_groups
+from cocon.training.trainer import Trainer
+from cocon.training.trial import ENDLESS, unsaved_run
+
+#: The first step also compiles kernels and allocates the optimiser's state, so the fastest one counts.
+_STEPS = 3
+#: The sample is repeated to fill this many steps, so that a loader starts all of its workers.
+_STEPS_PER_EPOCH = 32
+_LOADED_CLIPS = 8
+
+
+class StepSettings(PretrainSettings):
+    """Settings of ``cocon trial train``. With ``finetune``, that is tried in the place of a pretraining."""
+
+    finetune: Finetune | None = None
+
+
+@contextlib.contextmanager
+def newest_shards(patterns: Sequence[str], views: Sequence[str]) -> Iterator[dict[str, ShardSet]]:
+    """Open the newest shard of each view, given paths with an asterisk in the place of the view.
+
+    They are linked into one folder, because crops find the view that they follow beside their own.
+
+    Raises:
+        ShardError: a view has none.
+    """
+    with tempfile.TemporaryDirectory() as folder:
+        for view in views:
+            paths = [Path(pattern.replace("/*/", f"/{view}/")) for pattern in patterns]
+            existing = [path for path in paths if path.exists()]
+            if not existing:
+                raise ShardError(f"there is no shard {paths[0]}", "run the extraction first")
+            link = Path(folder, view, "00000.h5")
+            link.parent.mkdir()
+            link.symlink_to(max(existing, key=lambda path: path.stat().st_mtime).resolve())
+        yield {view: ShardSet.of_folder(Path(folder, view)) for view in canonical_order(views)}
+
+
+def measure_training(
+    name: str, shards: dict[str, ShardSet], settings: StepSettings, world: World
+) -> dict[str, float]:
+    """Return the seconds per clip of a training and of inference, by the names of their jobs in a plan.
+
+    Args:
+        name: ``stage1``, a loss of stage 2, or the protocol whose settings are ``settings.finetune``.
+        shards: the frames of a few videos, by view.
+        settings: those of the real training.
+        world: its device and its processes, which share the clips.
+
+    Raises:
+        CoConError: the memory does not suffice, or the training fails in another way.
+    """
+    videos = _usable_videos(shards)
+    seconds = {}
+    if settings.finetune is None and name != STAGE1:
+        seconds[f"stage2 {name}"] = _pretrain("stage2", name, shards, videos, settings, world)
+    for view, frames in shards.items():
+        if settings.finetune:
+            seconds[f"{name} {view}"] = _finetune(name, frames, videos, settings, world)
+        elif name == STAGE1:
+            seconds[f"{name} {view}"] = _pretrain(STAGE1, "cpc", {view: frames}, videos, settings, world)
+        seconds[f"features {view}"] = _infer(frames, videos, settings, world.device)
+    return seconds
+
+
+def _usable_videos(shards: dict[str, ShardSet]) -> list[str]:
+    by_view = [{name for name, row in frames.videos.items() if row.usable} for frames in shards.values()]
+    videos = sorted(set.intersection(*by_view))
+    if not videos:
+        raise ShardError("no video of the trial has all views", "`cocon data check` lists broken files")
+    return videos
+
+
+def _repeated(videos: Sequence[str], count: int) -> list[str]:
+    return list(itertools.islice(itertools.cycle(videos), count))
+
+
+def _pretrain(
+    stage_name: str,
+    preset: str,
+    shards: dict[str, ShardSet],
+    videos: Sequence[str],
+    settings: StepSettings,
+    world: World,
+) -> float:
+    pretraining = settings.pretraining.model_copy(update=ENDLESS)
+    stage = getattr(pretraining, stage_name)
+    per_step = stage.contrasted_clips(world.size) * stage.accumulate
+    clips = ClipDataset(
+        shards,
+        _repeated(videos, per_step * _STEPS_PER_EPOCH),
+        settings.clip,
+        pretraining.augmentation,
+        per_video=PRESETS[preset].clips,
+    )
+    queue = None
+    if PRESETS[preset].queues:
+        queue = ClipQueue(list(shards), settings.network.features, pretraining.loss.queue)
+    trainer = Trainer(
+        unsaved_run(world),
+        {view: initial_network(view, settings.network, 0) for view in shards},
+        clips,
+        None,
+        stage=stage,
+        epochs=1,
+        settings=pretraining,
+        loss=CoConLoss(pretraining.loss, preset, queue),
+        stage_name=stage_name,
+    )
+    return _time_steps(trainer, clips, f"pretraining.{stage_name}")
+
+
+def _finetune(
+    protocol: str, frames: ShardSet, videos: Sequence[str], settings: StepSettings, world: World
+) -> float:
+    assert settings.finetune
+    finetune = settings.finetune.model_copy(update=ENDLESS)
+    labels = {video: number % 2 for number, video in enumerate(videos)}
+    clips = LabelledClips(frames, labels, settings.clip, seed=0, cache_bytes=0)
+    clips.video_ids = _repeated(videos, finetune.batch_size * finetune.accumulate * _STEPS_PER_EPOCH)
+    network = initial_network(frames.view, settings.network, 0)
+    classifier = Classifier(
+        network, 2, finetune.dropout, head=finetune.head, frozen=not finetune.backbone_rate
+    )
+    classifier.to(world.device)
+    trainer = ClassifierTrainer(unsaved_run(world), classifier, clips, finetune, section=protocol)
+    return _time_steps(trainer, clips, f"evaluation.{protocol}")
+
+
+def _time_steps(loop: Loop[Any], clips: Dataset[Any], section: str) -> float:
+    """Return the seconds per clip of a few steps. ``section`` is where the recipe sets their batch size."""
+    batches_per_step = loop.accumulate * loop.batches_per_loss
+    times = []
+    loop.model.train()
+    key = f"{section}.batch_size of the recipe, which is {loop.batch_size}"
+    with workers_watched(), loop.threads(), sized_by(key):
+        for batches in itertools.islice(in_groups(loop.loader, batches_per_step), _STEPS):
+            began = perf_counter()
+            loop.train_step(batches).read()
+            _wait_for(loop.world.device)
+            times.append(perf_counter() - began)
+            loop.step += 1
+    computing = min(times) / (batches_per_step * loop.batch_size)
+    return _with_loading(computing, clips, loop.workers) / loop.world.size
+
+
+@torch.inference_mode()
+def _infer(frames: ShardSet, videos: Sequence[str], settings: StepSettings, device: torch.device) -> float:
+    view = frames.view
+    clips = ClipDataset(
+        {view: frames}, _repeated(videos, _LOADED_CLIPS), settings.clip, settings.pretraining.augmentation
+    )
+    x_u8_BTCHW = torch.stack([clips[0, number].views[view] for number in range(len(clips))])
+    x_BNCKHW = to_network_input(x_u8_BTCHW.to(device), view, settings.clip)
+    with torch.inference_mode(False):
+        network = initial_network(view, settings.network, 0).to(device).eval()
+    times = []
+    for _ in range(_STEPS):
+        began = perf_counter()
+        network.context(network.encode(x_BNCKHW))
+        _wait_for(device)
+        times.append(perf_counter() - began)
+    workers = torch.get_num_threads() - 1 if device.type == "cuda" else 0
+    return _with_loading(min(times) / len(clips), clips, workers)
+
+
+def _with_loading(computing: float, clips: Dataset[Any], workers: int) -> float:
+    """Add the loading to a clip's seconds. It is timed apart, since workers load the first steps ahead."""
+    clips[0, 0]  # the first clip opens the files
+    began = perf_counter()
+    for number in range(_LOADED_CLIPS):
+        clips[0, number]
+    loading = (perf_counter() - began) / _LOADED_CLIPS
+    return max(computing, loading / workers) if workers else computing + loading
+
+
+def _wait_for(device: torch.device) -> None:
+    if device.type == "cuda":
+        torch.cuda.synchronize(device)

@@ -1,0 +1,125 @@
+# Before the long extraction of a public data set, every stage is tried on a few videos. A rule try_<name> gets
+# the resources of the rule <name>, also those of a profile.
+
+TRIAL = trial.folder(PROJECT)
+TRIAL_MINUTES = 30
+TRY_TRAINING = (
+    "cocon launch --nodes {params.nodes} --processes {params.processes} --threads {threads}"
+    " --gpus {resources.gpu} --"
+    " cocon trial train {params.options:q} --shards {params.patterns:q} --output {output:q} > {log:q} 2>&1"
+    " && {params.record}"
+)
+
+
+rule try_extract:
+    input:
+        unpack(inputs(trial.try_extract, reads=["model"])),
+    output:
+        f"{TRIAL}/extract/{{view}}.json",
+    log:
+        f"{RESULTS}/{{dataset}}/logs/trial/extract_{{view}}.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/trial/extract_{{view}}.tsv"
+    conda:
+        bind_view(extraction.environment)
+    threads: bind_view(GPUS.threads_of_extraction)
+    resources:
+        **growing(mem_mb=bind_view(GPUS.memory_mb_of_extraction)),
+        runtime=JOBS.extract.runtime_minutes,
+        gpu=bind_view(GPUS.of_extraction),
+    params:
+        **parameters(trial.try_extract),
+        listing=bind_wildcards(trial.listing),
+        table=f"{RESULTS}/{{dataset}}/logs/trial/extract_{{view}}.videos.csv",
+        command=bind_view(extraction.command),
+        code=CODE_FOLDER,
+        python=bind_view(extraction.python),
+    message:
+        "Trying the extraction of {wildcards.view} on a few videos of {wildcards.dataset}"
+    shell:
+        "cocon index {params.listing:q} --output {params.table:q} > {log:q} 2>&1 && "
+        f"{EXTRACT} {{params.command}} --manifest {{params.table:q}} {{params.options:q}}"
+        " --threads {threads} --speeds {output:q} >> {log:q} 2>&1 && {params.record}"
+
+
+for stage in ("pretrain_stage1", "pretrain_stage2"):
+    section = getattr(JOBS, stage)
+
+    rule:
+        name:
+            f"try_{stage}"
+        input:
+            unpack(inputs(trial.try_pretraining, reads=[])),
+            samples=bind_wildcards(trial_inputs.samples),
+        output:
+            f"{TRIAL}/{stage}/{{training}}.json",
+        log:
+            f"{RESULTS}/{{dataset}}/logs/trial/{stage}_{{training}}.log",
+        benchmark:
+            f"{RESULTS}/{{dataset}}/benchmarks/trial/{stage}_{{training}}.tsv"
+        conda:
+            snakemake_environment
+        threads: bind_wildcards(GPUS.threads, job=section, count=section.gpus)
+        resources:
+            **(resources_of_training(section) | growing(runtime=TRIAL_MINUTES)),
+        params:
+            **parameters(trial.try_pretraining),
+            patterns=bind_wildcards(trial.shard_patterns),
+            nodes=section.nodes,
+            processes=section.gpus,
+        message:
+            "Trying a few steps of the pretraining {wildcards.training} on {wildcards.dataset}"
+        shell:
+            TRY_TRAINING
+
+
+rule try_finetune:
+    input:
+        unpack(inputs(trial.try_finetune, reads=[])),
+        samples=bind_wildcards(trial_inputs.samples),
+    output:
+        f"{TRIAL}/finetune/{{training}}.json",
+    log:
+        f"{RESULTS}/{{dataset}}/logs/trial/finetune_{{training}}.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/trial/finetune_{{training}}.tsv"
+    conda:
+        snakemake_environment
+    threads: bind_wildcards(GPUS.threads, job=JOBS.finetune)
+    resources:
+        **growing(mem_mb=bind_wildcards(GPUS.memory_mb, job=JOBS.finetune), runtime=TRIAL_MINUTES),
+        gpu=bind_wildcards(GPUS.of_job),
+        mpi=CALLS_SRUN,
+    params:
+        **parameters(trial.try_finetune),
+        patterns=bind_wildcards(trial.shard_patterns),
+        nodes=1,
+        processes=1,
+    message:
+        "Trying a few steps of the protocol {wildcards.training} on {wildcards.dataset}"
+    shell:
+        TRY_TRAINING
+
+
+rule trial:
+    input:
+        speeds=bind_wildcards(trial_inputs.speeds),
+        checks=bind_wildcards(trial_inputs.checks),
+    output:
+        trial.summary_file(PROJECT),
+    log:
+        f"{RESULTS}/{{dataset}}/logs/trial/estimate.log",
+    benchmark:
+        f"{RESULTS}/{{dataset}}/benchmarks/trial/estimate.tsv"
+    localrule: True
+    conda:
+        snakemake_environment
+    resources:
+        **growing(mem_mb=2000, runtime=10),
+    params:
+        options=bind_wildcards(trial_inputs.estimate_options),
+    message:
+        "Estimating the time for {wildcards.dataset} from the speeds of the trial"
+    shell:
+        "cocon trial estimate {input.speeds:q} {params.options:q} --output {output:q} > {log:q} 2>&1"
+        " && cat {log:q}"
