@@ -49,7 +49,8 @@ def summarise(config: Config, target: str, files: Sequence[Path], cores: int | N
 
     verb, _, dataset = target.partition("_")
     stages: list[list[PlannedJobs]] = []
-    for name, rows in rows_by_dataset(config, verb, dataset, list(speeds)).items():
+    in_order_of_run = sorted(speeds, key=lambda name: name == dataset)
+    for name, rows in rows_by_dataset(config, verb, dataset, in_order_of_run).items():
         plan = _with_speeds(typical_plan(config, name, gpus), speeds.get(name, {}))
         stages += plan.stages_with(rows)
     work: dict[str, dict[str, float]] = defaultdict(lambda: {"gpu_hours": 0.0, "core_hours": 0.0})

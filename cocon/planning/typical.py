@@ -35,6 +35,8 @@ _LOADING_SECONDS = {"rgb": 5e-4, "mask": 5e-5}
 _SECONDS = {"decode": 0.002, "exact": 0.094, "fast": 0.04, "tvl1_opencv": 1.2, "dis": 0.01, "farneback": 0.02}
 _SECONDS |= {"movenet": 0.028, "selfie": 0.007, "blazepose": 0.015, "motion": 0.002}
 _SECONDS |= {"xclip": 0.03, "dinov2": 0.012}
+#: The operations for such a frame with one person, as ``benchmarks.operations`` counts them.
+_FLOPS = {("mask", "detectron2"): 188e9, ("pose", "mmpose"): 82e9}
 #: The seconds per frame of any other network, such as an R-CNN.
 _LARGE_NETWORK_SECONDS = 2.0
 #: A GPU extracts this many times as fast as a core.
@@ -109,6 +111,8 @@ def typical_view_cost(recipe: Recipe, view: str, extent: Extent, device: str) ->
     pixels = section.short_side**2 * max(extent.size) / min(extent.size)
     stored = _BYTES_PER_FRAME.get(view) or pixels * _BYTES_PER_PIXEL.get(view, _BYTES_PER_PIXEL["rgb"])
     on_gpu = backend.may_use_gpu(device)
+    if flops := _FLOPS.get((view, backend.name)):
+        return ViewCost(flops / (GPU_TFLOPS * 1e12 if on_gpu else _CORE_FLOPS), stored, on_gpu)
     return ViewCost(max(seconds / _GPU_GAIN, _SECONDS["decode"]) if on_gpu else seconds, stored, on_gpu)
 
 

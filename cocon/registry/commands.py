@@ -109,6 +109,7 @@ COMMANDS = {
     "relations": Command("cocon.commands.relations"),
     "neighbours": Command("cocon.commands.neighbours"),
     "sizes": Command("cocon.commands.sizes"),
+    "trial": Command("cocon.commands.trial"),
     "signals": Command("cocon.commands.signals"),
     "lease": Command("cocon.commands.lease"),
     "launch": Command("cocon.commands.launch"),

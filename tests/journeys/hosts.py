@@ -5,15 +5,16 @@ import itertools
 import re
 from collections.abc import Iterator
 from pathlib import Path
+from unittest import mock
 from urllib.parse import urlsplit
 
 import av
 
 from benchmarks.video_files import write
-from cocon.cli import main
 from cocon.datasets.registry import source
 from cocon.files import assets
 from cocon.files.weights import WEIGHTS
+from cocon.renderer.recording import render_recording
 from tests.datasets.cases import zipped
 from tests.datasets.rar import hmdb51_archives, rar
 from tests.http_server import FileServer
@@ -65,7 +66,8 @@ class Hosts:
 
 def _clips(folder: Path) -> Iterator[bytes]:
     """Yield short videos of a rendered person, whom MoveNet finds when it checks the backends."""
-    assert main(["render", "--recording", "wave", "--root", str(folder)]) == 0
+    with mock.patch("cocon.renderer.recording.SECONDS", 1):
+        render_recording(folder, ["wave"])
     with av.open(str(folder / "recording.mp4")) as recording:
         frames = [frame.to_ndarray(format="rgb24") for frame in recording.decode(video=0)]
     for first in itertools.count():
