@@ -61,7 +61,7 @@ def main() -> None:
     for network in (pose._network, pose._detector._network):
         network.module.requires_grad_(False)
     counts["pose"] = gigaflops(pose.infer, [FRAME])
-    print(json.dumps({"gflop_per_frame": counts, "ratio": counts["mask"] / counts["detectron2_itself"]}))
+    print(json.dumps({"gflop_per_frame": counts, "ratio": counts["detectron2_itself"] / counts["mask"]}))
 
 
 if __name__ == "__main__":

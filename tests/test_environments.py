@@ -8,6 +8,9 @@ from pathlib import Path
 import pytest
 import yaml
 
+from cocon.errors import ConfigError
+from cocon.wiring.patches import NEWEST_VERSION, OLDEST_VERSION, check_version
+
 LOCKS = sorted(path.name for path in Path(__file__).parent.parent.glob("requirements*.txt"))
 #: what the backends need in another version than everything else: torch, and the parts of CUDA that it brings
 DIFFERENT = re.compile(r"torch|triton|nvidia-.+|cuda-.+")
@@ -95,6 +98,17 @@ def test_environment_yml_mirrors_pyproject(repository: Path) -> None:
     assert listed == expected
 
 
+def test_only_tested_versions_of_snakemake_are_accepted(repository: Path, monkeypatch) -> None:
+    assert pins(repository / "requirements.txt")["snakemake"] == OLDEST_VERSION
+    series, _, patch = NEWEST_VERSION.rpartition(".")
+    untested = f"{series}.{int(patch) + 1}"
+    assert required(repository, "all")["snakemake"][2] == f">={OLDEST_VERSION},<{untested}"
+    check_version()
+    monkeypatch.setattr(importlib.metadata, "version", lambda package: untested)
+    with pytest.raises(ConfigError, match=f"and this is {untested}"):
+        check_version()
+
+
 def test_mmpose_replaces_no_pinned_package(repository: Path) -> None:
     script = (repository / "workflow" / "envs" / "mmpose.post-deploy.sh").read_text()
     pinned = pins(repository / "requirements-backends.txt")
@@ -102,10 +116,12 @@ def test_mmpose_replaces_no_pinned_package(repository: Path) -> None:
     assert added == {name: pinned.get(name, version) for name, version in added.items()}
 
 
-def test_the_environment_of_detectron2_has_the_bounds_of_the_project(repository: Path) -> None:
-    environment = yaml.safe_load((repository / "workflow" / "envs" / "detectron2.yml").read_text())
+@pytest.mark.parametrize("backend", ["detectron2", "mmpose", "torchvision"])
+def test_a_backend_has_the_bounds_of_the_project(repository: Path, backend: str) -> None:
+    environment = yaml.safe_load((repository / "workflow" / "envs" / f"{backend}.yml").read_text())
     bounds = {name: bound for name, _, bound in (text.partition(" ") for text in environment["dependencies"])}
     requirements = required(repository, "all")
+    assert bounds["pytorch"] == requirements["torch"][2]
     shared = bounds.keys() & requirements.keys()
     assert {"av", "h5py", "numba", "numpy"} <= shared
     assert {name: bounds[name] for name in shared} == {name: requirements[name][2] for name in shared}

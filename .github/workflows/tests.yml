@@ -42,7 +42,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-s3, test-slurm, test-backends, test-browser, test-hub, docs]
+        target: [test-s3, test-slurm, test-backends, test-browser, test-hub, test-simulated-gpu, docs]
     steps:
       - uses: actions/checkout@v5
       - run: make ${{ matrix.target }} PYTHON=python
@@ -59,6 +59,7 @@ jobs:
         run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet
       - uses: mamba-org/setup-micromamba@v2
       - run: make test-conda PYTHON=python
+      - run: sudo --preserve-env env "PATH=$PATH" make test-journeys PYTHON=python # SLURM needs root
 
   coverage:
     runs-on: ubuntu-24.04

@@ -13,7 +13,7 @@ from cocon.config.compat.releases import keep_release, release_for
 from cocon.config.ignored import notices
 from cocon.config.sweeps import add_variants
 from cocon.errors import OutputError
-from cocon.files import assets, check_folder
+from cocon.files import check_folder
 from cocon.machine.host import put_commands_on_path
 from cocon.machine.preloader import preload_jobs
 from cocon.machine.slurm import cancel_orphans, keep_configuration
@@ -207,8 +207,7 @@ class Session:
             if not self.machine.uses_conda and not uses_conda(self.config, dataset):
                 prerequisites.check_installed(self.config, dataset, view)
         prerequisites.fetch_weights(self.config, views)
-        if self.machine.is_cluster() and any(rule.startswith("render") for rule, _, _ in jobs):
-            assets.fetch("makehuman")
+        prerequisites.fetch_other_files(self.config, jobs)
 
     def _prepare_results(self) -> None:
         """Note the release and the backends that apply, and guard the results against an interruption."""

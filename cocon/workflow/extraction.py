@@ -21,7 +21,7 @@ from cocon.files import weights
 from cocon.files.hub import check_available, model_files
 from cocon.registry.backends import backend_named
 from cocon.registry.published_models import PUBLISHED, published_model
-from cocon.registry.views import view_named
+from cocon.registry.views import VIEWS, view_named
 from cocon.shards.writer import previous_shard
 from cocon.training.source_code import plugin_code
 from cocon.versions import STAGES, extraction_version

@@ -61,6 +61,17 @@ def fetch_weights(config: Config, views: Sequence[tuple[str, str]]) -> None:
             ) from error
 
 
+def fetch_other_files(config: Config, jobs: Iterable[tuple[str, str, str]]) -> None:
+    """Download the demo's body model and the initial weights of encoders, if any of these jobs reads them."""
+    for rule, dataset, view in jobs:
+        if rule.startswith("render"):
+            assets.fetch("makehuman")
+        elif rule in ("initialise", "pretrain_stage1"):
+            network = config.recipe_of(dataset).network.of(view)
+            if network.weights != "random":
+                weights.fetch(network.encoder)
+
+
 def check_installed(config: Config, dataset: str, view: str) -> None:
     """Check that the backend of a view can run without conda.
 

@@ -18,11 +18,12 @@ from typing import Any
 from cocon.config.keys_read import Document, running_settings
 from cocon.config.schema import Config, Finetune
 from cocon.files import fingerprint
-from cocon.registry.pretrainings import PRESETS, STAGE1, start_of
+from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.registry.protocols import FRAMES, PROTOCOLS
 from cocon.registry.views import view_named
 from cocon.workflow import downloads, encoders, extraction
 from cocon.workflow.backend_check import needs_extraction
+from cocon.workflow.evaluated import with_starts
 from cocon.workflow.jobs import Inputs, Job, changed_keys, cli_options
 from cocon.workflow.project import Project
 
@@ -128,10 +129,11 @@ def _trainings(project: Project, goal: Goal) -> list[tuple[str, str, str]]:
     source = goal.dataset if goal.verb in ("pretrain", "export") else config.trained_on(goal.dataset)
     trainings = []
     if config.datasets[source].published and not config.datasets[source].encoders:
-        presets = [name for name in dict.fromkeys(goal.pretrainings) if name in PRESETS]
-        needs_stage1 = STAGE1 in (*goal.pretrainings, *map(start_of, presets))
+        needed = with_starts(project.paths, source, [("", name) for name in goal.pretrainings])
         first_view = config.views_of(source)[0]
-        for name in [STAGE1, *presets] if needs_stage1 else presets:
+        for _, name in needed:
+            if name == RANDOM:
+                continue
             is_finished = os.path.exists(project.paths.log(source, "", name, first_view))
             if _gets_new_frames(project, source) or not is_finished:
                 trainings.append((source, _rule_of(name), name))

@@ -43,6 +43,12 @@ _DATASET = {"shards": 1, "splits": ["1"]}
 _SIZES = {"datasets.hmdb51": _DATASET, "datasets.ucf101": _DATASET, "recipes.r18_128": _RECIPE}
 
 
+def torch_version() -> str:
+    """Return the version of conda's torch that this machine has downloaded for Detectron2."""
+    (package,) = CONDA.glob("backends/conda-meta/pytorch-[0-9]*.json")
+    return read_json(package)["version"]
+
+
 class User:
     """Types commands in a clone below the folder ``home``."""
 
@@ -54,8 +60,9 @@ class User:
         inherited = {name: value for name, value in os.environ.items() if not name.startswith("COCON_")}
         self.environment = inherited | {
             "COCON_CACHE": str(home / "cache"),
-            "CONDA_PINNED_PACKAGES": "pytorch=*=cpu*",
+            "CONDA_PINNED_PACKAGES": f"pytorch={torch_version()}=cpu*",
             "CONDA_PKGS_DIRS": str(CONDA / "packages"),
+            "PIP_NO_COMPILE": "0",  # to pip, 0 means --no-compile
             "PYTHONUSERBASE": str(home / "local"),
         }
         self._clone()

@@ -5,7 +5,7 @@ import yaml
 
 from cocon.files import read_json
 from cocon.shards import Shard
-from tests.journeys.conftest import User
+from tests.journeys.conftest import User, torch_version
 from tests.journeys.hosts import FRAMES
 from tests.workflow.conftest import VIEWS
 
@@ -23,7 +23,7 @@ def terminal(user: User) -> str:
 
     refusal = user.type(COMMAND, fails=True, JOURNEY_CPU_BUILD=str(user.venv))
     assert "is a build without CUDA" in refusal
-    assert f"{user.venv}/bin/python -m pip install torch==" in refusal
+    assert f"hint: `{user.venv}/bin/python" in refusal
     assert "Traceback" not in refusal
     assert not (user.clone / "data").exists()
 
@@ -48,6 +48,8 @@ def test_it_ends_with_its_table(user: User, terminal: str) -> None:
 def test_it_chooses_detectron2_and_mmpose_and_creates_their_environments(user: User, terminal: str) -> None:
     chosen = yaml.safe_load((user.results / "hmdb51/backends.yaml").read_text())
     assert chosen == {"mask": "detectron2", "pose": "mmpose"}
+    pinned = user.clone.glob(f".snakemake/conda/*/conda-meta/pytorch-{torch_version()}-cpu*.json")
+    assert len(list(pinned)) == 2, "conda obeys the variable by which a run asks for its builds"
     for view, backend in chosen.items():
         assert len(list(user.clone.glob(f".snakemake/conda/*/lib/python3.12/site-packages/{backend}"))) == 1
         shard = Shard(user.results / "hmdb51/shards" / view / "00000.h5")

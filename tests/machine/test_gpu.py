@@ -63,14 +63,21 @@ def answering(patch: pytest.MonkeyPatch, **answer: object) -> Mock:
 @pytest.mark.parametrize(
     ("driver", "capability", "cuda", "error", "reason", "cure"),
     [
-        ("535.183.01", (8, 6), "13.0", "", "driver is 535.183.01, .* needs 580", r"`pip .*\+cu126 .*/cu126`"),
+        (
+            "535.183.01",
+            (8, 6),
+            "13.0",
+            "",
+            "driver is 535.183.01, .* needs 580",
+            r"`.* -m pip .*\+cu126 .*/cu126`",
+        ),
         ("470.256", (7, 5), "13.0", "", "needs 580", "update NVIDIA's driver to 580 or newer"),
         ("570.86", (12, 0), "13.0", "", "needs 580", "update NVIDIA's driver to 580 or newer"),
-        ("580.65", (6, 1), "13.0", NO_KERNEL, "no kernels for compute capability 6.1", "`pip .*cu126`"),
-        ("470.256", (7, 0), "13.0", "", "needs 580", "update .* 525 or newer, and `pip .*cu126`"),
-        ("580.65", (12, 0), "12.6", NO_KERNEL, "compute capability 12.0", "`pip .*cu130`"),
+        ("580.65", (6, 1), "13.0", NO_KERNEL, "no kernels for compute capability 6.1", "`.* -m pip .*cu126`"),
+        ("470.256", (7, 0), "13.0", "", "needs 580", "update .* 525 or newer, and `.* -m pip .*cu126`"),
+        ("580.65", (12, 0), "12.6", NO_KERNEL, "compute capability 12.0", "`.* -m pip .*cu130`"),
         ("470.256", (3, 7), "13.0", "", "needs 580", "torch .* has no build for this card.*"),
-        ("580.65", (8, 9), None, "", "a build without CUDA", "`pip .*cu130`"),
+        ("580.65", (8, 9), None, "", "a build without CUDA", "`.* -m pip .*cu130`"),
         ("", (), "13.0", "none", r"driver does not answer \(none\)", "install driver 580 .*--gpus all.*"),
         ("580.65", (8, 9), "13.0", "unknown error", "^unknown error$", "look at `nvidia-smi`.*"),
     ],
@@ -81,6 +88,27 @@ def test_reason_and_cure(
     found = diagnose(Hardware("card", driver, capability), "2.13.0", cuda, error)
     assert re.search(reason, found[0])
     assert re.fullmatch(cure, found[1])
+
+
+def test_the_cure_for_condas_torch_is_never_pip(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    prefix = tmp_path / "environment"
+    (prefix / "conda-meta").mkdir(parents=True)
+    (prefix / "conda-meta/pytorch-2.10.0-cpu.json").touch()
+    monkeypatch.setattr(sys, "prefix", str(prefix))
+    card = Hardware("RTX", "570.1", (8, 9))
+    assert f"conda install --prefix {prefix}" in diagnose(card, "2.10.0", None, "")[1]
+    prefix.with_suffix(".yaml").touch()
+    assert diagnose(card, "2.10.0", "13.0", "")[1].startswith(f"delete {prefix}, and run")
+    assert diagnose(Hardware("T4", "470.2"), "2.10.0", "12.9", "")[1].endswith("driver to 525 or newer")
+
+
+def test_in_a_trial_a_check_that_could_not_run_has_not_passed(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("COCON_GPU_CHECK", raising=False)
+    monkeypatch.setattr(gpu, "ask_torch", Mock(return_value=Survey((CARD,))))
+    monkeypatch.setattr(torch.cuda, "current_device", lambda: 0)
+    monkeypatch.setattr(gpu_check, "verdict_of", Mock(return_value=Verdict("flow", skipped="out of memory")))
+    with pytest.raises(ConfigError, match="flow could not be checked: out of memory"):
+        gpu.describe_machine("flow")
 
 
 def test_the_cure_keeps_torchvision_and_its_torch_together(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -108,7 +136,7 @@ def test_an_old_driver_is_one_warning_or_an_error(
     assert [choose_device("auto", part) for part in ("flow", "training")] == ["cpu", "cpu"]
     (line,) = caplog.messages
     assert line.startswith("the GPU Tesla T4 cannot be used: its driver is 535.183.01")
-    assert "the CPU computes instead. To use it: `pip install" in line
+    assert f"the CPU computes instead. To use it: `{sys.executable} -m pip install" in line
     with pytest.raises(ConfigError, match="Tesla T4 cannot be used: its driver"):
         choose_device("cuda", "flow")
 

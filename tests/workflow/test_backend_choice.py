@@ -71,8 +71,18 @@ def test_an_existing_environment_needs_no_conda(conda: Path) -> None:
 @pytest.mark.parametrize(("has_gpu", "expected"), [(True, LARGE), (False, LIGHT)])
 def test_the_choice_holds_on_another_machine(first: str, has_gpu: bool, expected: tuple[str, str]) -> None:
     store_backends(start(has_gpu=has_gpu), first)
+    Path("results", first, "shards/pose").mkdir(parents=True)
     for config in (start(has_gpu=not has_gpu), load_settings()):
         assert backends(config) == backends(config, "ucf101") == expected
+
+
+def test_a_choice_that_has_extracted_nothing_follows_the_device() -> None:
+    store_backends(start(has_gpu=False), "hmdb51")
+    Path("results/hmdb51/shards/rgb").mkdir(parents=True)
+    assert backends(start()) == LARGE
+    store_backends(start(), "hmdb51")
+    assert backends(load_settings()) == LARGE, "as a job on a cluster reads it"
+    assert backends(start(has_gpu=False, device="cpu")) == LIGHT
 
 
 def test_a_project_of_an_earlier_release_keeps_its_backends() -> None:

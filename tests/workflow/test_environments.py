@@ -96,7 +96,7 @@ def test_the_other_python_finds_the_project(
     python.write_text('#!/bin/sh\nset -f; IFS=:; set -- $PYTHONPATH "$@"\n'
                       '(cd "$1" && pwd -P) > seen\necho "$@" >> seen\nexit 1\n')  # fmt: skip
     python.chmod(0o755)
-    workflow = configured({"pose": "mmpose"}, interpreters={"mmpose": str(python)})
+    workflow = configured({"pose": "blazepose"}, interpreters={"blazepose": str(python)})
     workflow.fail("results/mine/shards/pose/00000.h5")
     folder, arguments = (tmp_path / "seen").read_text().splitlines()
     assert Path(folder) == repository.resolve()
@@ -138,7 +138,13 @@ def test_with_a_gpu_and_conda_the_paper_gets_them_without_an_option(workflow, co
     stand_in_videos(workflow.folder, ["hmdb51"])
     output = workflow.shown("extract_hmdb51")
     assert "masks from detectron2 and poses from mmpose" in output
-    assert jobs_in(output) == {"check_backend": 2, "extract": 4, "extract_hmdb51": 1}
+    assert jobs_in(output) == {
+        "check_backend": 2,
+        "try_extract": 4,
+        "trial": 1,
+        "extract": 4,
+        "extract_hmdb51": 1,
+    }
     created = re.findall(r"Conda environment \S+/(\w+).yml will be created", output)
     assert sorted(created) == ["detectron2", "mmpose"]
     assert pythons(output)["mask"] == pythons(output)["pose"] == '"$CONDA_PREFIX/bin/python"'
@@ -246,16 +252,8 @@ def test_without_the_option_or_the_key_jobs_run_outside(configured, conda, appta
 
 
 def pip_pins(path: Path) -> dict[str, str]:
-    """Versions in a conda environment's pip section, or in a script that calls pip, or constraints."""
+    """Versions in a script that calls pip."""
     return {name.lower(): version for name, version in re.findall(r"([\w.-]+)==([\w.]+)", path.read_text())}
-
-
-@pytest.mark.parametrize("name", ["torchvision", "mmpose"])
-def test_versions_are_those_that_were_tested(repository: Path, name: str):
-    tested = pip_pins(repository / "requirements-backends.txt")
-    pins = pip_pins(repository / "workflow" / "envs" / f"{name}.yml")
-    assert pins == {package: tested[package] for package in pins}
-    assert {"torch", "torchvision", "av", "h5py", "opencv-contrib-python-headless"} <= pins.keys()
 
 
 def imported(folder: Path) -> set[str]:
@@ -269,7 +267,7 @@ def test_environments_hold_what_extraction_imports(repository: Path, name: str):
     text = (repository / "workflow" / "envs" / f"{name}.yml").read_text()
     environment = yaml.safe_load(text)
     assert environment["channels"] == ["conda-forge"]
-    assert f"python ={'3.12' if name == 'detectron2' else '3.11'}" in environment["dependencies"]
+    assert "python =3.12" in environment["dependencies"]
     needed = imported(repository / "view_extractors") | imported(repository / "cocon" / "shards")
     needed -= {*sys.stdlib_module_names, "cocon", "view_extractors"}
     needed -= {"ai_edge_litert", "mmengine", "torch", "torchvision"}  # of single backends
@@ -291,4 +289,5 @@ def test_mmpose_is_installed_without_dependencies(repository: Path):
     pins = pip_pins(script)
     assert {"mmpose", "mmdet", "mmengine", "mmcv-lite"} <= pins.keys()
     assert not [name for name in pins if "opencv" in name], "OpenCV is there already"
-    assert not pins.keys() & pip_pins(repository / "workflow" / "envs" / "mmpose.yml").keys()
+    from_conda = yaml.safe_load(script.with_name("mmpose.yml").read_text())["dependencies"]
+    assert not pins.keys() & {package.split()[0] for package in from_conda}

@@ -24,9 +24,9 @@ def card_of(gibibytes: float, capability: str = "8.6") -> Survey:
     return Survey((Card(0, "RTX", int(gibibytes * 2**30), capability),))
 
 
-def start(found: Survey, *work: GpuWork, device: str = "auto", gpus: int = 4) -> None:
+def start(found: Survey, *work: GpuWork, device: str = "auto", gpus: int = 4, insists: bool = False) -> None:
     config = config_with(device=device, jobs={"pretrain_stage2": {"gpus": gpus}})
-    project = Mock(config=config, **{"lists.videos.return_value": []})
+    project = Mock(config=config, **{"lists.videos.return_value": [], "insists_on_gpu.return_value": insists})
     log = Mock(wraps=logging.getLogger("test"))
     prepare_gpus(project, found, work, log)
     assert all(len(call.args) == 1 for call in log.mock_calls), "Snakemake would print the format"
@@ -64,12 +64,14 @@ def test_a_gpu_that_cannot_be_used_is_named_and_hidden(caplog: pytest.LogCapture
 def test_a_failed_check_is_said_before_the_first_job(
     caplog: pytest.LogCaptureFixture, verdicts: Mock
 ) -> None:
-    verdicts.side_effect = [Verdict(slower=["no Triton"]), *[Verdict("training", fault="NaN")] * 2]
+    verdicts.side_effect = [Verdict(slower=["no Triton"]), *[Verdict("training", fault="NaN")] * 3]
     start(card_of(1), FLOW, STAGE2)  # on the CPU it fits
     assert caplog.messages[1] == "no Triton"
     assert caplog.messages[2].startswith("training fails its check: NaN; it runs on the CPU")
     with pytest.raises(ConfigError, match="training fails its check"):
         start(card_of(8), STAGE2, device="cuda")
+    with pytest.raises(ConfigError, match="training fails its check"):
+        start(card_of(8), STAGE2, insists=True)
 
 
 def test_a_full_gpu_is_said_once_before_the_first_job(

@@ -31,6 +31,15 @@ def test_gpus_of_a_job(device: str, here: int, cluster: bool, count: int) -> Non
     assert found.slurm_options(nodes=1, per_node=4) == "--signal=USR1@300"
 
 
+@pytest.mark.parametrize(("cores_per_gpu", "threads"), [(0, 4), (2, 4), (8, 8), (64, 16)])
+def test_a_training_gets_the_cores_of_its_gpu(cores_per_gpu: int, threads: int) -> None:
+    machine = gpus("auto", 1, False)
+    machine.cores_per_gpu = cores_per_gpu
+    job = machine.config.jobs.finetune
+    assert machine.threads(job) == threads
+    assert machine.threads(job.model_copy(update={"threads": 3})) == 3
+
+
 def test_an_encoder_of_the_whole_picture_has_a_gpu_too() -> None:
     found = gpus("auto", 1, False)
     assert [found.of_features(view) for view in ("flow", "flow_whole", "skeleton")] == [1, 1, 0]

@@ -14,7 +14,7 @@ dependencies:
   - pip
   - platformdirs
   - pydantic >=2.8
-  - pygments
+  - pygments >=2.17
   - python-xxhash >=3.4
   - pytorch >=2.6,<2.15
   - pyyaml >=6

@@ -1,4 +1,4 @@
-"""Makes a CPU build of torch use the simulated device. This depends on the internals of torch 2.13."""
+"""Makes a CPU build of torch use the simulated device. This depends on the internals of torch."""
 
 import ctypes
 import sys

@@ -1,0 +1,47 @@
+"""The speeds of a trial replace the typical ones."""
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from cocon.config.load import load_settings
+from cocon.config.schema import Config
+from cocon.files import write_json
+from cocon.planning.trial import summarise, with_stored_speeds
+from cocon.planning.typical import typical_plan
+from cocon.workflow.trial import settings_for_estimate
+
+FRAME = {"decode": 0.001, "inference": 0.036, "write": 0.002, "bytes": 100, "on_gpu": True}
+
+
+@pytest.fixture
+def summary(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
+    monkeypatch.chdir(tmp_path)
+    measured = {
+        Path("results/ucf101/trial/extract/flow.json"): {"per_frame": {"flow": FRAME}},
+        Path("results/ucf101/trial/pretrain_stage2/cocon.json"): {"seconds_per_clip": {"stage2 cocon": 0.36}},
+    }
+    for file, speeds in measured.items():
+        write_json(file, speeds | {"machine": {"gpu": "A100"}})
+    config = Config.model_validate(settings_for_estimate(load_settings(), "ucf101"))
+    return summarise(config, "pretrain_ucf101", list(measured), cores=8, gpus=1)
+
+
+def test_hours_follow_from_the_measured_speeds(summary: Any) -> None:
+    assert summary["stages"]["extract flow"]["gpu_hours"] == pytest.approx(2_500_000 * 0.036 / 3600)
+    # A tenth of the videos is held out, and costs one of a step's four passes.
+    hours = 60 * 9537 * (0.9 + 0.1 / 4) * 0.36 / 3600
+    trainings = typical_plan(load_settings(), "ucf101", 1).runs["cocon"]
+    assert summary["stages"]["pretrain_stage2"]["gpu_hours"] == pytest.approx(trainings * hours)
+    jobs = ["ucf101 extract flow", "ucf101 pretrain_stage2 cocon"]
+    assert summary["machines"] == [{"gpu": "A100", "jobs": jobs}]
+
+
+def test_a_later_plan_takes_them_only_with_the_same_settings(summary: Any) -> None:
+    write_json(Path("results/ucf101/trial.json"), summary)
+    same = load_settings()
+    wider = load_settings(changes={"recipes": {"r18_128": {"network": {"width": 128}}}})
+    assert with_stored_speeds(typical_plan(same, "ucf101", 1)).tried == {"stage2 cocon": 0.36}
+    assert not with_stored_speeds(typical_plan(same, "ucf101", 0)).tried
+    assert not with_stored_speeds(typical_plan(wider, "ucf101", 1)).tried
