@@ -38,6 +38,7 @@ jobs:  # How the stages run: threads, memory and time. Only the number of GPUs c
     max_failed_fraction: 0.05  # a shard fails if more than this fraction of its videos cannot be read [number 0 to 1]
     # stop before the extraction if masks or poses of Detectron2, MMPose or torchvision disagree with MoveNet
     check_backends: true
+    trial: true  # try every stage on a few videos, before the long extraction of a public data set
   pretrain_stage1:  # Resources for pretraining; threads and memory are those of a node, for all its processes.
     # epochs between two measurements for the training curves, which are a linear probe, k-NN and neighbours on training
     # videos; the first comes before the training, and 0 turns them off [integer ≥ 0]
