@@ -1,4 +1,14 @@
-"""CoCon: cooperative-contrastive video representations, from raw videos to a model that labels new ones."""
+"""CoCon: cooperative-contrastive video representations, from raw videos to a model that labels new ones.
+
+The package has three parts:
+
+* **The pipeline** leads from videos to the report. The method is in ``losses``, ``models``, ``data`` and
+  ``training``, and ``workflow`` describes its jobs. It is all that is not named below, and works alone.
+* **Timelines**, in ``timelines``, add long recordings: annotations, events and motifs. The pipeline finds
+  them only through the tables in ``registry``.
+* **Using a model** of either kind on new videos is ``inference``, ``labelling`` and ``api``. The names that
+  this module offers belong to it, and are imported at their first use.
+"""
 
 from __future__ import annotations
 

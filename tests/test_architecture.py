@@ -27,6 +27,8 @@ ALLOWED_BY_EXTRACTORS = {
     "cocon.machine.gpu_check",
     "cocon.machine.host",
     "cocon.registry.backends",
+    "cocon.registry.parts",
+    "cocon.registry.plugins",
     "cocon.registry.published_models",
     "cocon.registry.views",
     "cocon.shards",
@@ -36,8 +38,8 @@ ALLOWED_BY_EXTRACTORS = {
 }
 
 
-#: of cocon, the lowest first: an import leads to the same package or to a lower layer
-LAYERS = (
+#: The layers of the three parts, the lowest first. An import leads to the same package or to a lower layer.
+PIPELINE = (
     "compat errors",
     "registry",
     "installation versions video",
@@ -45,7 +47,6 @@ LAYERS = (
     "machine signals",
     "config",
     "losses models shards",
-    "annotations",
     "datasets",
     "data renderer",
     "training",
@@ -53,12 +54,16 @@ LAYERS = (
     "classifiers",
     "evaluation",
     "export report workflow",
-    "inference",
-    "labelling planning",
+    "planning",
     "commands",
-    "api cli wiring",
-    "__main__ cocon",
+    "cli wiring",
+    "__main__",
 )
+#: The marking of events shares these with the labelling of clips, which in turn calls it.
+SHARED_BY_LABELLING = ("labelling.choice labelling.table", "labelling.page")
+TIMELINES = ("timelines",)
+USING_A_MODEL = ("inference", "labelling", "api", "cocon")
+LAYERS = (*PIPELINE, *SHARED_BY_LABELLING, *TIMELINES, *USING_A_MODEL)
 LAYER = {package: number for number, layer in enumerate(LAYERS) for package in layer.split()}
 
 
@@ -80,6 +85,8 @@ def imports(folder: Path) -> list[tuple[str, str]]:
 def package_of(name: str, folder: Path) -> str:
     """The part of cocon that a dotted name or a path belongs to; ``cocon`` for what its own file defines."""
     head, *rest = name.split(".")
+    if (module := ".".join(rest[:2])) in LAYER:
+        return module
     if rest and ((folder / rest[0]).is_dir() or (folder / f"{rest[0]}.py").exists()):
         return rest[0]
     return head
@@ -102,13 +109,27 @@ def upward(folder: Path) -> list[str]:
 def test_every_package_is_in_one_layer(repository: Path) -> None:
     parts = {path.stem for path in (repository / "cocon").iterdir() if path.suffix == ".py"}
     parts |= {path.parent.name for path in (repository / "cocon").glob("*/__init__.py")}
-    assert sorted(name for layer in LAYERS for name in layer.split()) == sorted(
+    assert sorted(name for layer in LAYERS for name in layer.split() if "." not in name) == sorted(
         parts - {"__init__"} | {"cocon"}
     )
 
 
 def test_imports_lead_downwards(repository: Path) -> None:
     assert upward(repository / "cocon") == []
+
+
+def test_the_pipeline_names_the_other_parts_only_as_plugins(repository: Path) -> None:
+    """Rules, and tables that name code in strings, are out of the reach of the test of imports."""
+    files = [repository / "Snakefile", *(repository / "workflow").rglob("*.smk")]
+    for package in " ".join(PIPELINE).split():
+        files += repository.glob(f"cocon/{package}/**/*.py")
+    other_part = re.compile(r'(?:from |import |")cocon\.(?:timelines|inference|labelling|api)\b')
+    naming = {str(file.relative_to(repository)) for file in files if other_part.search(file.read_text())}
+    assert naming == {
+        "cocon/registry/plugins.py",
+        "cocon/compat/names.py",
+        "cocon/registry/protocols.py",  # config.yaml names the protocol `segmentation`
+    }
 
 
 def test_an_import_that_leads_upwards_is_found(tmp_path: Path) -> None:

@@ -1,1 +1,1 @@
-"""The classifiers of a saved model: one that labels whole clips, and one that labels every time step."""
+"""The classifier of clips, and the folds, costs and choice of views that any classifier needs."""

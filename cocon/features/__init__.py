@@ -1,1 +1,1 @@
-"""Features of frozen encoders: one vector per clip, or one per time step of a recording."""
+"""Features of frozen encoders: one vector per clip, or per text."""

@@ -35,7 +35,7 @@ def load_built_in() -> None:
     """Import those of our own plugins that are present."""
     for name in BUILT_IN:
         package = name.rpartition(".")[0]
-        if name in sys.modules or importlib.util.find_spec(package):
+        if name in sys.modules or (importlib.util.find_spec(package) and importlib.util.find_spec(name)):
             importlib.import_module(name)
 
 

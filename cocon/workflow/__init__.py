@@ -1,9 +1,26 @@
 """The logic of the workflow, in plain functions with one module per stage.
 
-The modules ``extraction``, ``encoders``, ``evaluation``, ``events``, ``model``, ``tables`` and ``ablations``
-have one function per rule. It has the rule's name, takes its wildcards, and returns a
-:class:`~cocon.workflow.jobs.Job`: the files that the rule reads, the settings that its result depends on, and
-the options of its command.
+**A job** is one run of a rule, such as the extraction of one shard. A function, usually of the rule's name,
+takes the rule's wildcards and returns a :class:`~cocon.workflow.jobs.Job`. That has three things: ``inputs``,
+the files that it reads; ``depends``, the settings and fingerprints that decide its result; and ``options``,
+the arguments of its command. Options never repeat a job: the device is only an option, while a learning rate
+is also in ``depends``. The stages are ``extraction``, ``encoders``, ``evaluation``, ``model``, ``tables`` and
+``ablations``; ``form_jobs`` has the jobs in which clips and recordings differ.
+
+**A record** is the small file in ``made/`` in which a finished job has noted its ``depends``. Data that no
+rule makes, such as a list of videos or the file of a sensor, is noted by its *identity*: a fingerprint of
+just those parts that matter to this job. Users keep their records across releases, so the way in which an
+identity is computed must not change.
+
+**A result is kept** while its record agrees with today's ``depends``, none of its inputs is newer or about to
+be made again, and the command line does not force it. A new version of a stage is noted, but repeats nothing.
+Pretraining, which may have taken weeks, is protected further:
+
+* Its table and its shards also hold the test videos, which it never reads. If only those have changed, these
+  files are its *spare inputs*: they are hidden from Snakemake, and the record alone decides. See
+  ``training_data``.
+* A round of labelling does not change the videos that it has learned from. See ``rounds``.
+* When it does run again, the former encoders stay until the new ones are complete. See ``backups``.
 
 The wildcards, and so the arguments of these functions, are:
 

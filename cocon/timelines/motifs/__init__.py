@@ -1,1 +1,1 @@
-"""Clusters the time steps of recordings into motifs: behaviours that recur, found without labels."""
+"""Finds motifs, the behaviours that recur in recordings without labels, and describes them."""
