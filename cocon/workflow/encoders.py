@@ -1,6 +1,7 @@
 """Jobs that initialise, pretrain and export encoders.
 
-The arguments of these functions are the wildcards of their rules, which :mod:`cocon.workflow` describes.
+The arguments of these functions are the wildcards of their rules. :mod:`cocon.workflow` describes them, and
+explains records and the spare inputs of a training.
 """
 
 import os
@@ -108,32 +109,35 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
     )
 
     def spare_inputs(is_forced: IsForced = nothing_forced) -> tuple[str, ...]:
-        """Leave out the table and the shards, if only their test videos changed and the training stays."""
+        """Hide the table and the shards, unless the training runs again for another reason and needs them."""
         encoders = paths.encoders(dataset, run, pretraining, views)
-        outputs = encoders if stage == STAGE1 else [f"{os.path.dirname(log)}/together"]
+        rule_outputs = encoders if stage == STAGE1 else [f"{os.path.dirname(log)}/together"]
         # Results of early releases have the encoders of stage 2, but not their folder.
-        expected = outputs if os.path.exists(outputs[0]) else encoders
-        if not data.outlives_its_inputs(training, [log, *expected]):
+        stored_outputs = rule_outputs if os.path.exists(rule_outputs[0]) else encoders
+        if not data.only_test_videos_changed(training, [log, *stored_outputs]):
             return ()
-        if is_forced([f"pretrain_{stage}"], [log, *outputs]) or data.is_made_again(is_forced):
+        if is_forced([f"pretrain_{stage}"], [log, *rule_outputs]) or data.is_made_again(is_forced):
             return ()
-        if stage != STAGE1 and not _start_stays(project, dataset, run, pretraining, is_forced):
+        if stage != STAGE1 and not _initial_encoders_are_kept(project, dataset, run, pretraining, is_forced):
             return ()
         return ("videos", "shards")
 
     return replace(training, spare_inputs=spare_inputs)
 
 
-def _start_stays(project: Project, dataset: str, run: str, pretraining: str, is_forced: IsForced) -> bool:
-    """Return whether none of the encoders that stage 2 starts from is made again."""
+def _initial_encoders_are_kept(
+    project: Project, dataset: str, run: str, pretraining: str, is_forced: IsForced
+) -> bool:
+    """Return whether the encoders that stage 2 starts from stay as they are after a change of test videos."""
     if project.config.datasets[dataset].start_from:
         return True
     views = project.config.encoded_views_of(dataset, in_training=True)
     start_run = project.paths.start_run(run, pretraining)
     if start_of(pretraining) == STAGE1:
-        return all(
-            pretrain_stage1(project, dataset, start_run, view).spare_inputs(is_forced) for view in views
-        )
+        # Stage 1 reads the same changed table, so it is kept exactly if that is among its spare inputs too.
+        jobs = [pretrain_stage1(project, dataset, start_run, view) for view in views]
+        return all(job.spare_inputs(is_forced) for job in jobs)
+    # Random encoders have no inputs, so only their records and the command line can repeat them.
     jobs = [initialise(project, dataset, start_run, view) for view in views]
     if any(project.records.reasons(job) or project.records.is_pending(job) for job in jobs):
         return False

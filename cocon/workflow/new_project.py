@@ -141,7 +141,7 @@ def targets_of(name: str, section: FolderDataset, listing: Listing) -> list[str]
     targets = [f"eval_{name}"] if listing.has_report(section) else []
     if "model" in all_commands():  # the pipeline alone ends with the report
         targets.append(f"model_{name}")
-    return targets
+    return targets or [f"extract_{name}"]
 
 
 def _generate_table(folder: Path, with_classes: bool) -> FolderTable:

@@ -62,8 +62,11 @@ class TrainingData:
             identity["labels"] = self._table_job().depends["labels"]
         return identity
 
-    def outlives_its_inputs(self, training: Job, outputs: Iterable[str]) -> bool:
-        """Return whether a training is finished and up to date, though test videos have changed."""
+    def only_test_videos_changed(self, training: Job, outputs: Iterable[str]) -> bool:
+        """Return whether a finished training agrees with its record, though the list of videos has changed.
+
+        The record identifies the training videos, so the change must be one of other videos.
+        """
         records = self.project.records
         start = training.inputs["start"]
         if not all(map(os.path.exists, [*outputs, *start])) or any(map(self._newer, start)):
