@@ -9,6 +9,7 @@ import torch
 import cocon
 from cocon.cli import main
 from cocon.config.schema import Network
+from cocon.data.augmentation import to_network_input
 from cocon.errors import CheckpointError, ConfigError
 from cocon.export.config import read_config
 from cocon.export.write import export
@@ -17,6 +18,7 @@ from cocon.files import read_json, write_json
 from cocon.inference.encoder import Encoder, load_encoder
 from cocon.registry.encoders import ENCODERS
 from cocon.shards import ShardSet
+from cocon.video import open_video
 from tests.export.conftest import FPS
 
 
@@ -69,6 +71,25 @@ def test_embeddings_of_videos_are_the_features_that_the_evaluation_computes(
         np.testing.assert_allclose(embeddings.views[view], normalised(expected), rtol=1e-5, atol=1e-6)
     assert embeddings.multi_view.shape == (3, 16)
     assert np.array_equal(embeddings.multi_view[:, :8], embeddings.views["rgb"])
+
+
+def test_frames_in_memory_get_the_embedding_of_their_file(data: Path, encoder: Encoder) -> None:
+    with open_video(data / "videos/walk/b.mp4") as video:
+        frames = list(video)
+    expected = encoder.embed(videos(data, "walk/b"), threads=1)
+    found = encoder.embed_frames(frames, FPS, threads=1)
+    np.testing.assert_allclose(found.multi_view, expected.multi_view, atol=1e-6)
+    assert found.end == pytest.approx(expected.end)
+    with pytest.raises(ConfigError, match="these are float64"):
+        encoder.embed_frames(np.array(frames) / 255, FPS)
+
+
+@pytest.mark.parametrize(("view", "channels"), [("rgb", 3), ("flow", 2)])
+def test_a_network_normalises_bytes_as_the_training_does(encoder: Encoder, view: str, channels: int) -> None:
+    x_BTCHW = torch.randint(256, (1, 4, channels, 24, 24), dtype=torch.uint8)
+    network = encoder.networks[view]
+    expected = network(to_network_input(x_BTCHW, view, encoder.config.clip))
+    torch.testing.assert_close(network(x_BTCHW.unflatten(1, (2, 2)).transpose(2, 3)), expected)
 
 
 def test_neither_chunks_nor_batches_nor_the_choice_of_views_change_an_embedding(

@@ -303,7 +303,8 @@ def test_names_of_published_models_may_be_separated_by_spaces() -> None:
             "new --model model --labels one two",
             "a pretrained model with a text encoder, and the model has none",
         ),
-        ("new --classifiers rgb=x", "--classifiers needs --shards"),
+        ("new --classifiers rgb=x --labels a b", "--classifiers takes the place of"),
+        ("new --classifiers rgb=x --shards new", "--shards needs --classifiers and --output"),
     ],
 )
 def test_mistakes_get_a_sentence(arguments: str, message: str, capsys: pytest.CaptureFixture[str]) -> None:

@@ -27,7 +27,7 @@ from cocon.commands.arguments import (
     warn_if_given,
 )
 from cocon.errors import ConfigError
-from cocon.files import output_file, prepare_for_spreadsheets, write_csv
+from cocon.files import output_file, prepare_for_spreadsheets, sha256_of, write_csv
 from cocon.inference.commands.arguments import machine_of
 from cocon.inference.commands.embed import IncompleteError
 from cocon.inference.views.worker import head_start
@@ -36,6 +36,7 @@ from cocon.text.terminal import say
 
 if TYPE_CHECKING:
     from cocon.datasets.manifest import Video
+    from cocon.inference.labeller import Labeller
     from cocon.inference.outputs.results import Results
     from cocon.inference.views.extraction import Machine
     from cocon.inference.views.features import FeatureExtractor
@@ -83,15 +84,15 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_views(parser)
     add_interpreters(parser)
     add_inference(parser)
-    add = parser.add_argument_group("with fine-tuned classifiers, from --shards").add_argument
+    add = parser.add_argument_group("with fine-tuned classifiers in place of a model").add_argument
     add("--classifiers", nargs="+", metavar="VIEW=FILE", help="classifiers written by `cocon finetune`")
     add("--settings", default="{}", help="ensemble, the weights of the views: JSON or a file")
-    add_shards(parser, required=False, help="with --classifiers: folder with one folder of shards per view")
+    add_shards(parser, required=False, help="in place of videos: a folder with one folder of shards per view")
 
 
 def run(args: argparse.Namespace) -> None:
     """Label the videos, and print or write the rows."""
-    if args.classifiers or args.shards:
+    if args.shards:
         _from_shards(args)
         return
     if len(args.labels or ()) == 1:
@@ -136,7 +137,13 @@ def _check(args: argparse.Namespace) -> None:
         warn_if_given(args, "--top-k", "a file of scores has all classes")
     if not args.table:
         warn_if_given(args, "--unmarked", "it is about --table")
-    warn_if_given(args, "--workers --settings --shard-count", "it is an option of --classifiers")
+    if not args.classifiers:
+        warn_if_given(args, "--workers --settings --shard-count", "it is an option of --classifiers")
+    elif args.model or args.labels:
+        raise ConfigError("--classifiers takes the place of --model and --labels", "give one of them")
+    else:
+        warn_if_given(args, "--workers --shard-count", "it is about --shards")
+        warn_if_given(args, "--fast --view --rate --read-as", "it is no option of --classifiers")
     if args.summary and args.summary.suffix.lower() != ".csv":
         raise ConfigError(f"--summary {args.summary}: unknown format", "use .csv")
     if args.summary and args.summary.resolve() in {path.resolve() for path in args.output}:
@@ -159,7 +166,7 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
     from cocon.inference.saved_model.load import Model
     from cocon.inference.views.kept_chunks import kept_beside
 
-    if not args.model and not args.labels:
+    if not (args.model or args.labels or args.classifiers):
         raise ConfigError(
             "there is nothing to predict with", "give --model results/<name>/model, or classes with --labels"
         )
@@ -185,15 +192,19 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
         log.info("%s", line)
     for path in args.output:
         check_format(path, args.timeline, videos)
-    with model.features if model else _text_model(machine) as features:
-        scorer = model if model and not args.labels else zero_shot_labeller(args.labels, features)
+    trained = _finetuned(args, machine) if args.classifiers else model
+    with trained.features if trained else _text_model(machine) as features:
+        scorer = trained if trained and not args.labels else zero_shot_labeller(args.labels, features)
         make_predictor = partial(predictor, scorer, args.timeline, args.fast)
-        classes = args.labels or (model.config.classes if model else ())
+        classes = scorer.config.classes if isinstance(scorer, Model) else scorer.classes
         table_settings = model.config.table if model else {}
         with own_files(videos):
             evaluate = _evaluation(args, videos, classes, table_settings) if args.evaluate else None
         if output:
             job = [model and model.config.checksum, args.labels, args.timeline, args.fast]
+            if args.classifiers:
+                files, weights = _classifiers(args)
+                job += [{view: sha256_of(file) for view, file in files.items()}, weights]
             with (
                 kept_beside(output, job) as kept,
                 resumed(videos, make_predictor(kept), output, job) as scored,
@@ -207,6 +218,22 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
     if evaluate:
         with own_files(videos):
             say(evaluate(results) if args.output and not args.timeline else f"\n{evaluate(results)}")
+
+
+def _classifiers(args: argparse.Namespace) -> tuple[dict[str, Path], dict[str, float]]:
+    """Return the files of the fine-tuned classifiers, and the weights of their views."""
+    from cocon.commands.ensemble import parse_inputs
+    from cocon.config.load import parse_settings
+    from cocon.evaluation.settings import EnsembleSettings
+
+    files = parse_inputs(args.classifiers, "--classifiers")
+    return files, parse_settings(args.settings, EnsembleSettings).ensemble
+
+
+def _finetuned(args: argparse.Namespace, machine: Machine) -> Labeller:
+    from cocon.inference.finetuned import finetuned_labeller
+
+    return finetuned_labeller(*_classifiers(args), machine, args.batch_size)
 
 
 def _text_model(machine: Machine) -> FeatureExtractor:
@@ -248,7 +275,7 @@ def _from_kept_scores(args: argparse.Namespace) -> Iterator[Results]:
         )
     warn_if_given(
         args,
-        "--fast --batch-size --device --threads --interpreter --column --view --rate --read-as",
+        "--classifiers --fast --batch-size --device --threads --interpreter --column --view --rate --read-as",
         "the scores are read from a file",
     )
     results = Results.load(args.videos[0])
@@ -295,27 +322,25 @@ def _from_shards(args: argparse.Namespace) -> None:
     others = args.videos or args.model or args.labels or args.timeline or args.top_k
     if others or not (args.classifiers and args.shards and args.output):
         raise ConfigError(
-            "--classifiers needs --shards and --output, and takes no videos, model, labels or timeline",
-            "to label video files: cocon predict VIDEO ... --model results/<name>/model",
+            "--shards needs --classifiers and --output, and takes no videos, model, labels or timeline",
+            "to label video files, leave out --shards",
         )
     unread = "--threshold --min-duration --summary --fast --evaluate --table --column --interpreter"
     warn_if_given(
         args,
         f"{unread} --unmarked --bin-duration --view --rate --read-as",
-        "it is no option of --classifiers",
+        "it is no option of --classifiers with --shards",
     )
-    from cocon.commands.ensemble import parse_inputs
-    from cocon.config.load import parse_settings
     from cocon.evaluation.classifier import predict
-    from cocon.evaluation.settings import EnsembleSettings
     from cocon.files.written import replacing
     from cocon.training.devices import world
 
+    files, weights = _classifiers(args)
     with world(args.device, args.threads) as process:
         rows = predict(
-            parse_inputs(args.classifiers, "--classifiers"),
+            files,
             args.shards,
-            dict(parse_settings(args.settings, EnsembleSettings).ensemble.items()),
+            weights,
             device=process.device,
             batch_size=args.batch_size,
             workers=args.workers,

@@ -1,0 +1,101 @@
+"""Labels video files with fine-tuned classifiers."""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from pathlib import Path
+
+import numpy as np
+
+from cocon.config.schema import Clip
+from cocon.errors import CheckpointError
+from cocon.evaluation.classifier import (
+    ClassifierInfo,
+    load_classifiers,
+    training_extraction,
+    window_probabilities,
+)
+from cocon.evaluation.ensemble import view_weights
+from cocon.inference.labeller import Labeller
+from cocon.inference.views.extraction import Machine, Parameters
+from cocon.inference.views.features import FeatureExtractor
+from cocon.models.classifier import Classifier
+from cocon.shards import ShardSet
+from cocon.training.devices import resolve_device
+
+
+class _WindowProbabilities(FeatureExtractor):
+    """An extractor whose features of a window are the class probabilities of each view's classifier."""
+
+    def __init__(
+        self,
+        classifiers: Mapping[str, Classifier],
+        clip: Clip,
+        extraction: Parameters,
+        machine: Machine,
+        batch_size: int,
+    ) -> None:
+        super().__init__(clip, extraction, machine=machine, batch_size=batch_size)
+        self._device = resolve_device(machine.device)
+        self._classifiers = {view: classifier.to(self._device) for view, classifier in classifiers.items()}
+
+    def load(self, views: Collection[str]) -> None:
+        """Do nothing: the classifiers are loaded."""
+
+    def _encode(self, view: str, shards: ShardSet, ids: Sequence[str], clip: Clip) -> Iterator[np.ndarray]:
+        return window_probabilities(
+            self._classifiers[view], shards, ids, clip, device=self._device, batch_size=self.batch_size
+        )
+
+
+def finetuned_labeller(
+    files: Mapping[str, Path], weights: Mapping[str, float], machine: Machine, batch_size: int
+) -> Labeller:
+    """Return a labeller that averages the probabilities of fine-tuned classifiers over windows and views.
+
+    Args:
+        files: the file of a classifier, by view.
+        weights: the weight of each view.
+        machine: device, threads and interpreters.
+        batch_size: windows per forward pass.
+
+    Raises:
+        CheckpointError: the files are no classifiers that belong together, or how their views were extracted
+            is unknown.
+    """
+    shares = view_weights(files, weights)
+    loaded = load_classifiers(files)
+    classifiers = {view: classifier for view, (classifier, _) in loaded.items()}
+    infos = {view: info for view, (_, info) in loaded.items()}
+    features = _WindowProbabilities(
+        classifiers, _common_clip(infos), _extraction(files, infos), machine, batch_size
+    )
+
+    def fuse(by_view: Mapping[str, np.ndarray]) -> np.ndarray:
+        p_NC: np.ndarray = np.average([by_view[view] for view in shares], 0, list(shares.values()))
+        return p_NC
+
+    classes = next(iter(infos.values())).classes
+    return Labeller(features, classes, list(files), fuse, threshold=0.0)
+
+
+def _common_clip(infos: Mapping[str, ClassifierInfo]) -> Clip:
+    """Return the windows that all classifiers read, with the crop of each."""
+    crops = {view: info.clip.crop_of(view) for view, info in infos.items()}
+    first, *others = (info.clip.model_copy(update={"crop": crops}) for info in infos.values())
+    if any(dict(clip) != dict(first) for clip in others):
+        raise CheckpointError("the classifiers were trained on different clips", "give those of one recipe")
+    return first
+
+
+def _extraction(files: Mapping[str, Path], infos: Mapping[str, ClassifierInfo]) -> Parameters:
+    """Return the parameters of the classifiers' training shards, and of the view that their crops follow."""
+    extraction = {}
+    for view, info in infos.items():
+        is_followed_only = info.clip.follows and info.clip.follows not in infos
+        for stored in [view, info.clip.follows] if is_followed_only else [view]:
+            extraction[stored] = training_extraction(files[view], info, stored)
+            if not extraction[stored]:
+                raise CheckpointError(
+                    f"{files[view]} does not record how the view {stored} was extracted",
+                    "use the file in its project, or extract the videos yourself and give --shards",
+                )
+    return extraction
