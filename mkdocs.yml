@@ -49,7 +49,7 @@ nav:
           - Clusters and large data sets: cluster.md
   - Project:
       - Contributing: contributing.md
-      - Add a backend: add_backend.md
+      - Your own parts: plugins.md
       - Design decisions: design.md
       - Upgrade: upgrade.md
       - Security: security.md

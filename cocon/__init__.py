@@ -67,6 +67,8 @@ sys.meta_path.insert(0, FormerModules())
 
 def __getattr__(name: str) -> Any:
     """Import a public name on first use, so that ``import cocon`` does not load torch."""
+    if name == "plugins":
+        return importlib.import_module("cocon.plugins")
     if name in _MODULES:
         return getattr(importlib.import_module(_MODULES[name]), name)
     raise AttributeError(f"module '{__name__}' has no attribute '{name}'")

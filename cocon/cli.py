@@ -7,6 +7,7 @@ import sys
 from collections.abc import Sequence
 
 from cocon.commands.arguments import with_joined_model_names
+from cocon.commands.plugin_option import add_plugin_option, load_for_command, without_plugin_option
 from cocon.compat.names import typed_today
 from cocon.errors import CoConError
 from cocon.machine.exit_status import EXIT_STATUS, run
@@ -59,6 +60,7 @@ def build_parser(chosen: str | None) -> argparse.ArgumentParser:
             module = importlib.import_module(commands[name].module)
             subparser.description = module.__doc__
             module.add_arguments(subparser)
+            add_plugin_option(subparser, name)
             subparser.set_defaults(run=module.run)
     return parser
 
@@ -72,13 +74,15 @@ def main(arguments: Sequence[str] | None = None) -> int:
     chosen = first if first in all_commands() else None
 
     def command() -> None:
+        if chosen:
+            load_for_command(chosen, arguments)
         parser = build_parser(chosen)
         if not arguments:
             parser.exit(2, parser.format_help())
         args, others = parser.parse_known_args(arguments)
         if chosen == "run":  # it passes unknown options on to Snakemake
             args.others = others
-        elif others:
+        elif others := without_plugin_option(args.command, others):
             parser.error(f"unrecognized arguments: {' '.join(others)}")
         with of_command(args, f"cocon {__version__}", arguments):
             for note in notes:

@@ -48,7 +48,7 @@ PIPELINE = (
     "config",
     "losses models shards",
     "datasets",
-    "data renderer",
+    "data plugins renderer",
     "training",
     "features",
     "classifiers",

@@ -9,12 +9,8 @@ from pathlib import Path
 from pkgutil import resolve_name
 from typing import Any
 
-import cv2
-import numpy as np
 import pytest
 import yaml
-
-from cocon.config.schema import FlowExtraction
 
 FENCE = re.compile(r"^ *```.*?^ *```$", re.M | re.S)
 LINK = re.compile(r"\]\(([^)\s]+)\)")
@@ -31,11 +27,6 @@ def headings(document: Path) -> set[str]:
     for title in re.findall(r"^#+ +(.+)$", FENCE.sub("", document.read_text()), re.M):
         kept = (c for c in title.lower() if c in " -_" or unicodedata.category(c)[0] in "LN")
         found.add("".join(kept).strip().replace(" ", "-"))
-    return found
-
-
-def python(document: Path) -> str:
-    (found,) = re.findall(r"^```python\n(.*?)^```$", document.read_text(), re.M | re.S)
     return found
 
 
@@ -149,17 +140,3 @@ def test_the_page_on_shards_shows_the_script(repository: Path) -> None:
     section = (repository / "docs" / "shard_format.md").read_text().partition("## User block")[0]
     blocks = re.findall(r"```python\n(.*?)```", section, re.S)
     assert [block in script for block in blocks] == [True]
-
-
-def test_the_example_of_a_backend_finds_a_motion(repository: Path) -> None:
-    names: dict[str, Any] = {}
-    exec(python(repository / "docs" / "add_backend.md"), names)
-    noise = np.random.default_rng(0).normal(128, 40, size=(90, 120)).astype(np.float32)
-    wide = cv2.GaussianBlur(noise, (0, 0), 1).astype(np.uint8)
-    # the window goes right and down, so what it shows goes left and up
-    frames = [np.repeat(wide[2 * i : 2 * i + 64, 3 * i : 3 * i + 80, None], 3, axis=2) for i in range(4)]
-    extractor = names["Shift"](FlowExtraction())
-    extractor.start(64, 80)
-    flows = [*extractor.process(frames[:2]), *extractor.process(frames[2:]), *extractor.finish()]
-    assert len(flows) == 4
-    np.testing.assert_allclose(np.array(flows), np.broadcast_to([-3.0, -2.0], (4, 64, 80, 2)), atol=0.2)

@@ -21,9 +21,10 @@ class ExportableOperations(TorchFunctionMode):
         return _REPLACED.get(func, func)(*args, **(kwargs or {}))
 
 
-def _adaptive_avg_pool2d(x_FCHW: Tensor, cells: int) -> Tensor:
-    """Average the maps on a square grid, even if its side does not divide theirs."""
-    for axis in (2, 3):
+def _adaptive_avg_pool2d(x_FCHW: Tensor, output_size: int | Sequence[int]) -> Tensor:
+    """Average the maps on a grid, even if its sides do not divide theirs."""
+    grid = output_size if isinstance(output_size, Sequence) else (output_size, output_size)
+    for axis, cells in zip((2, 3), grid, strict=True):
         size = int(x_FCHW.shape[axis])
         bounds = [(cell * size // cells, math.ceil((cell + 1) * size / cells)) for cell in range(cells)]
         x_FCHW = torch.stack(

@@ -68,14 +68,25 @@ class ViewNetworks(nn.Module):
     def forward(self, inputs: dict[str, Tensor]) -> dict[str, tuple[Tensor, Tensor]]:
         """Return the features z_BNDSS and the predictions p_BPDSS of each view's input x_BNCKHW."""
         networks = {view: cast(ViewNetwork, self.by_view[module_name(view)]) for view in inputs}
-        if not self.side_by_side:
+        if self.side_by_side:
+            features = parallel_networks(
+                [network.encode for network in networks.values()], [*inputs.values()]
+            )
+        elif _encoders_may_be_random(networks.values()):
+            # All encoders draw before any aggregator, as they do with gradient caching.
+            features = [networks[view](x, 0)[0] for view, x in inputs.items()]
+        else:
             return {view: networks[view](x, self.predicted_blocks) for view, x in inputs.items()}
-        features = parallel_networks([network.encode for network in networks.values()], [*inputs.values()])
         # The aggregators run in this thread, in order: their dropout draws from one generator.
         return {
             view: (z, network.predict(z, self.predicted_blocks))
             for (view, network), z in zip(networks.items(), features, strict=True)
         }
+
+
+def _encoders_may_be_random(networks: Iterable[ViewNetwork]) -> bool:
+    """Return whether any encoder is a plugin's; ours have no dropout."""
+    return any(network.settings.entry.part for network in networks)
 
 
 class Trainer(Loop[Clips]):
@@ -119,14 +130,9 @@ class Trainer(Loop[Clips]):
         workers = number_of_workers(settings.workers, world.device, batch_bytes)
         contrasted_clips = stage.contrasted_clips(world.size)
         self.contrasted_batches = contrasted_clips // stage.batch_size  # of all processes
-        # Threads would draw the dropout of a plugin's encoder from torch's generator in any order.
-        may_be_random = any(network.settings.entry.part for network in networks.values())
-        self.side_by_side = (
-            world.device.type == "cpu"
-            and self.contrasted_batches == 1
-            and not settings.compile
-            and not may_be_random
-        )
+        is_plain_cpu = world.device.type == "cpu" and self.contrasted_batches == 1 and not settings.compile
+        # Threads would draw from torch's generator in any order.
+        self.side_by_side = is_plain_cpu and not _encoders_may_be_random(networks.values())
         self.predicted_blocks = self.clip.predicted_blocks if loss.predicts else 0
         module: nn.Module = ViewNetworks(networks, self.predicted_blocks, loss.queue, self.side_by_side)
         module.to(world.device)

@@ -49,7 +49,8 @@ class _Noise(Dataset[Clips]):
         views = {}
         generator = torch.Generator().manual_seed(int(key[1]))
         for view in self.views:
-            shape = self.clip.frames, VIEWS[view].channels, self.clip.crop[view], self.clip.crop[view]
+            side = self.clip.crop_of(view)
+            shape = self.clip.frames, VIEWS[view].channels, side, side
             views[view] = torch.randint(256, shape, dtype=torch.uint8, generator=generator)
         return Clips(str(key[1]), views)
 

@@ -52,7 +52,7 @@ def model_job(
         view: paths.features(dataset, run, pretraining, view) for view in views if uses_stored_features
     }
     fusion = {
-        "ensemble": {view: weight for view, weight in evaluation.ensemble.items() if view in views},
+        "ensemble": evaluation.weights_of(views),
         "ensemble_views": evaluation.ensemble_views,
         **classifier_keys(config, dataset, of_model=True),
     }

@@ -244,7 +244,8 @@ class Paths:
     def truth_figures(self, dataset: str) -> list[str]:
         """Return the comparisons with the ground truth that the report of a demo shows."""
         settings = self.config.datasets[dataset]
-        if not isinstance(settings, DemoDataset) or self.config.views_of(dataset) == ["rgb"]:
+        has_truth = {"flow", "mask", "pose"}.intersection(self.config.views_of(dataset))
+        if not isinstance(settings, DemoDataset) or not has_truth:
             return []
         backends = [self.scores_of_backends(dataset)] if settings.compare_backends else []
         return [self.scores_of_shards(dataset), *backends]

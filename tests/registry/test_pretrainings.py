@@ -58,7 +58,7 @@ def test_the_schema_accepts_every_pretraining_and_an_ablation_has_all_presets() 
 
 
 def test_a_new_preset_is_one_entry() -> None:
-    """The entry is added before anything else is imported; tests/new_parts trains and reports one."""
+    """The entry is added before anything else is imported; tests/plugins trains and reports one."""
     code = """
 from cocon.registry import pretrainings as table
 fixed = {"cooperation": 3.0}

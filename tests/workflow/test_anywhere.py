@@ -20,8 +20,10 @@ from cocon.cli import main
 from cocon.files import write_csv
 from cocon.renderer.clip import write_video
 from tests.releases.archives import unpacked
+from tests.tables import read_csv
 from tests.timelines.workflow.test_events import film
-from tests.tiny import RECIPE
+from tests.tiny import RECIPE, own_videos
+from tests.training.small import read_log
 from tests.workflow import test_observed
 
 #: what a wheel is made of
@@ -105,6 +107,36 @@ def render(folder: Path) -> None:
                 row, column = (start * 5 + number * speed for speed in step)
                 frame[row : row + 30, column : column + 30] = colour
             write_video(folder / action / f"{start}.mp4", frames)
+
+
+@pytest.mark.e2e
+def test_the_example_of_own_parts_from_an_ablation_to_a_prediction(
+    repository: Path, installed: Path, tmp_path: Path
+) -> None:
+    shutil.copy(repository / "examples/own_parts.py", tmp_path)
+    settings = yaml.safe_load((repository / "examples/own_parts.yaml").read_text())
+    settings["datasets"]["own"] = own_videos(tmp_path) | {"recipe": "own", "shards": 1}
+    for stage in ("stage1", "stage2"):
+        settings["recipes"]["own"]["pretraining"][stage]["steps"] = 2
+    (tmp_path / "own_parts.yaml").write_text(yaml.safe_dump(settings))
+    targets = ("ablation_own", "eval_own", "model_own")
+    ended(installed / "cocon", "run", *targets, "--configfile", "own_parts.yaml", folder=tmp_path)
+
+    results = tmp_path / "results/own"
+    compared = {(row["pretraining"], row["view"]) for row in read_csv(results / "ablation_own.csv")}
+    assert {("cocon", "edges"), ("cpc_vicreg", "edges"), ("cpc_vicreg", "ensemble")} <= compared
+    last = read_log(results / "pretrain/cpc_vicreg/log.jsonl")[-1]
+    total = last["cpc/rgb"] + last["cpc/edges"] + 0.1 * last["vicreg/rgb-edges"]
+    assert last["loss"] == pytest.approx(total, rel=1e-4)
+    report = (results / "report.html").read_text()
+    for text in ("Video transformer", "CPC + VICReg", "L_vicreg", ".view-edges"):
+        assert text in report
+    assert "It needs the encoder" in (results / "model/README.md").read_text()
+
+    predict = (installed / "cocon", "predict", "videos/0.mp4", "videos/1.mp4", "--model", results / "model")
+    assert "needs the view 'edges', which is not loaded" in ended(*predict, folder=tmp_path, status=2)
+    ended(*predict, "--plugin", "own_parts.py", "--output", "labels.csv", folder=tmp_path)
+    assert [row["label"] for row in read_csv(tmp_path / "labels.csv")] == ["left", "right"]
 
 
 @pytest.mark.e2e

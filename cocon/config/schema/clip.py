@@ -61,7 +61,7 @@ class Clip(Section):
 
     def crop_of(self, view: str) -> int:
         """Return the side of a view's crop, px. A plugin's view has that of rgb, unless it is named."""
-        return self.crop[view] if view in self.crop else self.crop[PHOTOGRAPH]
+        return self.crop.get(view) or self.crop.get(PHOTOGRAPH, _CROPS[PHOTOGRAPH])
 
     @property
     def frames(self) -> int:

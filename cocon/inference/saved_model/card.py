@@ -10,6 +10,7 @@ from cocon.evaluation.metrics import TRADEOFFS, Result
 from cocon.evaluation.summary import Summary
 from cocon.export.card import labels_used
 from cocon.inference.saved_model.config import ModelConfig
+from cocon.registry.parts import PARTS
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.published_models import published_model
 from cocon.registry.views import (
@@ -40,6 +41,7 @@ def model_card(
     fast: Sequence[str] = (),
     timelines: Evaluation | None = None,
     motifs: Motifs | None = None,
+    onnx_fault: str = "",
 ) -> str:
     """Return the text of the model's ``README.md``.
 
@@ -51,6 +53,7 @@ def model_card(
         fast: the views of its fast classifier, if it has one.
         timelines: the evaluation of a model of untrimmed recordings.
         motifs: what a model of recordings without labels has found.
+        onnx_fault: why the encoders of a model of recordings could not be written as ONNX.
     """
     labels = labels_used([info.network for info in encoders], [info.extra for info in encoders])
     training = f"trained here ({config.pretraining}) {labels}"
@@ -115,7 +118,7 @@ import cocon
 {use}
 ```
 
-{results}
+{_requirements(config, encoders, onnx_fault)}{results}
 {_speed(config, weights, fast)}
 ## Views
 
@@ -166,6 +169,19 @@ def _timelines(evaluation: Evaluation) -> str:
         + f"{' '.join(views)} "
         f"{self_training_in_words(evaluation)}\n\n"
     )
+
+
+def _requirements(config: ModelConfig, encoders: Sequence[EncoderInfo], onnx_fault: str) -> str:
+    """Return a paragraph for each thing that the model needs beyond the usual: plugins, and torch."""
+    parts = [info.network.entry.part for info in encoders]
+    for view, parameters in config.extraction.items():
+        parts.append(PARTS.get(("backend", f"{view}/{parameters.get('backend')}")))
+    text = ""
+    if named := " and ".join(dict.fromkeys(str(part) for part in parts if part)):
+        text += f"It needs {_text(named)}: use `--plugin FILE`, or `cocon.plugins.load(FILE)`.\n\n"
+    if onnx_fault:
+        text += f"It needs torch to predict, since {_text(onnx_fault)}.\n\n"
+    return text
 
 
 def _origin(view: str, config: ModelConfig, training: str) -> str:

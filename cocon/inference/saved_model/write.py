@@ -162,10 +162,13 @@ def write_model(
         write_config(folder, config)
         weights = (classifiers.get(CLASSIFIER) or similarity).weights if similarity else {}
         fast = list(classifiers[FAST_CLASSIFIER].weights) if FAST_CLASSIFIER in classifiers else []
-        card = model_card(config, ingredients.infos, weights, evaluated, fast, timelines, found_motifs)
-        write_text(folder / CARD, card)
+        onnx_fault = ""
         if step_result and ingredients.checkpoints:
-            _add_onnx(folder, config, output.with_name(f".{output.name}.onnx"))
+            onnx_fault = _add_onnx(folder, config, output.with_name(f".{output.name}.onnx"))
+        card = model_card(
+            config, ingredients.infos, weights, evaluated, fast, timelines, found_motifs, onnx_fault
+        )
+        write_text(folder / CARD, card)
     return config
 
 
@@ -224,10 +227,15 @@ def _fitted(
     return similarity, dict(zip((CLASSIFIER, FAST_CLASSIFIER), fitted, strict=False))
 
 
-def _add_onnx(folder: Path, config: ModelConfig, kept: Path) -> None:
-    """Add the ONNX encoders to a model. They are cached in ``kept``, since each new label replaces it."""
+def _add_onnx(folder: Path, config: ModelConfig, kept: Path) -> str:
+    """Add the ONNX encoders to a model, and return "", or why that is impossible.
+
+    They are cached in ``kept``, since each new label replaces the model.
+    """
     try:
         for path in write_onnx(folder, config, kept):
             shutil.copyfile(path, folder / path.name)
     except CheckpointError as error:
         log.warning("%s; the model will need torch to predict", error.message)
+        return error.message
+    return ""
