@@ -188,9 +188,10 @@ conda-environments: .venv-conda/cocon.txt .venv-conda/weights.txt
 	@.venv-conda/cocon/bin/python -m pip list > $@
 
 # Detectron2 and MMPose in one environment: it tests the first, and makes the random weights of the journeys.
+# Conda itself creates it, so that the journeys find its packages.
 .venv-conda/backends.txt: workflow/envs/detectron2.yml $(MMPOSE) | .venv-conda/base/.condarc
 	@rm -rf .venv-conda/backends
-	$(CONDA) env create --yes --quiet --prefix "$(ENVS)/backends" --file $<
+	.venv-conda/base/bin/conda env create --yes --quiet --prefix "$(ENVS)/backends" --file $< > /dev/null
 	@.venv-conda/backends/bin/python $(PIP_INSTALL) platformdirs pygments scipy
 	@sh $(MMPOSE) .venv-conda/backends/bin/python
 	@.venv-conda/backends/bin/python -m pip list > $@
