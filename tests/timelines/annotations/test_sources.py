@@ -11,9 +11,10 @@ from cocon.config import PROGRAM
 from cocon.config.load import load_config
 from cocon.config.schema import FolderDataset
 from cocon.errors import DatasetError
+from cocon.files.read_once import read_once
 from cocon.timelines.annotations import NONE, VideoNames
 from cocon.timelines.annotations.subtitles import read_subtitles
-from cocon.timelines.recordings.readings import annotations_of, read_once
+from cocon.timelines.recordings.readings import annotations_of
 from cocon.timelines.recordings.rows import read_table
 from tests.commands.test_run import cocon_run
 
