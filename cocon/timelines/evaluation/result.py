@@ -127,6 +127,7 @@ class Evaluation(Record):
     short parts of the recordings are annotated. ``shared_recordings`` have both training and test rows. With
     ``events_first`` only a part of the recordings is stored, in which chunks with events were preferred.
     ``seen_views`` are training views that the encoders have seen of held-out groups.
+    With ``from_motifs``, the table is mostly the project's own timelines of motifs.
     ``time_step`` is in seconds. With ``unknown_gaps``, most events border on unknown time.
     """
 
@@ -143,6 +144,7 @@ class Evaluation(Record):
     mistakes: tuple[Mistake, ...]
     shared_recordings: int = 0
     events_first: bool = False
+    from_motifs: bool = False
     seen_views: tuple[str, ...] = ()
     baseline: Baseline | None = None
     learning_curve: tuple[CurvePoint, ...] = ()

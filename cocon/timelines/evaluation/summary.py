@@ -54,6 +54,11 @@ def caveat(evaluation: Evaluation) -> str:
             f"The encoders were pretrained on these recordings without their labels{fast}. A recording whose "
             "rows all have the split 'test' is kept out."
         )
+    if evaluation.from_motifs:
+        reasons.append(
+            "These metrics are no accuracy: the table's events are the model's own motifs, so they are "
+            "model-labelled. --motif-names FILE names motifs without a table of events."
+        )
     if evaluation.seen_views:
         reasons.append(
             f"These metrics are flattered: the encoders have seen {' and '.join(evaluation.seen_views)} of "

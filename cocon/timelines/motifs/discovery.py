@@ -22,9 +22,10 @@ from cocon.timelines.classifier.learner import learn
 from cocon.timelines.evaluation.prediction import predict
 from cocon.timelines.features.components import StepFeatures, recordings_in
 from cocon.timelines.features.tracks import Track
-from cocon.timelines.motifs.clustering import centres_of_clusters, cluster_steps
+from cocon.timelines.motifs.clustering import cluster_steps
 from cocon.timelines.motifs.confounds import confound_warning
 from cocon.timelines.motifs.embedding import describe_steps, embed_steps
+from cocon.timelines.motifs.numbering import number_motifs, numbered_name
 from cocon.timelines.motifs.pieces import Piece, sample_pieces
 from cocon.timelines.motifs.result import Bout, Motif, Motifs
 from cocon.timelines.recordings.events import NONE, Event
@@ -36,7 +37,13 @@ _ALIKE = 0.2
 
 
 def find_motifs(
-    features: Mapping[str, StepFeatures], count: int, groups: Mapping[str, str], seed: int = SEED
+    features: Mapping[str, StepFeatures],
+    count: int,
+    groups: Mapping[str, str],
+    seed: int = SEED,
+    *,
+    former: Motifs | None = None,
+    names: Mapping[int, str] | None = None,
 ) -> tuple[Motifs, StepClassifier]:
     """Return the motifs of some recordings, and the classifier that finds them in new ones.
 
@@ -45,44 +52,108 @@ def find_motifs(
         count: the number of motifs to look for.
         groups: the individual of each recording, as far as it is known. Only the warnings depend on it.
         seed: the seed of the sample and of the first clusters.
+        former: the motifs of the last run, whose numbers are kept.
+        names: the user's names, by number. Motifs of one name become one class, or the background.
 
     Raises:
-        DatasetError: no recording has a time step.
+        DatasetError: no recording has a time step, or all motifs are named as background.
     """
     recordings = {name: tracks for name, tracks in recordings_in(features).items() if tracks}
     if not recordings:
         raise DatasetError("no recording has a time step to find motifs in", "check the files of the folder")
-    pieces, empty_pieces = sample_pieces(recordings, seed)
-    lengths = [len(piece.rows) for piece in pieces]
-    views = describe_steps(pieces)
-    clusters_N = cluster_steps(embed_steps(views, pieces), lengths, count, seed)
-    names = [f"motif_{number + 1:02d}" for number in range(clusters_N.max() + 1)]
+    clusters = _Clusters(features, recordings, count, seed)
+    by_size = {cluster: numbered_name(cluster + 1) for cluster in range(clusters.count)}
+    motifs, classifier = clusters.learn(by_size, groups)
+    found = [motif.bouts for motif in motifs]
+    numbering = number_motifs(found, clusters.recorded, former)
 
-    rows: list[Event] = []
-    for piece, clusters_T in zip(pieces, np.split(clusters_N, np.cumsum(lengths)[:-1]), strict=True):
-        rows += _as_events(piece, np.take(names, clusters_T))
-    for piece in empty_pieces:
-        rows += _as_events(piece, np.full(len(piece.rows), NONE))
-    step = next(iter(features.values())).step
-    classifier = learn(Annotated.of(rows, recordings, names, folds=False, step=step), features, _EFFORT)
+    names = names or {}
+    cluster_of = dict(sorted((number, cluster) for cluster, number in enumerate(numbering.numbers)))
+    labels = {cluster: names.get(number, numbered_name(number)) for number, cluster in cluster_of.items()}
+    if labels != by_size:
+        motifs, classifier = clusters.learn(labels, groups)
+    for place, motif in enumerate(motifs):
+        numbers = tuple(number for number in cluster_of if names.get(number) == motif.name)
+        motifs[place] = motif.model_copy(update={"numbers": numbers})
+    unused_names = [
+        f"There is no {numbered_name(number)} to name '{name}'."
+        for number, name in names.items()
+        if number not in cluster_of
+    ]
+    result = Motifs(
+        motifs=tuple(motifs),
+        requested=count,
+        recorded=clusters.recorded,
+        before_naming={number: found[cluster] for number, cluster in cluster_of.items()} if names else None,
+        highest_number=numbering.highest,
+        changes=(*numbering.changes, *unused_names),
+    )
+    return result, classifier
 
-    recorded = {name: [_span(track) for track in tracks] for name, tracks in recordings.items()}
-    seconds = {name: float(np.diff(spans).sum()) for name, spans in recorded.items()}
-    # The embedding is whitened, which makes all motifs look equally far apart.
-    alike = _alike(names, centres_of_clusters(np.hstack(views), clusters_N))
-    motifs = []
-    for name, bouts in _predict_bouts(recordings, classifier, names).items():
-        durations = [bout.end - bout.start for bout in bouts]
-        motif = Motif(
-            name=name,
-            bouts=tuple(bouts),
-            share=sum(durations) / sum(seconds.values()),
-            typical_seconds=float(np.median(durations or 0)),
-            alike=alike[name],
-            warning=confound_warning(name, bouts, seconds, groups),
-        )
-        motifs.append(motif)
-    return Motifs(motifs=tuple(motifs), requested=count, recorded=recorded), classifier
+
+class _Clusters:
+    """Clusters a sample of the time steps; the arguments are as in :func:`find_motifs`.
+
+    Attributes:
+        count: the number of clusters, of which 0 is the largest.
+        recorded: the start and the end of each track, by recording, s.
+    """
+
+    def __init__(
+        self,
+        features: Mapping[str, StepFeatures],
+        recordings: Mapping[str, Sequence[Track]],
+        count: int,
+        seed: int,
+    ) -> None:
+        self._features = features
+        self._recordings = recordings
+        self._pieces, self._empty_pieces = sample_pieces(recordings, seed)
+        self._lengths = [len(piece.rows) for piece in self._pieces]
+        self._views = describe_steps(self._pieces)
+        self._clusters_N = cluster_steps(embed_steps(self._views, self._pieces), self._lengths, count, seed)
+        self.count = int(self._clusters_N.max()) + 1
+        self.recorded = {name: [_span(track) for track in tracks] for name, tracks in recordings.items()}
+
+    def learn(
+        self, labels: Mapping[int, str], groups: Mapping[str, str]
+    ) -> tuple[list[Motif], StepClassifier]:
+        """Fit a classifier of a label for each cluster, and describe what it finds, in the labels' order."""
+        names = [name for name in dict.fromkeys(labels.values()) if name != NONE]
+        if not names:
+            raise DatasetError(f"all motifs are named '{NONE}'", "give one of them another name")
+        labels_N = np.take([labels[cluster] for cluster in range(self.count)], self._clusters_N)
+        step = next(iter(self._features.values())).step
+        data = Annotated.of(self._table(labels_N), self._recordings, names, folds=False, step=step)
+        classifier = learn(data, self._features, _EFFORT)
+
+        seconds = {name: float(np.diff(spans).sum()) for name, spans in self.recorded.items()}
+        # The embedding is whitened, which makes all motifs look equally far apart.
+        x_ND = np.hstack(self._views)
+        alike = _alike(names, np.array([x_ND[labels_N == name].mean(0) for name in names]))
+        motifs = []
+        for name, bouts in _predict_bouts(self._recordings, classifier, names).items():
+            durations = [bout.end - bout.start for bout in bouts]
+            motif = Motif(
+                name=name,
+                bouts=tuple(bouts),
+                share=sum(durations) / sum(seconds.values()),
+                typical_seconds=float(np.median(durations or 0)),
+                alike=alike[name],
+                warning=confound_warning(name, bouts, seconds, groups),
+            )
+            motifs.append(motif)
+        return motifs, classifier
+
+    def _table(self, labels_N: np.ndarray) -> list[Event]:
+        """Return the labels of the sampled time steps as events, and the empty scenes as background."""
+        rows: list[Event] = []
+        labels_by_piece = np.split(labels_N, np.cumsum(self._lengths)[:-1])
+        for piece, labels_T in zip(self._pieces, labels_by_piece, strict=True):
+            rows += _as_events(piece, labels_T)
+        for piece in self._empty_pieces:
+            rows += _as_events(piece, np.full(len(piece.rows), NONE))
+        return rows
 
 
 def write_motifs(path: Path, motifs: Motifs, classifier: StepClassifier) -> None:
