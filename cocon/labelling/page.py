@@ -39,6 +39,7 @@ def write_page(
     """
     labels = {row["label"] for row in table.rows.values()} - {"", background}
     data = {
+        "project": fingerprint([title, str(path.resolve().parent)]),
         "columns": table.columns,
         "rows": list(table.rows.items()),
         "suggested": list(table.suggested.items()),

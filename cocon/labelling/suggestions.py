@@ -20,13 +20,14 @@ from cocon.files.checked import as_type, read_object
 from cocon.labelling.choice import RANDOM, SKIPPED, TEST_EVERY, most_useful
 from cocon.labelling.page import write_page
 from cocon.labelling.pool import Pool, pool_of, read_views
+from cocon.labelling.saved_labels import with_saved_labels
 from cocon.labelling.table import LabelTable, name_of
 from cocon.registry.views import PHOTOGRAPH
 from cocon.shards import ShardSet
 from cocon.timelines.marking.excerpts import EXCERPT_SECONDS, ExcerptChooser
 from cocon.timelines.marking.marking_page import write_marking_page
 from cocon.timelines.marking.playback import stored_pictures
-from cocon.timelines.marking.recordings import read_recordings
+from cocon.timelines.marking.saved_marks import read_with_saved_marks
 
 #: Length of an excerpt in a table, s. Its row gets one class, so it is shorter than on the page.
 _ROW_SECONDS = 2.4
@@ -90,7 +91,7 @@ def suggest(
 
 def _suggest_excerpts(results: Path, count: int, output: Path | None, shards: Path) -> list[Suggestion]:
     """Choose excerpts of a project's recordings, and write the page or the table."""
-    recordings = read_recordings(results)
+    recordings = read_with_saved_marks(results, output)
     groups = {name: group for name, group in recordings.groups.items() if name not in recordings.test_only}
     seconds = _ROW_SECONDS if output and _is_table(output) else EXCERPT_SECONDS
     skipped = _read_skipped(results, len(recordings.events))
@@ -113,7 +114,8 @@ def _suggest_excerpts(results: Path, count: int, output: Path | None, shards: Pa
 def _suggest_clips(results: Path, count: int, output: Path | None, shards: Path) -> list[Suggestion]:
     """Choose clips of a project, and write the page or the table."""
     pictures = stored_pictures(shards)
-    videos = read_manifest(results / "manifest.csv")
+    manifest = results / "manifest.csv"
+    videos = with_saved_labels(read_manifest(manifest), _tables_since(manifest, output))
     label_count = sum(bool(video.label) for video in videos)
     skipped = _read_skipped(results, label_count)
     chosen = choose(videos, pool_of(videos, read_views(results)), count, pictures, skipped)
@@ -128,6 +130,14 @@ def _suggest_clips(results: Path, count: int, output: Path | None, shards: Path)
         write_page(output, results.resolve().name, LabelTable.of(videos, suggested), suggested, pictures)
     _write_history(results, {video.id: label_count for video in suggested} | skipped)
     return [_suggestion(video, reason) for video, reason in chosen]
+
+
+def _tables_since(result: Path, output: Path | None) -> list[Path]:
+    """Return the CSV files here and beside the output that are newer than a result, the newest first."""
+    folders = {Path(), output.parent if output else Path()}
+    paths = [path for folder in folders for path in folder.glob("[!.]*.csv") if path.is_file()]
+    newer = [path for path in paths if path.stat().st_mtime > result.stat().st_mtime]
+    return sorted(newer, key=lambda path: -path.stat().st_mtime)
 
 
 def _is_table(output: Path) -> bool:

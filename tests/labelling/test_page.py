@@ -14,12 +14,12 @@ from tests.labelling.conftest import Results, listed
 HOSTILE = '=<img src=x onerror="alert(1)">, ü'
 
 
-def page_of(results: Results, path: Path) -> Path:
+def page_of(results: Results, path: Path, shown: slice = slice(7)) -> Path:
     """Of seven clips, of which the second is for the test; two other videos have labels."""
     videos = results.videos
     videos[10].label, videos[11].label = "</script>", "walk"
     videos[12].id = videos[12].group = "caf\udce9"
-    suggested = [videos[0], replace(videos[1], splits={"1": "test"}), *videos[2:7]]
+    suggested = [videos[0], replace(videos[1], splits={"1": "test"}), *videos[2:]][shown]
     shards = ShardSet.of_folder(results.folder / "shards/rgb")
     write_page(path, "<videos>", LabelTable.of(videos, suggested), suggested, shards, "none of the classes")
     return path
@@ -70,6 +70,8 @@ def test_clips_move_and_keys_label_them_across_a_reload(results: Results, tmp_pa
         expect(page.locator("#classes bdi")).to_have_text(
             ["</script>", "walk", HOSTILE, "007", "none of the classes"]
         )
+        # Another page, which shows none of these clips, saves their labels too.
+        page.goto(page_of(results, tmp_path / "label.html", slice(8, 9)).as_uri())
         with page.expect_download() as download:
             page.locator("#save").click()
         download.value.save_as(tmp_path / "labels.csv")

@@ -103,3 +103,13 @@ def test_what_cannot_be_done_gets_a_sentence(results: Results, tmp_path: Path) -
     results.label(list(TRUTH))
     with pytest.raises(CoConError, match="nothing to suggest"):
         suggest(results.folder)
+
+
+def test_labels_that_were_saved_since_the_last_run_are_kept(results: Results, tmp_path: Path) -> None:
+    table = tmp_path / "labels.csv"
+    first = suggest(results.folder, 4, table)
+    table.write_text(table.read_text().replace(".mp4,,", ".mp4,walk,", 4))
+    second = suggest(results.folder, 6, tmp_path / "next.csv")
+    assert not {one.video for one in first} & {one.video for one in second}
+    kept = {(video.path.name, video.splits["1"]) for video in listed(tmp_path / "next.csv") if video.label}
+    assert kept == {(one.video, one.split) for one in first}

@@ -8,6 +8,23 @@ let state = { current: 0, labels: clips.map(() => ""), added: [] };
 const restore = () => withStorage((storage) => (state = JSON.parse(storage.getItem(STORE)) ?? state));
 const classes = () => [...data.classes, ...state.added];
 
+// Take over the labels of other pages, as far as this page's table lacks them.
+function recall() {
+  const rows = new Map(data.rows);
+  const lacking = new Map([...remembered()].filter(([id]) => rows.has(id)));
+  state.labels = data.suggested.map(([id], place) => lacking.get(id)?.label ?? state.labels[place]);
+  for (const { label: name } of lacking.values()) {
+    if (name && name !== data.background && !classes().includes(name)) state.added.push(name);
+  }
+}
+
+// Return the labelled rows of other pages whose clips have no label here, with their ids.
+function otherAnswers() {
+  const rows = new Map(data.rows);
+  const shown = new Map(data.suggested);
+  return [...remembered()].filter(([id, row]) => row.label && rows.has(id) && !shown.has(id));
+}
+
 function matches() {
   const typed = plain(field.value);
   const found = [...classes(), data.background].filter((name) => name && plain(name).includes(typed));
@@ -25,7 +42,10 @@ function go(place) {
 
 function label(name) {
   state.labels[state.current] = name;
-  state.added = state.added.filter((added) => state.labels.includes(added)); // a typing error leaves no class
+  const [id, row] = data.suggested[state.current];
+  changeRemembered((entries) => entries.set(id, { ...row, label: name }));
+  const used = [...state.labels, ...otherAnswers().map(([, other]) => other.label)];
+  state.added = state.added.filter((added) => used.includes(added)); // a typing error leaves no class
   byId("saved").hidden = true;
   go(state.current + Boolean(name));
 }
@@ -65,10 +85,11 @@ function show() {
     each.setAttribute("aria-current", each === clip);
   });
   showClasses();
+  showOtherAnswers(otherAnswers().map(([id]) => id));
 }
 
 function save() {
-  const rows = new Map(data.rows);
+  const rows = new Map([...data.rows, ...otherAnswers()]);
   data.suggested.forEach(([id, row], place) => {
     if (state.labels[place]) rows.set(id, { ...row, label: state.labels[place] });
   });
@@ -121,7 +142,9 @@ clips.forEach((clip, place) => {
 });
 addEventListener("storage", () => { // the page is open twice
   restore();
+  recall();
   show();
 });
 restore();
+recall();
 go(state.current);

@@ -8,11 +8,14 @@ const GRIP = 5;
 // All that outlives a reload. `added` are the classes that were typed here; `undo` has former answers.
 let state = {
   current: 0,
-  answers: data.excerpts.map(({ marks }) => ({ marks, accepted: false, edited: false })),
+  answers: data.excerpts.map(({ marks }) => ({ marks, accepted: false, edited: false, versions: [] })),
   added: [],
   mayOverlap: data.overlap,
   undo: [],
+  openedAt: Date.now(),
 };
+// The accepted excerpts of other pages that are saved with those of this one.
+let others = [];
 let player;
 let playing = true;
 let slow = false;
@@ -29,7 +32,28 @@ const chosenName = () => lanes()[chosenLane];
 const laneTitle = (name) => (name === data.unknown ? "cannot tell" : name);
 const frameToMark = () => clamp(player.frame, excerpt().first, excerpt().stop - 1);
 const percent = (frames) => `${(100 * frames) / frameCount()}%`;
-const restore = () => withStorage((storage) => (state = JSON.parse(storage.getItem(STORE)) ?? state));
+const ownEntries = () => data.excerpts.map((each, place) => entryOf(each, state.answers[place]));
+const wasAccepted = (entry) => entry.answer.versions.length > 0;
+
+// Read the state of this page, and what other pages of the project have added.
+function restore() {
+  withStorage((storage) => (state = JSON.parse(storage.getItem(STORE)) ?? state));
+  const ownIds = ownEntries().map(idOf);
+  others = [];
+  for (const [id, entry] of remembered()) {
+    if (!isNews(entry, state.openedAt)) continue;
+    if (ownIds.includes(id)) state.answers[ownIds.indexOf(id)] = entry.answer;
+    else if (wasAccepted(entry)) others.push(entry);
+    addLanes(entry.answer);
+  }
+  showOtherAnswers(others.map(idOf));
+}
+
+function addLanes({ marks }) {
+  for (const { name } of marks) {
+    if (!lanes().includes(name)) state.added.push(name);
+  }
+}
 
 function laneKey(name) {
   if (name === data.background) return "-";
@@ -43,10 +67,16 @@ function store() {
   show();
 }
 
+function putAnswer(place, given) {
+  state.answers[place] = given;
+  const entry = entryOf(data.excerpts[place], given);
+  changeRemembered((entries) => entries.set(idOf(entry), entry));
+  byId("saved").hidden = true;
+}
+
 function setAnswer(changes) {
   state.undo = [...state.undo, { place: state.current, answer: answer() }].slice(-UNDO_STEPS);
-  state.answers[state.current] = { ...answer(), ...changes };
-  byId("saved").hidden = true;
+  putAnswer(state.current, { ...answer(), ...changes });
 }
 
 // Apply a change to the timeline. A changed excerpt has to be accepted again.
@@ -61,16 +91,14 @@ function edit(change) {
 function undo() {
   const last = state.undo.pop();
   if (!last) return;
-  state.answers[last.place] = last.answer;
-  for (const { name } of last.answer.marks) {
-    if (!lanes().includes(name)) state.added.push(name);
-  }
-  byId("saved").hidden = true;
+  putAnswer(last.place, last.answer);
+  addLanes(last.answer);
   go(last.place);
 }
 
 function accept() {
-  if (!answer().accepted) setAnswer({ accepted: true });
+  const { accepted, marks, versions } = answer();
+  if (!accepted) setAnswer({ accepted: true, versions: [...versions, versionOf(excerpt(), marks)] });
   go(state.current + 1);
 }
 
@@ -102,20 +130,11 @@ function removeClass(name) {
 }
 
 function save() {
-  const [, startColumn, endColumn] = data.columns;
-  const rows = [...data.rows];
-  data.excerpts.forEach((each, place) => {
-    const { marks, accepted } = state.answers[place];
-    if (!accepted) return;
-    const events = marks.filter((mark) => mark.name !== data.unknown);
-    const known = [...events, ...new Timeline(each, marks).background].sort((one, other) => one.from - other.from);
-    for (const { name, from, to } of known) {
-      rows.push({ ...each.row, [startColumn]: each.edges[from].toFixed(3), [endColumn]: each.edges[to].toFixed(3), label: name });
-    }
-  });
+  const stillRemembered = remembered();
+  const entries = [...others.filter((entry) => stillRemembered.has(idOf(entry))), ...ownEntries().filter(wasAccepted)];
   const leftOut = state.answers.flatMap(({ edited, accepted }, place) => (edited && !accepted ? [place + 1] : []));
-  byId("left-out").textContent = leftOut.length ? `Changed but not accepted, and so not saved: excerpt ${leftOut.join(", ")}.` : "";
-  downloadTable(rows);
+  byId("left-out").textContent = leftOut.length ? `Changes that were not accepted are not saved: excerpt ${leftOut.join(", ")}.` : "";
+  downloadTable(tableWith(entries));
 }
 
 // ---- Playing
@@ -213,7 +232,7 @@ function show() {
   byId("progress").textContent = `Excerpt ${state.current + 1} of ${data.excerpts.length}; ${accepted} accepted`;
   byId("recording").textContent = excerpt().row.video;
   byId("hint").textContent = hint();
-  byId("save").disabled = !accepted;
+  byId("save").disabled = ![...others, ...ownEntries()].some(wasAccepted);
   byId("save").classList.toggle("due", state.answers.at(-1).accepted);
   byId("overlap").setAttribute("aria-pressed", state.mayOverlap);
   byId("before").style.width = percent(excerpt().first);
@@ -339,11 +358,12 @@ byId("ruler").onpointerdown = followPointer;
 byId("save").onclick = save;
 new ResizeObserver(() => (drawnFrame = null)).observe(byId("picture"));
 addEventListener("storage", (event) => {
-  if (event.key !== STORE) return;
-  restore(); // the page is open twice
+  if (![STORE, PROJECT_STORE].includes(event.key)) return;
+  restore(); // another page is open too
   loadPlayer();
   show();
 });
+noteDeliveries();
 restore();
 loadPlayer();
 store();

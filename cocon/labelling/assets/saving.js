@@ -3,6 +3,8 @@ const byId = (id) => document.getElementById(id);
 const data = JSON.parse(byId("data").textContent);
 const DIGITS = "1234567890";
 const STORE = `cocon labels ${data.key}`;
+// All pages of a project keep their answers here too, since `cocon suggest` may never see the saved table.
+const PROJECT_STORE = `cocon project ${data.project}`;
 
 function withStorage(use) {
   try {
@@ -10,6 +12,30 @@ function withStorage(use) {
   } catch {
     byId("forgetful").hidden = false;
   }
+}
+
+// Return what was answered in this browser on any page of the project, by the id of a clip or an excerpt.
+function remembered() {
+  let entries = [];
+  withStorage((storage) => (entries = JSON.parse(storage.getItem(PROJECT_STORE)) ?? []));
+  return new Map(entries);
+}
+
+function changeRemembered(change) {
+  const entries = remembered();
+  change(entries);
+  withStorage((storage) => storage.setItem(PROJECT_STORE, JSON.stringify([...entries])));
+}
+
+// Say that these answers of other pages are saved too, and offer to forget them.
+function showOtherAnswers(ids) {
+  byId("others").hidden = !ids.length;
+  byId("other-count").textContent = ids.length;
+  byId("forget").onclick = () => {
+    if (!confirm("Forget the answers of other pages? Tables that you have saved keep them.")) return;
+    changeRemembered((entries) => ids.forEach((id) => entries.delete(id)));
+    byId("others").hidden = true;
+  };
 }
 
 // The reader of the table refuses names that differ in capitals or blanks only.

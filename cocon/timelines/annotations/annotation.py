@@ -42,6 +42,7 @@ class Annotation(NamedTuple):
         subject: who shows the behaviour, if the file says so.
         cells: the split and the group of a table's row, by column; none for other formats.
         observation: tells apart the observations or tasks that one file holds.
+        accepted_at: when its excerpt was accepted on the marking page, in ISO 8601, if the table says so.
     """
 
     video: str
@@ -53,6 +54,7 @@ class Annotation(NamedTuple):
     subject: str = ""
     cells: Mapping[str, str] = MappingProxyType({})
     observation: str = ""
+    accepted_at: str = ""
 
 
 @dataclass(frozen=True)

@@ -36,6 +36,7 @@ from cocon.text.words import listed
 from cocon.timelines.annotations.annotation import Context, NoAnnotationsError
 from cocon.timelines.annotations.observers import observer_column
 from cocon.timelines.annotations.runs import SLACK, are_frames, frame_times_of
+from cocon.timelines.annotations.saved_tables import ACCEPTED_AT
 
 #: The columns of a timeline that ``cocon predict`` has written.
 _TIMELINE_COLUMNS = {"video", "start", "end", "label", "score", "reason"}
@@ -122,6 +123,8 @@ def layout_of(sheet: Sheet, table: Table, context: Context) -> tuple[Layout, lis
     layout = _layout(table, video, times, columns, ours)
     with _errors_as_refusals(context.in_folder and not layout.labels):
         rows = rows_of(table, literal=context.literal or ours)
+    # Tables that were pasted together may repeat their header.
+    rows = [(where, row) for where, row in rows if row[times.start].lower() != times.start.lower()]
     layout, rows = _without_units_and_sums(layout, rows, context, table)
     if video and not context.in_folder and not any(any(layout.times_of(row)) for _, row in rows):
         raise NoTimesError(f"{sheet.place} has no times", "fill in start and end")
@@ -207,7 +210,7 @@ def _layout(table: Table, video: str, times: RangeColumns, columns: Columns, our
     free = [column for column in table.columns if column not in (video, *labels)]
     observer = named(free, [columns.observer]).get(columns.observer) or observer_column(free)
     subject = next((column for column in named(free, _SUBJECT).values() if column != observer), "")
-    table.read_only([video, *(labels or table.columns), times.start, times.end, *roles])
+    table.read_only([video, *(labels or table.columns), times.start, times.end, *roles, ACCEPTED_AT])
     return Layout(video, labels, times, observer, subject, roles, ours)
 
 

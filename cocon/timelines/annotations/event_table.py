@@ -23,6 +23,7 @@ from cocon.timelines.annotations.annotation import (
 from cocon.timelines.annotations.event_columns import Layout, layout_of
 from cocon.timelines.annotations.rates import check_rate
 from cocon.timelines.annotations.runs import Change, Steps, are_frames, frame_times_of, regular_step
+from cocon.timelines.annotations.saved_tables import ACCEPTED_AT
 from cocon.timelines.annotations.wall_clock import convert_clock_times
 
 TABLE = "a table of events"
@@ -161,7 +162,7 @@ def _events(recording: str, rows: Sequence[Row], layout: Layout, context: Contex
         ids = (cell for column, cell in row.items() if column.lower() == "id" and cell in context.names.ids)
         subject = row[layout.subject] if layout.subject else next(ids, "")
         event = Annotation(recording, start, end, "", where, subject=subject, cells=_roles(row, layout))
-        events += [event._replace(label=label) for label in labels]
+        events += [event._replace(label=label, accepted_at=row.get(ACCEPTED_AT, "")) for label in labels]
     return events
 
 

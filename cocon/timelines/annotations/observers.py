@@ -10,6 +10,7 @@ from cocon.datasets.columns import to_type
 from cocon.errors import DatasetError
 from cocon.text.words import counted, listed, look_alike
 from cocon.timelines.annotations.annotation import NONE, Annotation, Export
+from cocon.timelines.annotations.stretches import span_of
 
 _ROLE = (
     "observer|coder|rater|annotator|scorer|label+er|reviewer|assessor|evaluator|judge|analyst|"
@@ -35,12 +36,14 @@ class SecondOpinion(NamedTuple):
         observer: the second observer.
         learned: the annotations of the reference.
         compared: the annotations of the second observer.
+        in_excerpts: whether they share only these stretches, and both are learned from elsewhere.
     """
 
     reference: str
     observer: str
     learned: list[Annotation]
     compared: list[Annotation]
+    in_excerpts: bool = False
 
     @property
     def content(self) -> list[object]:
@@ -49,6 +52,8 @@ class SecondOpinion(NamedTuple):
 
     def __str__(self) -> str:
         recordings = counted(len({event.video for event in self.learned}), "recording")
+        if self.in_excerpts:
+            recordings = f"excerpts of {recordings}"
         return (
             f"'{self.reference}' and '{self.observer}' have scored {recordings} twice: there, only the rows "
             f"of '{self.reference}' are used ({to_type('reference', self.observer)} changes this)"
@@ -72,8 +77,8 @@ def observer_in(place: str) -> str:
 
 def interleave(one: Sequence[Annotation], other: Sequence[Annotation]) -> bool:
     """Return whether two lists of events are about the same stretch of time."""
-    start, end = _stretch(one)
-    other_start, other_end = _stretch(other)
+    start, end = span_of(one)
+    other_start, other_end = span_of(other)
     return (start < other_end and other_start < end) or start == other_start
 
 
@@ -162,13 +167,9 @@ def _repeat(one: Sequence[Annotation], other: Sequence[Annotation]) -> bool:
 
 def _covers(one: Sequence[Annotation], other: Sequence[Annotation], ethogram: Iterable[str]) -> bool:
     """Return whether most events of the other observer lie in the time and the ethogram of the first."""
-    start, end = _stretch([event for event in one if event.label])
+    start, end = span_of([event for event in one if event.label])
     events = _behaviours(other)
     in_ethogram = [event for label in ethogram for event in events.get(label, ())]
     within = sum(start <= event.end and event.start <= end for event in in_ethogram)
     outside = sum(map(len, events.values())) - within
     return outside < max(_FEWEST, within)
-
-
-def _stretch(events: Sequence[Annotation]) -> tuple[float, float]:
-    return min(event.start for event in events), max(event.end for event in events)

@@ -62,6 +62,11 @@ def _check_one_opinion(exports: Sequence[Export]) -> None:
                 opinions[event.video, event.label].setdefault(source, []).append(event)
     for (video, label), by_source in opinions.items():
         for ((file, coder), one), ((other_file, other_coder), other) in combinations(by_source.items(), 2):
+            # One table may have begun as a copy of the other.
+            if TABLE in (exports[file].form, exports[other_file].form) and not (
+                one[0].observer or other[0].observer
+            ):
+                one, other = _without_copies(one, other), _without_copies(other, one)
             if not _collide(one, other):
                 continue
             who = f", by '{other_coder}' and by '{coder}'" if file == other_file else ""
@@ -69,6 +74,11 @@ def _check_one_opinion(exports: Sequence[Export]) -> None:
                 f"{other[0].origin}: '{label}' in {video} is also marked in {one[0].origin}{who}",
                 _way_out(one[0], other[0], exports[file].form, same_file=file == other_file),
             )
+
+
+def _without_copies(events: Sequence[Annotation], originals: Sequence[Annotation]) -> list[Annotation]:
+    known = {event[:4] for event in originals}
+    return [event for event in events if event[:4] not in known]
 
 
 def _way_out(one: Annotation, other: Annotation, form: str, *, same_file: bool) -> str:
@@ -90,4 +100,4 @@ def _collide(one: Sequence[Annotation], other: Sequence[Annotation]) -> bool:
     subjects = [{event.subject for event in events} for events in (one, other)]
     if subjects[0].isdisjoint(subjects[1]) and "" not in subjects[0] | subjects[1]:
         return False
-    return interleave(one, other)
+    return bool(one and other) and interleave(one, other)

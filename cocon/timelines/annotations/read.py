@@ -30,6 +30,7 @@ from cocon.timelines.annotations.layout import LaidOut, move_to_recordings
 from cocon.timelines.annotations.observers import SecondOpinion, observer_in, take_second_opinions
 from cocon.timelines.annotations.opinions import drop_predictions, joined
 from cocon.timelines.annotations.sample_labels import read_sample_labels
+from cocon.timelines.annotations.saved_tables import SAVED_TIME_COLUMNS, has_saved_columns, join_saved_tables
 from cocon.timelines.annotations.subtitles import read_subtitles
 from cocon.timelines.annotations.tiers import Tiers, label_tiers
 from cocon.timelines.annotations.video_names import VideoNames
@@ -58,9 +59,6 @@ _FORMATS = "BORIS, ELAN, Label Studio, a 0/1 column per behaviour, WebVTT or SRT
 _MANY_CLASSES = 50
 #: At most so many lines are logged on what was read, and so many on what was not.
 _MOST_LINES = 12
-#: `cocon suggest` gives these names to its columns of times in a project whose settings name other columns or
-#: units. They tell that those settings are not meant for this table.
-SAVED_TIME_COLUMNS = {"start": "start_seconds", "end": "end_seconds"}
 
 
 @dataclass(frozen=True)
@@ -125,7 +123,7 @@ def read_annotations(
     files = [path for path in files if not (layout and path.stem == "layout" and source.is_dir())]
     alone = sum(path.suffix.lower() not in (*_SELDOM, ".xml", *foreign.SUFFIXES) for path in files) <= 1
     names = VideoNames(videos, {recording.id: recording.video for recording in layout})
-    if _is_saved_table(source):
+    if all(has_saved_columns(path, list(SAVED_TIME_COLUMNS.values())) for path in files):
         columns = None
     context = Context(names, columns or Columns(), source.is_dir(), alone, literal, maybe_clips)
     collected = _Collected()
@@ -139,7 +137,8 @@ def read_annotations(
     _name_observers(source, exports)
     move_to_recordings(exports, layout)
     dropped += drop_predictions(exports)
-    second_opinions = take_second_opinions(exports, context.columns.reference)
+    second_opinions = join_saved_tables(exports, context.columns.reference)
+    second_opinions += take_second_opinions(exports, context.columns.reference)
     annotations = joined(exports)
     is_table = all(export.form == TABLE for export in exports)
     if not is_table and not any(event.label for event in annotations):
@@ -161,16 +160,6 @@ def read_annotations(
         is_complete=not (collected.refused or collected.unknown),
         second_opinions=second_opinions,
     )
-
-
-def _is_saved_table(source: Path) -> bool:
-    """Return whether a file has exactly the columns of a table with :data:`SAVED_TIME_COLUMNS`."""
-    expected = ["video", *SAVED_TIME_COLUMNS.values(), "label", "split"]
-    with contextlib.suppress(OSError), source.open(encoding="utf-8-sig", errors="replace") as file:
-        # A spreadsheet may have saved it again with semicolons.
-        header = file.readline(200).strip().replace(";", ",").split(",")
-        return header in (expected, [*expected, "group"])
-    return False
 
 
 def _name_observers(source: Path, exports: Sequence[Export]) -> None:

@@ -13,6 +13,7 @@ from cocon.labelling.page import render_page
 from cocon.text.terminal import printable
 from cocon.timelines.annotations import NONE
 from cocon.timelines.annotations.annotation import UNWATCHED
+from cocon.timelines.annotations.saved_tables import ACCEPTED_AT
 from cocon.timelines.classifier.annotated import classes_in
 from cocon.timelines.classifier.intervals import merged
 from cocon.timelines.evaluation.summary import natural
@@ -47,7 +48,8 @@ def write_marking_page(
         for excerpt, row, playback in zip(excerpts, table.suggested.values(), playbacks, strict=True)
     ]
     data = {
-        "columns": table.columns,
+        "project": fingerprint(str(shards.resolve())),
+        "columns": [*table.columns, ACCEPTED_AT],
         "rows": list(table.rows.values()),
         "excerpts": shown,
         "classes": sorted(classes_in(recordings.events), key=natural),

@@ -186,21 +186,23 @@ def _skeletons(sketch: Sketch, frames: range) -> dict[str, Any]:
     """Return the keypoints in a square around the animals, and the square of the whole arena."""
     corner_2, size_2 = sketch.box(1, frames)
     arena_corner_2, arena_size_2 = sketch.box(1)
-    tips = [int(animal[_outermost(sketch.values_NPD[frames][:, animal])]) for animal in sketch.animals]
+    # The names of its two ends tell an animal's front from its back. Classes are often called after objects.
+    named = set(range(len(sketch.names))).difference(*sketch.animals)
+    for animal in sketch.animals:
+        named |= {int(animal[end]) for end in _ends(sketch.values_NPD[frames][:, animal])}
     return {
         "kind": "skeletons",
         "bones": sketch.bones,
-        # One name on each animal tells its front from its back.
-        "names": {tip: printable(sketch.names[tip]) for tip in tips},
+        "names": {point: printable(sketch.names[point]) for point in sorted(named)},
         "points": _as_levels((sketch.values_NPD[frames] - corner_2) / size_2),
         "arena": _as_levels(np.append(arena_corner_2 - corner_2, arena_size_2[0]) / size_2[0]),
     }
 
 
-def _outermost(points_FP2: np.ndarray) -> int:
-    """Return the point that is furthest from the others, such as a nose or the tip of a tail."""
+def _ends(points_FP2: np.ndarray) -> tuple[int, int]:
+    """Return the two points that are furthest apart, such as the nose and the tip of the tail."""
     distances_FPP = np.linalg.norm(points_FP2[:, :, None] - points_FP2[:, None], axis=3)
-    return int(np.nansum(distances_FPP, axis=(0, 2)).argmax())
+    return divmod(int(np.nansum(distances_FPP, axis=0).argmax()), points_FP2.shape[1])
 
 
 def _curves(sketch: Sketch, samples: range, stride: int) -> dict[str, Any]:

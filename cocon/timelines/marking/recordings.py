@@ -14,7 +14,8 @@ from cocon.datasets.own.observed import with_own_files
 from cocon.errors import CoConError, DatasetError
 from cocon.labelling.table import LabelTable
 from cocon.shards.ranges import range_of
-from cocon.timelines.annotations.read import SAVED_TIME_COLUMNS, annotation_files
+from cocon.timelines.annotations.read import annotation_files
+from cocon.timelines.annotations.saved_tables import SAVED_TIME_COLUMNS
 from cocon.timelines.features.components import StepFeatures
 from cocon.timelines.marking.excerpts import Excerpt
 from cocon.timelines.recordings.background import events_of, watched_parts
@@ -100,12 +101,12 @@ def read_recordings(results: Path) -> Recordings:
         CoConError: a file is missing or damaged, or the table has been given a fault since the last run.
     """
     recordings = _read_results(results)
-    settings = _read_settings(results)
+    settings = read_settings(results)
     if settings is None or settings.table is None:
         return recordings
     recordings = replace(recordings, has_own_columns=settings.columns != Columns())
     try:
-        return _with_current_table(recordings, settings)
+        return replace(recordings_in_table(settings), features=recordings.features)
     except CoConError:
         if _is_newer(settings.table, results / "events.csv"):
             raise
@@ -127,7 +128,7 @@ def _read_results(results: Path) -> Recordings:
     return Recordings(paths, groups, frozenset(with_role - trained), events, read_features(results))
 
 
-def _read_settings(results: Path) -> FolderDataset | None:
+def read_settings(results: Path) -> FolderDataset | None:
     """Return the settings that ``cocon run`` wrote for these results, if they are in the working folder."""
     name = results.resolve().name
     file = Path(f"{name}.yaml")
@@ -140,8 +141,14 @@ def _read_settings(results: Path) -> FolderDataset | None:
     return None
 
 
-def _with_current_table(stored: Recordings, settings: FolderDataset) -> Recordings:
-    """Return the recordings with all rows of the user's table, also those of time that is not stored."""
+def recordings_in_table(settings: FolderDataset) -> Recordings:
+    """Return the recordings with all rows of the user's table, also those of time that is not stored.
+
+    They have no features.
+
+    Raises:
+        DatasetError: the table has a fault, or labels a recording that cannot be read.
+    """
     with with_own_files(settings):
         rows = read_table(settings).rows
         listed = recordings_of(settings, rows)
@@ -158,7 +165,7 @@ def _with_current_table(stored: Recordings, settings: FolderDataset) -> Recordin
     paths = {name: recording.video.path for name, recording in listed.items()}
     groups = {name: name for name in paths} | {row.id: row.group for row in rows if row.group != row.id}
     test_only = frozenset(name for name, recording in listed.items() if recording.is_tested(split))
-    return replace(stored, paths=paths, groups=groups, test_only=test_only, events=events)
+    return Recordings(paths, groups, test_only, events, {}, has_own_columns=settings.columns != Columns())
 
 
 def _is_newer(table: Path, result: Path) -> bool:

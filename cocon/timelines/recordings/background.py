@@ -71,7 +71,7 @@ def events_of(recording: Recording, part: Span | None, missing: Sequence[Span], 
             events += [
                 Event(recording.video.id, *kept, row.label, side, group) for kept in _stored(span, missing)
             ]
-    return sorted(events)
+    return sorted(set(events))  # identical rows count once
 
 
 def _stored(span: Span, missing: Sequence[Span]) -> list[Span]:

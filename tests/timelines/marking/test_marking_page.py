@@ -14,7 +14,9 @@ import pytest
 import cocon
 from benchmarks.video_files import write
 from cocon.cli import main
+from cocon.config.schema import FolderDataset
 from cocon.timelines.annotations import NONE
+from cocon.timelines.evaluation.agreement import agreement_of
 from cocon.timelines.marking.excerpts import Excerpt
 from cocon.timelines.marking.marking_page import write_marking_page
 from cocon.timelines.marking.recordings import Recordings
@@ -125,6 +127,54 @@ def test_dragging_moves_boundaries_and_marks_overlaps(page: "Page", folder: Path
     drag(page, 0, 7, 6.4)
     press(page, "Enter")
     assert saved(page, folder) == events([(4, 5, "007"), (5, 7.6, "walk"), (6.4, 7, "007"), (7.6, 8, NONE)])
+
+
+def open_page(page: "Page", folder: Path, starts: Sequence[int], marked: Sequence[Event] = ()) -> None:
+    """Write and open another page of the same project, with empty excerpts."""
+    recordings = Recordings({"a": folder / "a.mp4"}, {"a": "a"}, frozenset(), [*marked, *events(EARLIER)], {})
+    excerpts = [Excerpt("a", Span(start, start + 4), "typical") for start in starts]
+    write_marking_page(folder / "next.html", "<a>", recordings, excerpts, folder / "shards")
+    page.goto((folder / "next.html").as_uri())
+
+
+def test_a_page_saves_the_answers_of_other_pages_that_its_table_lacks(page: "Page", folder: Path) -> None:
+    press(page, "1 Enter PageDown 2 Enter 1")
+    first_sitting = events([(0, 4, "walk"), (4, 8, "007")])
+    assert saved(page, folder) == first_sitting, "a change that is not accepted leaves the former answer"
+    open_page(page, folder, [8, 4])
+    press(page, "Enter")
+    assert saved(page, folder) == first_sitting + events([(8, 12, NONE)])
+    page.on("dialog", lambda dialog: dialog.accept())
+    page.locator("#forget").click()
+    assert saved(page, folder) == events([(4, 8, "007"), (8, 12, NONE)])
+
+
+@pytest.mark.parametrize(("in_table", "expected"), [("007", "walk"), ("renamed", "renamed")])
+def test_the_browser_undoes_no_correction(page: "Page", folder: Path, in_table: str, expected: str) -> None:
+    press(page, "1 Enter PageUp 2 Enter")
+    open_page(page, folder, [8], events([(4, 8, in_table)]))
+    press(page, "Enter")
+    assert saved(page, folder) == events([(4, 8, expected), (8, 12, NONE)])
+    open_page(page, folder, [8])
+    assert saved(page, folder) == events([(8, 12, NONE)]), "the excerpt was deleted from the table"
+
+
+def test_two_people_share_a_page(browser: "Browser", folder: Path, tmp_path: Path) -> None:
+    for observer, keys in (("observer_1", "Enter 1 Enter"), ("observer_2", "1 Enter PageDown 2 Enter")):
+        with browser.new_page() as page:
+            page.goto((folder / "label.html").as_uri())
+            press(page, keys)
+            page.reload()
+            with page.expect_download() as download:
+                page.locator("#save").click()
+            download.value.save_as(tmp_path / observer / "labels.csv")
+    (found,) = annotated_time(folder, tmp_path).values()
+    new = [(0, 4, "walk"), (4, 6, "007"), (6, 8, "walk"), (12, 16, "007")]
+    assert [event[1:4] for event in found] == new + EARLIER
+    settings = FolderDataset(
+        kind="folder", recipe="", shards=1, videos=folder, table=tmp_path, untrimmed=True
+    )
+    assert agreement_of(settings, 1 / RATE).kappa == (0, 0), "they share only the first excerpt"
 
 
 def test_the_picture_is_the_frame_that_the_clock_names(page: "Page") -> None:

@@ -1,0 +1,198 @@
+"""Recognises and joins the tables that the marking page saves.
+
+Such a table says exactly which time was watched: a row without a label leaves the rest of each recording
+unknown. So the tables of several people or sittings are joined stretch by stretch, and not by recording.
+Each also carries the rows of earlier rounds, which are copies and no second opinion.
+"""
+
+import contextlib
+import math
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from itertools import combinations, product
+from pathlib import Path
+from typing import NamedTuple
+
+from cocon.text.words import look_alike
+from cocon.timelines.annotations.annotation import NONE, Annotation, Export
+from cocon.timelines.annotations.observers import SecondOpinion
+from cocon.timelines.annotations.stretches import ROUNDING, clipped, span_of, stretches_of, time_outside
+from cocon.video import Span
+
+#: The column that says when an excerpt was accepted on the page. It is empty in the rows of earlier rounds.
+ACCEPTED_AT = "accepted_at"
+#: `cocon suggest` gives these names to its columns of times in a project whose settings name other columns or
+#: units. They tell that those settings are not meant for this table.
+SAVED_TIME_COLUMNS = {"start": "start_seconds", "end": "end_seconds"}
+
+
+def has_saved_columns(path: Path, times: Sequence[str]) -> bool:
+    """Return whether a file has exactly the columns of a saved table, with these names for start and end."""
+    with contextlib.suppress(OSError), path.open(encoding="utf-8-sig", errors="replace") as file:
+        # A spreadsheet may have saved it again with semicolons.
+        header = file.readline(200).strip().replace(";", ",").split(",")
+        return header[:5] == ["video", *times, "label", "split"] and set(header[5:]) <= {"group", ACCEPTED_AT}
+    return False
+
+
+class _Author(NamedTuple):
+    """One observer of one table.
+
+    Attributes:
+        table: the index of the table among the exports.
+        observer: the name, which may be empty.
+        behaviours: all that they mark in this table.
+        last_accepted: the latest time of acceptance among their rows; empty if none has one.
+    """
+
+    table: int
+    observer: str
+    behaviours: frozenset[str]
+    last_accepted: str
+
+
+class _Answer(NamedTuple):
+    """What one author says about a stretch of a recording."""
+
+    author: _Author
+    accepted_at: str
+    span: Span
+    rows: list[Annotation]
+
+    @property
+    def is_carried(self) -> bool:
+        """Whether it is known to be a copy from an earlier round."""
+        return bool(self.author.last_accepted and not self.accepted_at)
+
+
+def join_saved_tables(exports: Sequence[Export], reference: str = "") -> list[SecondOpinion]:
+    """Leave one answer for each moment in the saved tables among the exports, and return the second opinions.
+
+    The answer that counts is that of the ``reference`` or else of the first observer, and of their answers
+    the one that was accepted last. The rows of a recording are moved into one export.
+    """
+    saved = {number: export for number, export in enumerate(exports) if _is_saved(export)}
+    opinions: dict[tuple[str, str], SecondOpinion] = {}
+    for video, answers in _answers_by_video(saved).items():
+        if len({(answer.author, answer.accepted_at) for answer in answers}) == 1:
+            continue
+        answers.sort(key=lambda answer: (answer.accepted_at, answer.author.last_accepted), reverse=True)
+        answers.sort(key=lambda answer: _rank(answer.author.observer, reference))
+        for number in {answer.author.table for answer in answers}:
+            rows = saved[number].annotations
+            saved[number].annotations = [row for row in rows if row.video != video or not row.label]
+        first = answers[0].author
+        saved[first.table].annotations += [
+            row._replace(observer=first.observer) for answer in _overlaid(answers) for row in answer.rows
+        ]
+        saved[first.table].doubts += _contradictions(answers)
+        for one, other, span in _watched_independently(answers):
+            names = one.author.observer, other.author.observer
+            opinion = opinions.setdefault(names, SecondOpinion(*names, [], [], in_excerpts=True))
+            rest_is_unknown = one.rows[0]._replace(start=0.0, end=math.inf, label="")
+            opinion.learned.extend([rest_is_unknown, *clipped(one.rows, span)])
+            opinion.compared.extend([rest_is_unknown, *clipped(other.rows, span)])
+    return list(opinions.values())
+
+
+def _is_saved(export: Export) -> bool:
+    """Return whether an export has the rows by which the page leaves the rest of a recording unknown."""
+    rows = export.annotations
+    if any(row.subject or "split" not in row.cells for row in rows):
+        return False
+    return any((row.start, row.end, row.label) == (0, math.inf, "") for row in rows)
+
+
+def _rank(observer: str, reference: str) -> tuple[bool, str]:
+    return look_alike(observer) != look_alike(reference), observer
+
+
+def _answers_by_video(saved: dict[int, Export]) -> dict[str, list[_Answer]]:
+    """Return the answers of all tables, about the recordings whose rest each leaves unknown."""
+    spellings: dict[str, str] = {}
+    rows_by_author = defaultdict(list)
+    for number, export in saved.items():
+        partly_watched = {row.video for row in export.annotations if not row.label and row.end == math.inf}
+        for row in export.annotations:
+            if row.label and row.video in partly_watched:
+                observer = spellings.setdefault(look_alike(row.observer), row.observer)
+                rows_by_author[number, observer].append(row)
+
+    answers = defaultdict(list)
+    for (number, observer), rows in rows_by_author.items():
+        behaviours = frozenset(look_alike(row.label) for row in rows if row.label != NONE)
+        author = _Author(number, observer, behaviours, max(row.accepted_at for row in rows))
+        accepted_together = defaultdict(list)
+        for row in rows:
+            accepted_together[row.video, row.accepted_at].append(row)
+        for (video, accepted_at), accepted in accepted_together.items():
+            for stretch in stretches_of(accepted):
+                answers[video].append(_Answer(author, accepted_at, span_of(stretch), stretch))
+    return answers
+
+
+def _contested(one: _Answer, other: _Answer) -> Span | None:
+    """Return the time in which only one of two answers can count, if there is any."""
+    if one.span.end <= other.span.start + ROUNDING or other.span.end <= one.span.start + ROUNDING:
+        return None
+    if one.author == other.author and not (one.accepted_at and other.accepted_at):
+        return None  # a row was added to an excerpt in a spreadsheet
+    ethograms = one.author.behaviours, other.author.behaviours
+    if all(ethograms) and frozenset.isdisjoint(*ethograms):
+        return None  # the work was divided by behaviour
+    return Span(max(one.span.start, other.span.start), min(one.span.end, other.span.end))
+
+
+def _agree(one: _Answer, other: _Answer, span: Span) -> bool:
+    """Return whether two answers have exactly the same events in a span."""
+
+    def events(answer: _Answer) -> set[tuple[float, float, str]]:
+        return {(row.start, row.end, row.label) for row in clipped(answer.rows, span) if row.label != NONE}
+
+    return events(one) == events(other)
+
+
+def _overlaid(answers: Sequence[_Answer]) -> list[_Answer]:
+    """Return what is left of each answer outside the time of those before it."""
+    kept: list[_Answer] = []
+    for answer in answers:
+        taken = [earlier.span for earlier in kept if _contested(earlier, answer)]
+        for free in time_outside(taken):
+            if rows := clipped(answer.rows, free):
+                kept.append(answer._replace(span=span_of(rows), rows=rows))
+    return kept
+
+
+def _contradictions(answers: Sequence[_Answer]) -> Iterator[str]:
+    """Yield a warning for each answer that gives way to a different one, and is no second opinion."""
+    kept = _overlaid(answers)
+    for answer, used in product(answers, kept):
+        span = _contested(used, answer)
+        is_one_observer = used.author.observer == answer.author.observer
+        if span and (is_one_observer or used.is_carried) and not _agree(used, answer, span):
+            row = answer.rows[0]
+            hint = "" if row.observer else "; the folders observer_1 and observer_2 would compare two people"
+            yield (
+                f"{row.origin}: {row.video} from {span.start:g} to {span.end:g} s is marked differently in "
+                f"{used.rows[0].origin}, which is used{hint}"
+            )
+
+
+def _watched_independently(answers: Sequence[_Answer]) -> Iterator[tuple[_Answer, _Answer, Span]]:
+    """Yield the answers of two named observers about the same time, unless one is a copy, and that time."""
+    by_observer = defaultdict(list)
+    for answer in answers:
+        if answer.author.observer and not answer.is_carried:
+            by_observer[answer.author.observer].append(answer)
+    for first, second in combinations(map(_overlaid, by_observer.values()), 2):
+        for one, other in product(first, second):
+            span = _contested(one, other)
+            if span and not _is_copy(one, other, span):
+                yield one, other, span
+
+
+def _is_copy(one: _Answer, other: _Answer, span: Span) -> bool:
+    """Return whether two answers have one origin. Without times of acceptance, equal ones may have."""
+    if one.accepted_at and other.accepted_at:
+        return one.accepted_at == other.accepted_at
+    return _agree(one, other, span)

@@ -1,0 +1,221 @@
+"""Finds the saved marks that a project's table lacks, so that no order of saving and running loses them.
+
+They may be in another saved table, such as ``labels (1).csv``, or in one that has been overwritten since.
+For that case, ``marks/`` among the results keeps each state of the marks that a command has seen.
+No table of the user's is ever changed, and where the project's table marks a moment, it counts.
+"""
+
+import contextlib
+import logging
+import shlex
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from itertools import count
+from pathlib import Path, PurePosixPath
+
+from cocon.config.schema import FolderDataset
+from cocon.datasets.columns import rows_of
+from cocon.datasets.manifest import TEST, TRAIN
+from cocon.errors import CoConError, DatasetError
+from cocon.text.tables import open_table
+from cocon.text.terminal import duration, printable
+from cocon.text.times import parse_time
+from cocon.timelines.annotations.annotation import as_meant
+from cocon.timelines.annotations.read import annotation_files
+from cocon.timelines.annotations.saved_tables import SAVED_TIME_COLUMNS, has_saved_columns
+from cocon.timelines.annotations.stretches import clipped, span_of, stretches_of, time_outside
+from cocon.timelines.marking.recordings import Recordings, read_recordings, read_settings, recordings_in_table
+from cocon.timelines.recordings.events import Event, read_events, write_events
+
+log = logging.getLogger(__name__)
+
+#: The folder of the results that holds the states of the marks, as ``0001.csv`` and so on.
+_STATES = "marks"
+#: The name, before its number, of a table that we write with all marks. Deleting it gives up those that
+#: only it has.
+_JOINED = "joined_labels_"
+#: Less time that a table has lost beside its rows is a correction, and no missing excerpt, s.
+_SHORTEST_EXCERPT = 2.0
+
+
+def read_with_saved_marks(results: Path, output: Path | None) -> Recordings:
+    """Return the recordings of a project with all marks that have been saved, and say where these are from.
+
+    Args:
+        results: ``results/<name>``.
+        output: the page that is going to be written; tables may have been saved beside it.
+
+    Raises:
+        CoConError: a result is missing or damaged, or a table has a fault.
+    """
+    recordings = read_recordings(results)
+    settings = read_settings(results)
+    table = settings.table if settings else None
+    folders = [Path(), results.absolute().parent.parent, *([output.parent] if output else [])]
+    others = {path: _read_marks(path, recordings) for path in _other_tables(table, folders)}
+    joined = _joined(recordings, [*others.values(), _last_state(results)])
+    # Elsewhere the project's table is unknown, and so is whether it has lost anything.
+    if settings:
+        with contextlib.suppress(OSError, CoConError):  # the project may be somebody else's
+            if _lacking(_joined(recordings, others.values()).events, joined.events):
+                others[_write_joined(joined)] = list(joined.events)
+            _note_state(results, recordings, table, others)
+    for path, events in others.items():
+        if added := _lacking(recordings.events, events):
+            name = printable(str(path))
+            log.info("%s adds %s of marked time; move it away to leave that out", name, _duration(added))
+    return joined
+
+
+def warn_of_unused_marks(results: Path, settings: FolderDataset, *, dry_run: bool) -> None:
+    """Warn if the table of a run lacks saved marks, and name or write a table that has them all.
+
+    Args:
+        results: ``results/<name>``.
+        settings: those of the data set, with the table of this run.
+        dry_run: whether nothing may be written.
+    """
+    paths = _other_tables(settings.table, [Path()])
+    last_state = _last_state(results)
+    if not (paths or last_state or _is_from_page(settings.table)):
+        return
+    try:
+        recordings = recordings_in_table(settings)
+        others = {path: _read_marks(path, recordings) for path in paths}
+    except DatasetError as error:
+        log.warning("saved marks cannot be compared with this run's: %s", printable(error.message))
+        return
+    joined = _joined(recordings, [*others.values(), last_state])
+    if unused := _lacking(recordings.events, joined.events):
+        complete = next((path for path, events in others.items() if set(events) >= set(joined.events)), None)
+        advice = "without -n, it writes a table that has all marks"
+        if complete or not dry_run:
+            name = printable(shlex.quote(str(complete or _write_joined(joined))))
+            advice = f"--table {name} has all marks. To give them up, move away the tables that have them"
+        log.warning("this run does not use %s that were marked and saved; %s", _duration(unused), advice)
+    if not dry_run:
+        with contextlib.suppress(OSError, CoConError):
+            _note_state(results, recordings, settings.table, others)
+
+
+def _is_from_page(table: Path | None) -> bool:
+    """Return whether a table, or any file of a folder, has the columns that the page saves."""
+    files = annotation_files(table) if table else []
+    names_of_times = list(SAVED_TIME_COLUMNS), list(SAVED_TIME_COLUMNS.values())
+    return any(has_saved_columns(file, times) for file in files for times in names_of_times)
+
+
+def _other_tables(table: Path | None, folders: Sequence[Path]) -> list[Path]:
+    """Return the saved tables in some folders and beside the project's own, the newest first."""
+    paths = [path for folder in folders for path in _tables_in(folder)]
+    if table and table.is_file():
+        # This may be the folder of downloads, whose older tables are of other projects.
+        paths += [path for path in _tables_in(table.parent) if path.stat().st_mtime > table.stat().st_mtime]
+    distinct = {path.resolve(): path for path in reversed(paths)}
+    for own in annotation_files(table) if table else ():
+        distinct.pop(own.resolve(), None)
+    return sorted(distinct.values(), key=lambda path: (-path.stat().st_mtime, path))
+
+
+def _tables_in(folder: Path) -> list[Path]:
+    return [path for path in folder.glob("[!.]*.csv") if path.is_file() and _is_from_page(path)]
+
+
+def _read_marks(path: Path, recordings: Recordings) -> list[Event]:
+    """Return the marks of a saved table; none if it is of another project, or was not saved by the page.
+
+    Raises:
+        DatasetError: a time cannot be read.
+    """
+    with open_table(path, {"video": [], "label": []}) as table:
+        rows = [(where, row) for where, row in rows_of(table, literal=False) if row["split"] != "split"]
+        start_column, end_column = table.columns[1:3]
+
+    def recording_of(name: str) -> str:
+        return name if name in recordings.paths else name.removesuffix(PurePosixPath(name).suffix)
+
+    # The page lists every recording in a row without a label.
+    listed = {recording_of(row["video"]) for _, row in rows if not row["label"]}
+    if not listed or 2 * len(listed & recordings.paths.keys()) < len(listed):
+        return []
+    events = set()
+    for where, row in rows:
+        recording = recording_of(row["video"])
+        label = as_meant(row["label"])
+        if not (label and row[start_column] and recording in recordings.paths):
+            continue
+        try:
+            start = parse_time(row[start_column])
+            end = parse_time(row[end_column] or row[start_column])
+        except ValueError as error:
+            raise DatasetError(f"{where}: {error}", "correct it, or move this table away") from None
+        split = TEST if row["split"] == TEST else TRAIN
+        events.add(Event(recording, start, end, label, split, recordings.groups[recording]))
+    return sorted(events)
+
+
+def _joined(recordings: Recordings, tables: Iterable[Sequence[Event]]) -> Recordings:
+    """Return the recordings with what each of some tables marks in time that is still unknown."""
+    events = list(recordings.events)
+    for table in tables:
+        for event in _lacking(events, table):
+            if event.recording in recordings.paths:
+                events.append(event._replace(group=recordings.groups[event.recording]))
+    return replace(recordings, events=sorted(events))
+
+
+def _lacking(present: Sequence[Event], offered: Sequence[Event]) -> list[Event]:
+    """Return the parts of the offered rows that lie outside the time of the present ones."""
+    present_rows = _by_recording(present)
+    lacking = []
+    for recording, rows in _by_recording(set(offered) - set(present)).items():
+        for unknown in time_outside(present_rows[recording]):
+            for stretch in stretches_of(clipped(rows, unknown), gap=_SHORTEST_EXCERPT):
+                start, end = span_of(stretch)
+                stands_alone = unknown.start < start and end < unknown.end
+                if stands_alone or end - start >= _SHORTEST_EXCERPT:
+                    lacking += stretch
+    return lacking
+
+
+def _by_recording(events: Iterable[Event]) -> dict[str, list[Event]]:
+    grouped = defaultdict(list)
+    for event in sorted(events):
+        grouped[event.recording].append(event)
+    return grouped
+
+
+def _duration(events: Sequence[Event]) -> str:
+    """Return how much time some rows cover, in words."""
+    spans = [span_of(stretch) for rows in _by_recording(events).values() for stretch in stretches_of(rows)]
+    return duration(sum(end - start for start, end in spans))
+
+
+def _write_joined(joined: Recordings) -> Path:
+    """Write all marks into a new table in the working folder, and return its path."""
+    names = (Path(f"{_JOINED}{number}.csv") for number in count(1))
+    path = next(name for name in names if not name.exists())
+    joined.table([]).write(path)
+    return path
+
+
+def _states(results: Path) -> list[Path]:
+    return sorted((results / _STATES).glob(f"{4 * '[0-9]'}.csv"))
+
+
+def _last_state(results: Path) -> list[Event]:
+    states = _states(results)
+    return read_events(states[-1]) if states else []
+
+
+def _note_state(
+    results: Path, recordings: Recordings, table: Path | None, others: dict[Path, list[Event]]
+) -> None:
+    """Keep the marks that the user's saved tables have now, unless they are those of the last state."""
+    own = recordings if _is_from_page(table) else replace(recordings, events=[])
+    users_tables = [events for path, events in others.items() if not path.name.startswith(_JOINED)]
+    events = _joined(own, users_tables).events
+    if events != _last_state(results):
+        number = 1 + max((int(path.stem) for path in _states(results)), default=0)
+        write_events(results / _STATES / f"{number:04d}.csv", events)

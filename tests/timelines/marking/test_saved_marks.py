@@ -1,0 +1,182 @@
+"""No order of suggesting, saving and running loses a mark. test_marking_page.py adds the browser."""
+
+import contextlib
+import csv
+import json
+import re
+import shutil
+import tempfile
+from pathlib import Path
+from typing import Any
+
+import pytest
+from hypothesis import HealthCheck, seed, settings
+from hypothesis import strategies as st
+from hypothesis.stateful import (
+    Bundle,
+    RuleBasedStateMachine,
+    initialize,
+    precondition,
+    rule,
+    run_state_machine_as_test,
+)
+
+from cocon.cli import main
+from cocon.commands.run_folder import Choices, describe_folder
+from cocon.config import PROGRAM
+from cocon.config.load import load_config
+from cocon.datasets.given_views import GivenViews
+from cocon.datasets.manifest import write_manifest
+from cocon.labelling.suggestions import suggest
+from cocon.timelines.annotations import NONE
+from cocon.timelines.marking.recordings import read_settings
+from cocon.timelines.recordings.listing import list_untrimmed
+from tests.workflow.test_observed import write_tracks
+
+CONFIG = PROGRAM / "config.yaml"
+RESULTS = Path("results/rec")
+Page = dict[str, Any]
+Mark = tuple[str, float]
+
+
+def start_run(table: str | None = None, **choices: Any) -> list[Mark]:
+    """Do all that ``cocon run`` does before its jobs, and return the events that these would learn."""
+    chosen = Choices(table=Path(table) if table else None, views=GivenViews.of(None, 20), **choices)
+    describe_folder(Path("rec"), chosen, load_config(CONFIG), [CONFIG])
+    events = list_untrimmed(read_settings(RESULTS)).events
+    return sorted((f"{event.recording}.csv", event.start) for event in events if event.label == "shake")
+
+
+@pytest.fixture(scope="module")
+def unlabelled(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A project of two tracks, with their shard and the features of their measures."""
+    folder = tmp_path_factory.mktemp("unlabelled")
+    with contextlib.chdir(folder):
+        for name in "ab":
+            write_tracks(f"rec/{name}.csv", [4, 30], seconds=96)
+        start_run()
+        section = read_settings(RESULTS)
+        listed = list_untrimmed(section)
+        write_manifest(RESULTS / "pretraining.csv", [*listed.chunks, *listed.stretches])
+        store = f"signals --view rec --output {RESULTS}/shards/rec/00000.h5 --settings"
+        assert main([*store.split(), section.model_dump_json(exclude_unset=True)]) == 0
+        measure = (
+            f"instants --manifest {RESULTS}/pretraining.csv --shards {RESULTS}/shards --view rec.measures"
+        )
+        assert main([*measure.split(), "--output", f"{RESULTS}/instants/rec.measures.npz"]) == 0
+    return folder
+
+
+@pytest.fixture
+def project(unlabelled: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(shutil.copytree(unlabelled, tmp_path / "project"))
+
+
+def next_page(count: int = 3) -> Page:
+    suggest(RESULTS, count, "label.html")
+    return json.loads(re.findall(r'id="data">(.*?)</script>', Path("label.html").read_text())[0])
+
+
+def marks_in(rows: list[dict[str, str]]) -> list[Mark]:
+    return sorted((row["video"], float(row["start"])) for row in rows if row["label"] == "shake")
+
+
+def save(page: Page, places: set[int], path: str) -> list[Mark]:
+    """Save as a browser that remembers nothing, with an event in some excerpts; return all marks."""
+    rows = list(page["rows"])
+    for place in sorted(places):
+        row = page["excerpts"][place]["row"]
+        middle = f"{float(row['start']) + 1:.3f}"
+        rows += [row | {"end": middle, "label": "shake"}, row | {"start": middle, "label": NONE}]
+    with open(path, "w", newline="") as file:
+        table = csv.DictWriter(file, page["columns"])
+        table.writeheader()
+        table.writerows(rows)
+    return marks_in(rows)
+
+
+class Lab(RuleBasedStateMachine):
+    """People save any page, however old, over any table. A mark is safe once a command could see it."""
+
+    pages = Bundle("pages")
+
+    def __init__(self, unlabelled: Path) -> None:
+        super().__init__()
+        self.cleanup = contextlib.ExitStack()
+        folder = self.cleanup.enter_context(tempfile.TemporaryDirectory())
+        self.cleanup.enter_context(contextlib.chdir(shutil.copytree(unlabelled, Path(folder, "lab"))))
+        self.tables: dict[str, list[Mark]] = {}
+        self.seen: set[Mark] = set()
+
+    def teardown(self) -> None:
+        with self.cleanup:
+            self.suggest(3)
+
+    @initialize(target=pages)
+    def first_page(self) -> Page:
+        return next_page()
+
+    @rule(target=pages, count=st.integers(3, 5))
+    def suggest(self, count: int) -> Page:
+        self.seen.update(*self.tables.values())
+        page = next_page(count)
+        assert marks_in(page["rows"]) == sorted(self.seen)
+        return page
+
+    @rule(
+        page=pages,
+        places=st.sets(st.integers(0, 2), min_size=1, max_size=2),
+        name=st.sampled_from(["labels.csv", "labels (1).csv"]),
+        then_run=st.booleans(),
+    )
+    def save(self, page: Page, places: set[int], name: str, then_run: bool) -> None:
+        self.tables[name] = save(page, places, name)
+        if then_run:
+            self.seen.update(*self.tables.values())
+            assert start_run(name) == self.tables[name]
+
+    @precondition(lambda self: self.tables)
+    @rule()
+    def run_on_a_folder_of_all_tables(self) -> None:
+        Path("all").mkdir(exist_ok=True)
+        for name in self.tables:
+            shutil.copy(name, "all")
+        self.seen.update(*self.tables.values())
+        assert start_run("all") == sorted(set().union(*self.tables.values()))
+
+
+def test_every_page_has_each_saved_mark_once(unlabelled: Path) -> None:
+    effort = settings(
+        max_examples=6, stateful_step_count=10, deadline=None, suppress_health_check=list(HealthCheck)
+    )
+    run_state_machine_as_test(seed(0)(lambda: Lab(unlabelled)), settings=effort)
+
+
+@pytest.mark.usefixtures("project")
+def test_overwritten_marks_are_offered_in_a_table_until_that_is_deleted(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    page = next_page()
+    anns = save(page, {0}, "labels.csv")
+    start_run("labels.csv")
+    bobs = save(page, {1}, "labels.csv")
+    start_run(dry_run=True)
+    assert not list(Path().glob("joined*"))
+    assert start_run() == start_run() == bobs
+    assert "4.0 s that were marked and saved; --table joined_labels_1.csv has all marks" in caplog.text
+    (joined,) = Path().glob("joined*")
+    assert marks_in(list(csv.DictReader(joined.read_text().splitlines()))) == sorted(anns + bobs)
+    joined.unlink()
+    assert marks_in(next_page()["rows"]) == bobs
+
+
+@pytest.mark.usefixtures("project")
+def test_corrections_stay_and_tables_of_other_projects_are_passed_over() -> None:
+    save(next_page(), {0, 1}, "labels.csv")
+    start_run("labels.csv")
+    text = Path("labels.csv").read_text()
+    Path("copy.csv").write_text(text)
+    Path("other.csv").write_text(text.replace(".csv", "2.csv"))
+    without_first = re.sub(r".*shake.*\n", "", text, count=1)
+    Path("labels.csv").write_text(without_first.replace("shake", "twitch"))
+    assert [row["label"] for row in next_page()["rows"] if row["label"] not in ("", NONE)] == ["twitch"]
