@@ -60,6 +60,9 @@ EVIDENCE = 1.5
 #: Multiplies that weight if there is a background, so that a pause of two seconds divides two bouts. It also
 #: applies without a video, which gains 2 points on the tracks of rats and a mouse, and loses 2 on Suturing.
 SHARPER = 3
+#: Multiplies it again for brief events in tracks or sensors, whose faint scores would not pay for two
+#: transitions.
+SHARPER_IF_BRIEF = 3
 #: Base cost of any transition between states, in nats.
 CHANGE = 1.0
 #: Pseudocount that is added to the count of each transition in the table.

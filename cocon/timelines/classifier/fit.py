@@ -11,6 +11,7 @@ from cocon.errors import DatasetError
 from cocon.registry.views import MOTION, SILHOUETTE, SKELETON, SPARSE_SILHOUETTE, SWAY
 from cocon.timelines.classifier import constants
 from cocon.timelines.classifier.annotated import Annotated
+from cocon.timelines.classifier.brief import brief_classes
 from cocon.timelines.classifier.classifier import Head, Inputs, StepClassifier
 from cocon.timelines.classifier.decoding import Decoding
 from cocon.timelines.classifier.measures import SELECTED, Reduction, reduced
@@ -22,9 +23,11 @@ from cocon.timelines.classifier.targets import Sample, pooled_sample, sample_of
 from cocon.timelines.classifier.tuning import decoding_of
 from cocon.timelines.features.components import COMPONENTS, Projection
 from cocon.timelines.features.sources import by_source
-from cocon.timelines.features.tracks import context
+from cocon.timelines.features.tracks import WINDOWS, Windows, context
 
 Projections = Mapping[str, Projection]
+
+_NO_CONTEXT = Windows(means=(1,), changes=(), deviations=())
 
 
 class Effort(NamedTuple):
@@ -93,11 +96,12 @@ def _fit_classifier(data: Annotated, projections: Projections, effort: Effort) -
 
 
 class Reader(NamedTuple):
-    """The plan of one regression: its views, the time steps it averages into one, and its prior weight."""
+    """The plan of one regression: its views, the steps it averages into one, its prior weight and context."""
 
     views: Sequence[str]
     pooled: int
     prior: float
+    windows: Windows = WINDOWS
 
 
 def readers_of(views: Sequence[str]) -> list[Reader]:
@@ -171,6 +175,10 @@ def _fit_ensemble(
     longest_event = np.diff(np.concatenate(data.events)).max(initial=0)
     if longest_event > constants.LONG_EVENT * data.step and (invariant := invariant_views(views)):
         readers.append(Reader(invariant, constants.POOLED_LONG, 1))
+    selected = [view for view in views if view.endswith(SELECTED)]
+    if selected and brief_classes(data):
+        # One measure may decide a brief event, such as a distance a visit, and all context only blurs it.
+        readers.append(Reader(selected, 1, 1, _NO_CONTEXT))
     further_landmarks = min(effort.landmarks, constants.FURTHER_LANDMARKS)
     fitted = [
         _fit_head(sample, reader, effort.components, further_landmarks if number else effort.landmarks)
@@ -190,7 +198,7 @@ def _fit_ensemble(
 
 def _fit_head(sample: Sample, reader: Reader, components: int, landmarks: int) -> tuple[Head, np.ndarray]:
     """Fit one regression, and return it with its cross-validated class scores of the sample, (N, C)."""
-    views, pooled, _ = reader
+    views, pooled, _, windows = reader
     if len(invariant_views(views)) == len(views):  # centring has no effect of the room to remove
         inputs = Inputs(COMPONENTS, pooled, centred=0)
     else:
@@ -200,9 +208,9 @@ def _fit_head(sample: Sample, reader: Reader, components: int, landmarks: int) -
     parts: dict[str, list[np.ndarray]] = {view: [] for view in views}
     for track, rows in merged.rows:
         for view, z_TK in inputs.of(track, views).with_centred(inputs.centred).components.items():
-            parts[view].append(context(z_TK, rows // pooled))
+            parts[view].append(context(z_TK, rows // pooled, windows))
     contexts = {view: np.concatenate(parts.pop(view)) for view in views}
-    kernel = Kernel.fit(contexts, merged.weights_N, landmarks)
+    kernel = Kernel.fit(contexts, merged.weights_N, landmarks, windows)
     targets_RO = np.hstack([merged.targets_NC, merged.boundaries_NB])
     steps_per_row = len(row_N) / len(targets_RO)
     regression, p_RO = Regression.fit(

@@ -40,13 +40,20 @@ class Kernel:
     windows: Windows
 
     @classmethod
-    def fit(cls, contexts: Mapping[str, np.ndarray], weights_N: np.ndarray, landmarks: int) -> Self:
+    def fit(
+        cls,
+        contexts: Mapping[str, np.ndarray],
+        weights_N: np.ndarray,
+        landmarks: int,
+        windows: Windows = WINDOWS,
+    ) -> Self:
         """Scale all parts of the contexts to equal variance, and place the landmarks.
 
         Args:
             contexts: (N, P, K) for each view.
             weights_N: the sample weights.
             landmarks: the maximum number of landmarks.
+            windows: those with which the contexts were computed.
         """
         stride = 1 + len(weights_N) // _STEPS_FOR_VARIANCE
         deviations = {view: np.sqrt(x_NPK[::stride].var(0).sum(1)) for view, x_NPK in contexts.items()}
@@ -54,7 +61,7 @@ class Kernel:
         scales = {view: (weight / d_P.clip(0.01)).astype(np.float32) for view, d_P in deviations.items()}
         x_ND = _scaled(contexts, scales)
         rows_M = _weighted_choice(weights_N, landmarks)
-        return cls(scales, _centres(x_ND, weights_N, x_ND[rows_M]), constants.GAMMA, WINDOWS)
+        return cls(scales, _centres(x_ND, weights_N, x_ND[rows_M]), constants.GAMMA, windows)
 
     def __call__(self, contexts: Mapping[str, np.ndarray]) -> np.ndarray:
         """Return the similarities, float32 (N, M), given the contexts of each view."""

@@ -11,6 +11,7 @@ import numpy as np
 
 from cocon.timelines.classifier import constants
 from cocon.timelines.classifier.annotated import Annotated, Stretch
+from cocon.timelines.classifier.brief import brief_classes
 from cocon.timelines.classifier.classifier import StepClassifier
 from cocon.timelines.classifier.curve import Curve, TrackScores
 from cocon.timelines.classifier.decoding import Decoding
@@ -18,16 +19,12 @@ from cocon.timelines.classifier.intervals import complement, covered, holding, m
 from cocon.timelines.classifier.targets import targets_of
 from cocon.timelines.classifier.tuning import decoding_of
 
-#: Shorter unknown time lies within an excerpt, where the user could not tell a boundary.
-_UNSURE_SECONDS = 2.0
-#: Fewer boundaries do not tell how long the events of a class last.
-_MIN_BOUNDARIES = 4
-
 
 def suits_self_training(data: Annotated) -> bool:
     """Return whether the marked time is a few excerpts, and no class is so brief that it would be blurred."""
     marked_steps = float(np.diff(data.known_K2).sum() / data.step)
-    return data.has_excerpts and marked_steps < constants.FEW_MARKED_STEPS and not _has_brief_class(data)
+    has_brief_class = any(data.points) or bool(brief_classes(data))
+    return data.has_excerpts and marked_steps < constants.FEW_MARKED_STEPS and not has_brief_class
 
 
 def self_trained(marked: Annotated, fit: Callable[[Annotated], StepClassifier]) -> StepClassifier:
@@ -68,20 +65,6 @@ def with_pseudo_labels(data: Annotated, teacher: StepClassifier) -> Annotated:
         nearest = min(data.stretches, key=lambda marked: max(marked.start - end, start - marked.end))
         stretches.append(Stretch(start, end, nearest.fold))
     return replace(data, stretches=sorted(stretches), events=events)
-
-
-def _has_brief_class(data: Annotated) -> bool:
-    """Return whether a class consists of points or of brief events.
-
-    Excerpts cut most events off, so the mean duration is a class's time per pair of boundaries in them.
-    """
-    excerpts_X2 = merged(data.known_K2, _UNSURE_SECONDS)
-    for events_E2 in data.events:
-        boundaries = np.count_nonzero(holding(excerpts_X2, events_E2 + np.array([-1, 1]) * data.step) >= 0)
-        seconds = np.diff(events_E2).sum()
-        if boundaries >= _MIN_BOUNDARIES and seconds / (boundaries / 2) < constants.BRIEF_SECONDS:
-            return True
-    return any(data.points)
 
 
 def _combined_decoding(of_marked: Decoding, of_predicted: Decoding) -> Decoding:

@@ -12,6 +12,7 @@ import numpy as np
 from cocon.registry.views import view_named
 from cocon.timelines.classifier import constants
 from cocon.timelines.classifier.annotated import Annotated
+from cocon.timelines.classifier.brief import brief_classes
 from cocon.timelines.classifier.decoding import Decoding
 from cocon.timelines.classifier.exclusive import ExclusiveClasses
 from cocon.timelines.classifier.intervals import complement, holding, merged, spacing, within
@@ -83,6 +84,11 @@ def _exclusive(data: Annotated, classes: Sequence[int]) -> ExclusiveClasses:
     # Onsets and offsets are learned only where no unknown time hides them. If most are hidden, they mislead.
     seen_R2 = holding(data.known_K2, runs_R2 + np.array([-1, 1]) * data.step) >= 0
     trust = np.clip(2 * seen_R2.sum() / max(1, seen_R2.size), 0.1, 1) ** 2
+    reach = constants.BOUNDARY_REACH * data.step * trust
+    if has_no_video and brief_classes(data) & set(classes):
+        rate *= constants.SHARPER_IF_BRIEF
+        # From further away, a boundary would be drawn to that of the next event.
+        reach = min(reach, ranges_S2[1:, 0].min() / 2)
     return ExclusiveClasses(
         classes=tuple(classes),
         has_background=has_background,
@@ -93,7 +99,7 @@ def _exclusive(data: Annotated, classes: Sequence[int]) -> ExclusiveClasses:
         durations=ranges_S2.tolist(),
         too_short=constants.TOO_SHORT,
         too_long=constants.TOO_LONG,
-        reach=constants.BOUNDARY_REACH * data.step * trust,
+        reach=reach,
     )
 
 
