@@ -68,7 +68,7 @@ examples:
   cocon run tracks/ --table events.csv --rate 30    keypoint tracks or a sensor, without videos
   cocon run eval_hmdb51 --cores 8"""
 #: the options that set keys of other names
-_FLAGS = {"columns": "--column", "observed": "--view"}
+_FLAGS = {"columns": "--column", "observed": "--view", "motif_names": "--motif-names"}
 _OPTIONS = "`snakemake --help` lists the options"
 #: options with which Snakemake runs no job and prints something else
 _RUNS_NOTHING = (
@@ -107,6 +107,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="K",
         help=f"for recordings without labels: the number of recurring behaviours to find (default: "
         f"{USUAL_MOTIFS}); later runs keep it",
+    )
+    parser.add_argument(
+        "--motif-names",
+        type=Path,
+        metavar="FILE",
+        help="a table with the columns motif and name; motifs of one name are merged; later runs keep it",
     )
     parser.add_argument(
         "--recipe",
@@ -168,6 +174,7 @@ def run(args: argparse.Namespace) -> None:
         columns=columns_of(args),
         views=views_of(args),
         motifs=getattr(args, "motifs", None),
+        motif_names=getattr(args, "motif_names", None),
         new_defaults=args.new_defaults,
     )
     config = _with_settings_of_targets(snakemake, options, choices)

@@ -41,6 +41,7 @@ class Choices:
         columns: the keys of ``columns`` that change.
         views: tracks and sensors that are added or changed.
         motifs: the number of motifs; None: as the settings say.
+        motif_names: the table that names motifs; None: as the settings say.
         new_defaults: whether a project that was begun without labels takes the time step that they need.
     """
 
@@ -53,6 +54,7 @@ class Choices:
     columns: Mapping[str, Any] = field(default_factory=dict)
     views: GivenViews = field(default_factory=GivenViews)
     motifs: int | None = None
+    motif_names: Path | None = None
     new_defaults: bool = False
 
 
@@ -88,6 +90,8 @@ class Guide:
             raise ConfigError(f"--unmarked is for a table with times, and {self.name} is a data set of clips")
         if choices.motifs:
             refuse_motifs(self.name)
+        if choices.motif_names:
+            raise ConfigError(f"--motif-names is for recordings, and {self.name} is a data set of clips")
         return {}
 
     def renew_settings(self, settings: Path, section: FolderDataset) -> None:

@@ -97,6 +97,10 @@ class Measures(BaseModel, frozen=True):
         """The confidence below which a point is unsure in any file."""
         return self.subject.least_confidence if isinstance(self.subject, Keypoints) else 0.0
 
+    def at_step(self, step: float) -> Self:
+        """Return the same measures, on the same scales, for time steps of so many seconds."""
+        return self.model_copy(update={"step": step})
+
     def missing_shares(self, signal: Signal) -> np.ndarray:
         """Return the share of the time in which each point or channel of a recording is missing, (P,)."""
         return missing_shares(signal, confidence_threshold(signal, self.least_confidence))

@@ -27,6 +27,7 @@ _CHOSEN_SINCE = {
     "motifs": "0.10.0",
     "extra_views": "0.10.0",
     "backends": "0.10.0",
+    "time_step_of_signals": "0.11.0",
 }
 
 

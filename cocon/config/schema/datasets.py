@@ -376,6 +376,11 @@ class FolderDataset(_Dataset):
         le=MOST_MOTIFS,
         description="number of recurring behaviours that are found while the table has no event; null: none",
     )
+    motif_names: Path | None = Field(
+        None,
+        examples=["names.csv"],
+        description="table with the columns motif, name; equal names merge motifs",
+    )
     max_hours: float = Field(
         10,
         gt=0,
@@ -439,7 +444,11 @@ class FolderDataset(_Dataset):
     @property
     def idle(self) -> dict[str, str]:
         """The keys without effect, including those for recordings in a data set of clips, and vice versa."""
-        keys = ("from_picture",) if self.untrimmed else ("unmarked", "extra_views", "motifs", "max_hours")
+        keys = (
+            ("from_picture",)
+            if self.untrimmed
+            else ("unmarked", "extra_views", "motifs", "motif_names", "max_hours")
+        )
         return super().idle | dict.fromkeys(keys, f"untrimmed is {str(self.untrimmed).lower()}")
 
 

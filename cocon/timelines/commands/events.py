@@ -14,6 +14,7 @@ from cocon.timelines.evaluation.agreement import agreement_of
 from cocon.timelines.evaluation.protocol import train, write_trained
 from cocon.timelines.evaluation.summary import format_evaluation
 from cocon.timelines.features.components import StepFeatures
+from cocon.timelines.motifs.result import MOTIFS, former_motifs
 from cocon.timelines.recordings.events import read_events
 from cocon.timelines.recordings.listing import list_untrimmed
 from cocon.timelines.workflow.time_step import frames_of
@@ -58,6 +59,9 @@ def run(args: argparse.Namespace) -> None:
         rows, features, args.framing, args.events_first, frames, max(1, args.threads)
     )
     evaluation = evaluation.model_copy(update={"seen_views": tuple(args.seen_views)})
+    motifs = former_motifs(args.table.parent / MOTIFS)
+    if motifs and motifs.are_source_of(rows):
+        evaluation = evaluation.model_copy(update={"from_motifs": True})
     if section:
         agreement = agreement_of(section, frame or evaluation.time_step)
         evaluation = evaluation.model_copy(update={"agreement": agreement})

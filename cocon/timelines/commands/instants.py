@@ -52,7 +52,7 @@ def run(args: argparse.Namespace) -> None:
     if view_named(view).is_encoded != bool(args.checkpoint):
         raise ConfigError(f"--checkpoint is for the trained views, and each needs it: {', '.join(VIEWS)}")
     if view_named(view).is_observed:
-        _signal_features(args).write(args.output)
+        _signal_features(args, settings).write(args.output)
         return
     shards = ShardSet.of_folder(args.shards / shards_of(view), args.shard_count)
     ids = videos_to_encode(shards, sorted(shards.videos))
@@ -83,9 +83,11 @@ def run(args: argparse.Namespace) -> None:
     replace(features, presence=presence, step=step, thumbnails=thumbnails).write(args.output)
 
 
-def _signal_features(args: argparse.Namespace) -> StepFeatures:
-    """Return the features of a view of tracks or of a sensor."""
+def _signal_features(args: argparse.Namespace, settings: StepSettings) -> StepFeatures:
+    """Return the features of a view of tracks or of a sensor, by default at the step of its shard."""
     shard = SignalShard(args.shards, shards_of(args.view))
+    if "time_step" in settings.model_fields_set:
+        shard.measures = shard.measures.at_step(settings.time_step)
     videos = read_manifest(args.manifest)
     chunks = [video.id for video in videos if chunk_of(video.id)[0] in shard.videos]
     layers = []

@@ -1,6 +1,7 @@
 """Find the behaviours that recur in recordings without labels, and fit a classifier of these motifs."""
 
 import argparse
+from pathlib import Path
 
 from cocon.commands.arguments import motif_count
 from cocon.commands.ensemble import parse_inputs
@@ -10,7 +11,8 @@ from cocon.files import output_file
 from cocon.text.terminal import say
 from cocon.timelines.features.components import StepFeatures
 from cocon.timelines.motifs.discovery import find_motifs, write_motifs
-from cocon.timelines.motifs.result import format_motifs
+from cocon.timelines.motifs.names import read_motif_names
+from cocon.timelines.motifs.result import format_motifs, former_motifs
 from cocon.timelines.recordings.listing import list_untrimmed
 
 
@@ -19,15 +21,20 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("--instants", nargs="+", required=True, metavar="VIEW=FILE", help="files of `cocon instants`")
     add("--motifs", type=motif_count, required=True, metavar="K", help="the number of motifs")
+    add("--motif-names", type=Path, metavar="FILE", help="a table with the columns motif and name")
     add("--dataset", metavar="JSON", help="its section of config.yaml, if its table names groups")
-    add("--output", type=output_file, required=True, help="motifs.json; the classifier is written beside it")
+    about = "motifs.json, whose former motifs keep their numbers; the classifier is written beside it"
+    add("--output", type=output_file, required=True, help=about)
 
 
 def run(args: argparse.Namespace) -> None:
     """Write the motifs and their classifier, and print their table."""
+    names = read_motif_names(args.motif_names) if args.motif_names else None
     files = parse_inputs(args.instants, "--instants")
     features = {view: StepFeatures.read(file) for view, file in files.items()}
     groups = list_untrimmed(parse_settings(args.dataset, FolderDataset)).groups if args.dataset else {}
-    motifs, classifier = find_motifs(features, args.motifs, groups)
+    motifs, classifier = find_motifs(
+        features, args.motifs, groups, former=former_motifs(args.output), names=names
+    )
     write_motifs(args.output, motifs, classifier)
     say(format_motifs(motifs))

@@ -18,17 +18,21 @@ from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TRAIN, read_manifest
 from cocon.datasets.own.layout import layout_to_train
 from cocon.datasets.preview import preview
+from cocon.errors import ConfigError
 from cocon.machine.host import available_cores
 from cocon.registry.protocols import STEP
 from cocon.text.terminal import aligned, duration, printable, say
 from cocon.text.words import counted
+from cocon.timelines.marking.saved_marks import warn_of_unused_marks
+from cocon.timelines.motifs.names import read_motif_names
+from cocon.timelines.motifs.result import MOTIFS, former_motifs
 from cocon.timelines.recordings.events import NONE, Event, read_events
 from cocon.timelines.recordings.listing import Untrimmed, list_untrimmed
 from cocon.timelines.recordings.observed_review import describe_view, doubts_about_view
 from cocon.timelines.recordings.recording import length
 from cocon.timelines.recordings.rows import has_times
 from cocon.timelines.workflow.chooser import check_motifs_possible
-from cocon.timelines.workflow.time_step import finer_step_keys, frame_of, needed_step
+from cocon.timelines.workflow.time_step import finer_step_keys, frame_of, needed_step, step_of_timelines
 
 log = logging.getLogger(__name__)
 
@@ -47,7 +51,7 @@ class RecordingsGuide(Guide):
         return {"untrimmed": True} if not section.untrimmed and has_times(section) else {}
 
     def keys_of_options(self, section: Dataset, choices: Choices) -> dict[str, Any]:
-        """Return the keys that ``--unmarked``, ``--motifs`` and the options of tracks and sensors change."""
+        """Return the keys that ``--unmarked`` and the options of motifs, tracks and sensors change."""
         assert isinstance(section, FolderDataset)
         keys: dict[str, Any] = {}
         if choices.unmarked not in (None, section.unmarked):
@@ -58,6 +62,8 @@ class RecordingsGuide(Guide):
                 keys["observed"] = observed
         if choices.motifs not in (None, section.motifs):
             keys["motifs"] = choices.motifs
+        if choices.motif_names not in (None, section.motif_names):
+            keys["motif_names"] = str(choices.motif_names)
         return keys
 
     def renew_settings(self, settings: Path, section: FolderDataset) -> None:
@@ -71,11 +77,25 @@ class RecordingsGuide(Guide):
         say(f"{settings}: now with a finer time step")
 
     def check_table(self, section: FolderDataset, listing: Listing, choices: Choices) -> None:
-        """Also refuse ``--motifs`` for a table with events."""
+        """Also check the options of motifs, and warn of saved marks that the table lacks."""
         assert isinstance(listing, Untrimmed)
         if choices.motifs:
             check_motifs_possible(section, listing)
+        if section.motif_names and listing.motifs_to_find(section):
+            self._check_names(section.motif_names)
+        elif choices.motif_names:
+            raise ConfigError(
+                f"{self.name} has no motifs to name", "they need recordings without events, and --motifs K"
+            )
         super().check_table(section, listing, choices)
+        warn_of_unused_marks(self.results, section, dry_run=choices.dry_run)
+
+    def _check_names(self, table: Path) -> None:
+        """Raise DatasetError if the names of motifs have a fault, and warn if their motifs are not there."""
+        former = former_motifs(self.results / MOTIFS)
+        read_motif_names(table, former.last_number if former else None)
+        if not former:
+            log.warning("the motifs are numbered anew: check in the report that the names in %s fit", table)
 
     def describe_table(self, section: FolderDataset, listing: Listing) -> None:
         """Say what the table marks, how tracks and sensors were read, and how long the extraction takes."""
@@ -143,7 +163,7 @@ def _agreement(section: FolderDataset, listed: Untrimmed) -> str:
 
 def _time_step(config: Config, name: str, section: FolderDataset, listed: Untrimmed) -> str:
     """Return which time step is taken and why, and what to do if the table needs a finer one."""
-    seconds = config.recipe_of(name).evaluation.time_step
+    seconds = step_of_timelines(config, name, listed)
     needed = needed_step(listed)
     line = f"Time step: {seconds:.2g} s"
     if math.isclose(seconds, frame_of(listed), rel_tol=0.05):

@@ -23,7 +23,7 @@ from cocon.registry.views import (
 from cocon.timelines.classifier.files import EVALUATION
 from cocon.timelines.compat.choices import former_whole_views
 from cocon.timelines.recordings.listing import Untrimmed
-from cocon.timelines.workflow.time_step import frame_of
+from cocon.timelines.workflow.time_step import frame_of, step_of_timelines
 from cocon.versions import STAGES, version_of
 from cocon.workflow.evaluated import cells_of, joined_views
 from cocon.workflow.jobs import Job, changed_keys
@@ -112,7 +112,7 @@ def instants(project: Project, dataset: str, view: str, encoders: str = "") -> J
     trained = [source] if view_named(source).is_encoded else []
     mirror = mirror_settings(recipe, [source])
     cropped = [shards_of(source)] if source in (MOTION, DIFFERENCES) else trained
-    step = {"time_step": recipe.evaluation.time_step}
+    step = {"time_step": step_of_timelines(config, dataset, listed_recordings(project, dataset))}
     files = paths.encoders(config.trained_on(dataset), run, pretraining, trained)
     table = paths.training_videos(dataset, project.table_suffix(dataset, split))
     return project.job(

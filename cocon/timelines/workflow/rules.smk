@@ -131,7 +131,7 @@ rule motifs:
     input:
         unpack(inputs(motif_jobs.motifs, reads=["instants"])),
     output:
-        f"{RESULTS}/{{dataset}}/{MOTIFS}",
+        update(f"{RESULTS}/{{dataset}}/{MOTIFS}"),  # the former motifs pass on their numbers
     log:
         f"{RESULTS}/{{dataset}}/logs/motifs.log",
     benchmark:

@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import Any
 
 from cocon.config import flat
+from cocon.config.compat.releases import is_chosen
 from cocon.config.reading import read_file
 from cocon.config.schema import Config, FolderDataset, Recipe
 from cocon.datasets.manifest import TRAIN
@@ -38,6 +39,32 @@ def needed_step(listed: Untrimmed) -> TimeStep:
     return time_step_of([event for event in listed.events if event.split == TRAIN], frame_of(listed))
 
 
+def step_of_timelines(config: Config, name: str, listed: Untrimmed) -> float:
+    """Return the seconds between the time steps that the classifier of a data set scores.
+
+    Args:
+        config: the configuration.
+        name: the name of the data set.
+        listed: its recordings, with the labels.
+    """
+    if _follows_labels(config, name):
+        return needed_step(listed).seconds
+    return config.recipe_of(name).evaluation.time_step
+
+
+def _follows_labels(config: Config, name: str) -> bool:
+    """Return whether each table chooses the step anew, as for tracks and sensors whose settings name none.
+
+    Their shards hold every sample, and their encoders read measures of any step. So only the features of the
+    time steps are computed again.
+    """
+    section = config.datasets[name]
+    if not (isinstance(section, FolderDataset) and section.in_place_of_videos):
+        return False
+    is_set = "time_step" in config.recipe_of(name, kept_defaults=False).evaluation.model_fields_set
+    return not is_set and is_chosen("time_step_of_signals", config.results / name)
+
+
 def step_for(listed: Untrimmed | None, stored: Path | None, name: str) -> TimeStep:
     """Return the time step for new settings. Frames that are already stored keep theirs.
 
@@ -67,7 +94,7 @@ def finer_step_keys(config: Config, name: str, listed: Untrimmed) -> dict[str, A
     """
     section = config.datasets[name]
     recipe = config.recipe_of(name, kept_defaults=False)
-    if not (isinstance(section, FolderDataset) and section.motifs):
+    if not (isinstance(section, FolderDataset) and section.motifs) or _follows_labels(config, name):
         return {}
     seconds = needed_step(listed).seconds
     if seconds >= STEP or "time_step" in recipe.evaluation.model_fields_set:

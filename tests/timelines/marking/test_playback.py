@@ -63,13 +63,16 @@ def test_the_curve_of_a_fast_sensor_keeps_its_peaks_and_gaps(tmp_path: Path) -> 
     assert times_F[np.isnan(highest_F)] == pytest.approx(4 + np.arange(120) / 120)
 
 
-def test_a_skeleton_fills_the_drawing_and_its_tip_is_named(tmp_path: Path) -> None:
+def test_a_skeleton_fills_the_drawing_and_its_ends_and_the_objects_are_named(tmp_path: Path) -> None:
     times_N = np.arange(600) / 10
     body_P2 = np.array([[0, 0], [5, 1], [-20, 0]])
     points_NP2 = (100 + body_P2 + 9 * times_N[:, None, None]).astype(np.float32)
-    signal = Signal(points_NP2, ("centre", "nose", "tail"), ("",) * 3, times_N, np.ones((600, 3), np.float32))
+    points_NP2 = np.insert(points_NP2, 3, 130, axis=1)
+    signal = Signal(
+        points_NP2, ("centre", "nose", "tail", "cup"), ("",) * 4, times_N, np.ones((600, 4), np.float32)
+    )
     measures = Measures.fit([signal], 0.2)
     write_signals(tmp_path / "rat/00000.h5", "rat", measures, {"a": tmp_path / "a.csv"}, lambda _: signal)
     _, media = play(tmp_path)
-    assert media["names"] == {2: "tail"}
+    assert media["names"] == {1: "nose", 2: "tail", 3: "cup"}
     assert (np.min(media["points"]), np.max(media["points"])) == pytest.approx((100, 900), abs=10)

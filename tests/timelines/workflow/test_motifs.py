@@ -15,7 +15,9 @@ from cocon.datasets.given_views import GivenViews
 from cocon.errors import ConfigError
 from cocon.timelines.recordings.events import NONE, Event
 from cocon.timelines.recordings.time_step import time_step_of
+from cocon.timelines.workflow.events import instants
 from cocon.timelines.workflow.motifs import motifs
+from cocon.workflow.encoders import pretrain_stage2
 from cocon.workflow.project import Project
 from tests.timelines.workflow.test_time_step import CONFIG, recorded
 from tests.workflow.test_observed import write_tracks
@@ -87,6 +89,7 @@ def test_quick_first_labels_are_told_the_command_for_a_finer_step(
     if kind == "tracks":
         Path("rec/a.mp4").unlink()
         write_tracks("rec/a.csv", [], seconds=200)
+        keep_release(Path("results/rec"), "0.10.0")
     describe(motifs=3, views=GivenViews.of(None, 25 if kind == "tracks" else None))
     _, config = describe(table=Path("quick.csv"))
     assert "\n  cocon run rec --table quick.csv --new-defaults\n" in capsys.readouterr().out
@@ -96,6 +99,29 @@ def test_quick_first_labels_are_told_the_command_for_a_finer_step(
     assert "Time step: 0.04 s (one frame), since the events of 'hit' are points" in capsys.readouterr().out
     assert kind == "tracks" or config.recipe_of("rec").extraction.fps == 25
     assert describe(new_defaults=True)[1].recipe_of("rec") == config.recipe_of("rec")
+
+
+def test_the_labels_of_tracks_choose_the_step_of_their_features_but_not_of_their_pretraining() -> None:
+    write_tracks("rec/a.csv", [], seconds=200)
+    Path("quick.csv").write_text("video,start,end,label\na,1,1,hit\na,2,2,hit\na,3,3,hit\n")
+    projects = [Project(describe(views=RATE, table=table)[1]) for table in (None, Path("quick.csv"))]
+    steps = [
+        instants(project, "rec", "rec.static").depends["evaluation"]["time_step"] for project in projects
+    ]
+    assert steps == pytest.approx([0.2, 0.05])
+    before, after = (pretrain_stage2(project, "rec", "", "cmc").depends for project in projects)
+    assert before == after
+
+
+def test_the_table_of_names_is_kept_and_a_changed_name_repeats_the_motifs() -> None:
+    write_tracks("rec/a.csv", [])
+    names = Path("names.csv")
+    names.write_text("motif,name\n1,walk\n")
+    before = motifs(Project(describe(views=RATE, motif_names=names)[1]), "rec")
+    names.write_text("motif,name\n1,run\n")
+    after = motifs(Project(describe()[1]), "rec")
+    assert "names.csv" in after.options
+    assert before.depends["motifs"] != after.depends["motifs"]
 
 
 @pytest.mark.parametrize(("start", "seconds"), [(3.875, 0.2), (2.0, 0.04)])
