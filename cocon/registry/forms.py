@@ -26,6 +26,7 @@ class Form(NamedTuple):
         plan: a :class:`~cocon.planning.stages.Plan`, which estimates the cost of its jobs.
         results: takes the folder of finished results, and returns their tables for the terminal.
         rules: files with further rules, which the Snakefile includes.
+        rows: what messages call the rows of its tables of videos.
     """
 
     listing: str
@@ -36,6 +37,7 @@ class Form(NamedTuple):
     plan: str
     results: str
     rules: tuple[Path, ...] = ()
+    rows: str = "videos"
 
 
 FORMS = {

@@ -18,6 +18,7 @@ FORMS[RECORDINGS] = Form(
     plan="cocon.timelines.workflow.plan:RecordingsPlan",
     results="cocon.timelines.report.terminal:format_results",
     rules=(Path(__file__).with_name("workflow") / "rules.smk",),
+    rows="parts of recordings",
 )
 
 REPORT_SECTIONS["cocon.timelines.report.motifs"] = ReportSection("motifs", "Motifs", "Motifs", leads=True)

@@ -65,6 +65,7 @@ class Job:
         code: the version of the source code whose edits would change the results.
         is_training: whether finished results are so costly that they are kept until new ones are complete.
         caches: files from which the job takes over its former work, unless it is forced.
+        rows: what messages call the rows of its table of videos.
     """
 
     results: tuple[str, ...]
@@ -78,6 +79,7 @@ class Job:
     code: CodeVersion = field(default_factory=dict)
     is_training: bool = False
     caches: Sequence[Path] = ()
+    rows: str = "videos"
 
     @property
     def dataset(self) -> str:
@@ -169,7 +171,7 @@ class Records:
         changes = differences(recorded, job.depends, self._defaults(job.dataset))
         if recorded.get(GIVEN_ENCODERS) != job.depends.get(GIVEN_ENCODERS):  # also if only one has the key
             return ["other encoders"]
-        reasons = [in_words(key, *changes[key]) for key in _keys_to_name(changes, recorded)]
+        reasons = [in_words(key, *changes[key], job.rows) for key in _keys_to_name(changes, recorded)]
         if self.repeats_edited_code:
             reasons += [f"{folder} was edited" for folder in self.edited_code(job)]
         return reasons
@@ -320,16 +322,17 @@ def _keys_to_name(changed: Collection[str], recorded: Document) -> list[str]:
     return video_keys[:1] + (certain_keys or setting_keys)
 
 
-def in_words(key: str, then: Any, now: Any) -> str:
+def in_words(key: str, then: Any, now: Any, rows: str) -> str:
     """Describe a changed setting for the user.
 
     Args:
         key: the dotted key in a record.
         then: the recorded value.
         now: the current value.
+        rows: what the rows of a table of videos are.
     """
     if key == "videos.number":
-        return f"{then:,} videos → {now:,}"
+        return f"{then:,} {rows} → {now:,}"
     if key == "videos.rows":
         return "other videos, groups, labels or splits"
     if key == "events":

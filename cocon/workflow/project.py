@@ -12,6 +12,7 @@ from cocon.config.keys_read import Document
 from cocon.config.schema import EACH, Config, DemoDataset
 from cocon.datasets.splits import ANY
 from cocon.files import sha256_of
+from cocon.registry.forms import form_named
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
 from cocon.registry.views import shards_of, view_named
 from cocon.shards.signals import SHARD
@@ -305,6 +306,8 @@ class Project:
         paths = [paths] if isinstance(paths, str) else paths
         results = tuple(os.path.relpath(path, self.config.results) for path in paths)
         job = Job(results, inputs, depends, cli_options(**options), title, read_provenance)
+        if "videos" in depends and job.dataset in self.config.datasets:
+            job = replace(job, rows=form_named(self.config.datasets[job.dataset].form).rows)
         if given := self._given_encoders(job):
             return replace(job, depends={**depends, GIVEN_ENCODERS: sorted(map(self._checksum, given))})
         return job

@@ -132,6 +132,8 @@ def write_model(
         if similarity:
             np.savez(folder / SIMILARITY, allow_pickle=False, **similarity.arrays())
         for name, observed in ingredients.observed.items():
+            if timelines:  # the labels may have chosen a finer step than the shard's
+                observed = observed._replace(measures=observed.measures.at_step(timelines.time_step))
             np.savez(folder / observed_file(name), allow_pickle=False, **observed.arrays())
         for name, classifier in classifiers.items():
             np.savez(folder / name, allow_pickle=False, **classifier.arrays())

@@ -43,8 +43,8 @@ FEW_MARKED_STEPS = 6000
 SELF_TRAINED_STEPS = 72_000
 #: How often they are predicted and learned from. On Suturing, that gains 5 points.
 SELF_TRAINING_ROUNDS = 2
-#: There is none if the mean event of a class lasts fewer seconds. Each round blurs boundaries a little, and a
-#: single one loses 9 points on visits of half a second.
+#: A class is brief if its mean event lasts fewer seconds. There is then no self-training, which blurs
+#: boundaries: a single round loses 9 points on visits of half a second.
 BRIEF_SECONDS = 1.0
 
 # ---- Decoding.
@@ -61,7 +61,7 @@ EVIDENCE = 1.5
 #: applies without a video, which gains 2 points on the tracks of rats and a mouse, and loses 2 on Suturing.
 SHARPER = 3
 #: Multiplies it again for brief events in tracks or sensors, whose faint scores would not pay for two
-#: transitions.
+#: transitions. On the arena's visits this gains 7 points; on the mice it changes nothing.
 SHARPER_IF_BRIEF = 3
 #: Base cost of any transition between states, in nats.
 CHANGE = 1.0

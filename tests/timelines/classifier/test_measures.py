@@ -42,3 +42,16 @@ def test_measures_that_never_change_give_numbers() -> None:
             Reduction.fit(x_ND, np.eye(5, 2, dtype=np.float32), np.ones(5), 8, np.ones(x_ND.shape[1]))(x_ND)
         )
     ).all()
+
+
+@pytest.mark.parametrize(("seconds", "is_brief"), [(0.6, True), (3.0, False)])
+def test_only_brief_events_are_also_scored_without_context(seconds: float, is_brief: bool) -> None:
+    data = annotated({name: [(at, at + seconds, "visit") for at in range(2, 36, 7)] for name in "xy"}, 40)
+    tracks = [
+        track._replace(components={"tracks.measures": track.components["rgb"]}) for track in data.tracks
+    ]
+    projection = Projection.keeping(np.ones(data.tracks[0].components["rgb"].shape[1]))
+    fitted = fit(replace(data, tracks=tracks), {"tracks.measures": projection}, Effort(400, 50, 4))
+    stored = StepClassifier.from_arrays(fitted.arrays())
+    assert any(head.reach == 0 for head in stored.heads) == is_brief
+    assert (stored.decoding.exclusive[0].reach < data.step * 2) == is_brief
