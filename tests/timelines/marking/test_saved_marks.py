@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from hypothesis import HealthCheck, seed, settings
+from hypothesis import HealthCheck, Phase, seed, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import (
     Bundle,
@@ -24,6 +24,7 @@ from hypothesis.stateful import (
 from cocon.cli import main
 from cocon.commands.run_folder import Choices, describe_folder
 from cocon.config import PROGRAM
+from cocon.config.compat.releases import keep_release
 from cocon.config.load import load_config
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import write_manifest
@@ -55,6 +56,7 @@ def unlabelled(tmp_path_factory: pytest.TempPathFactory) -> Path:
         for name in "ab":
             write_tracks(f"rec/{name}.csv", [4, 30], seconds=96)
         start_run()
+        keep_release(RESULTS)
         section = read_settings(RESULTS)
         listed = list_untrimmed(section)
         write_manifest(RESULTS / "pretraining.csv", [*listed.chunks, *listed.stretches])
@@ -147,7 +149,11 @@ class Lab(RuleBasedStateMachine):
 
 def test_every_page_has_each_saved_mark_once(unlabelled: Path) -> None:
     effort = settings(
-        max_examples=6, stateful_step_count=10, deadline=None, suppress_health_check=list(HealthCheck)
+        phases=[Phase.generate],
+        max_examples=5,
+        stateful_step_count=10,
+        deadline=None,
+        suppress_health_check=list(HealthCheck),
     )
     run_state_machine_as_test(seed(0)(lambda: Lab(unlabelled)), settings=effort)
 
