@@ -177,6 +177,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     extra_views: []
     # number of recurring behaviours that are found while the table has no event; null: none [integer 2 to 99 or null]
     motifs: null
+    motif_names: null  # table with the columns motif, name; equal names merge motifs [path or null]
     max_hours: 10  # largest number of hours that are extracted: half a sample, then chunks with events [number > 0]
     columns:  # how the table is read, where its names are unusual; --column sets it
       video: ''  # the column with the video
