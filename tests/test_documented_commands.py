@@ -232,6 +232,8 @@ def test_settings_are_understood(tmp_path: Path) -> None:
         document = yaml.safe_load(text)
         if name == "configuration.md" and "mine" not in document.get("datasets", {}):
             continue
+        if "plugins" in document:  # tests/plugins/test_loading.py reads it, and unloads the plugin
+            continue
         if "evaluation" in document:  # a section of a recipe
             document = {"recipes": {"small": document}}
         if "suturing" in document.get("ablations", {}):  # `cocon run recordings/` writes its data set

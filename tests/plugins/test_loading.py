@@ -6,6 +6,7 @@ import shutil
 import sys
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 import yaml
@@ -14,7 +15,7 @@ from cocon import plugins
 from cocon.cli import main
 from cocon.config.ignored import ignored_keys
 from cocon.config.keys_read import defaults_of, shown_in_report
-from cocon.config.load import load_config
+from cocon.config.load import load_config, load_settings
 from cocon.config.schema import Config, Recipe
 from cocon.errors import CheckpointError, ConfigError
 from cocon.registry import plugins as loader
@@ -81,6 +82,17 @@ def test_a_view_has_the_sizes_of_rgb_and_may_have_its_own_encoder() -> None:
         "size 8",
         "width 4",
     ]
+
+
+def test_the_settings_of_the_manual_go_on_top_of_our_recipe(
+    repository: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    blocks = re.findall(r"```\w+\n(.*?)```", (repository / "docs" / "plugins.md").read_text(), re.S)
+    (tmp_path / "mine.py").write_text(blocks[0])
+    (tmp_path / "mine.yaml").write_text(blocks[1])
+    monkeypatch.setitem(sys.modules, "transformers", Mock())  # its import takes seconds, and nothing is built
+    network = load_settings(tmp_path, [tmp_path / "mine.yaml"]).recipes["small"].network
+    assert [network.of(view).encoder for view in ("rgb", "flow")] == ["resnet", "resnet2d3d"]
 
 
 def test_loading_a_plugin_changes_nothing_that_results_depend_on() -> None:
