@@ -27,7 +27,11 @@ def options(parser: argparse.ArgumentParser, command: str = "") -> Iterator[tupl
 @pytest.mark.parametrize(
     ("option", "commands"),
     [
-        ("--device", {"pretrain", "instants", "features", "finetune", "predict", "embed", "model", "search"}),
+        (
+            "--device",
+            {"pretrain", "instants", "features", "finetune", "predict", "embed", "model", "search"}
+            | {"trial train"},
+        ),
         ("--batch-size", {"features", "predict", "embed"}),
         ("--workers", {"features", "predict"}),
         (
