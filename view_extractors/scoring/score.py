@@ -114,8 +114,12 @@ def _load(path: Path, shards: ShardSet, info: VideoInfo, names: tuple[str, ...])
         truth = {name: arrays[name] for name in names}
         frames = len(arrays["joints" if "joints" in names else "mask_packed"])
         _check(truth, frames, arrays["joints"].shape[1:2] if "persons_packed" in arrays else ())
-    if fps := shards.shards[0].parameters.get("fps"):
-        rate = info.fps * frames / info.frames
+    parameters = shards.shards[0].parameters
+    rate = info.fps * frames / info.frames
+    if "flow" in truth and parameters.get("reference_fps"):
+        # The true flow is that of one frame, and the stored one that of 1 / reference_fps s.
+        truth["flow"] = truth["flow"] * (rate / parameters["reference_fps"])
+    if fps := parameters.get("fps"):
         stored_S = np.unique([period_of(frame / rate, fps) for frame in range(frames)], return_index=True)[1]
         truth = {name: array if name in _NOT_BY_FRAME else array[stored_S] for name, array in truth.items()}
         if "flow" in truth:

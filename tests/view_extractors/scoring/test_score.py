@@ -102,6 +102,14 @@ def test_flow(tmp_path):
     assert figures["end-point error, still"] == pytest.approx(2.5 * 40 * 20 / 80**2)
 
 
+def test_flow_of_a_reference_rate_is_compared_with_the_motion_of_that_time(tmp_path, truth):
+    half = rescale_flow(np.load(truth)["flow"][0] / np.float32(128), (STORED, STORED))
+    frames = [encode(flow_to_bytes(half, 4), 100)] * FRAMES
+    figures = scored(tmp_path, "flow", frames, bound=4, reference_fps=32)["flow"]
+    assert figures["end-point error on the person"] < 0.05
+    assert figures["end-point error on the person, still"] == pytest.approx(1.25)
+
+
 def test_some_frames_are_compared_with_their_own_truth(tmp_path, truth):
     """Of four frames at 32 a second, 0 and 2 are stored."""
     arrays = dict(np.load(truth))
