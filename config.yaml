@@ -29,16 +29,16 @@ datasets:
   demo:
     kind: demo
     recipe: demo
-    shards: 4
+    shards: 2
     root: data/demo
-    train_subjects: 8   # people to learn from
-    test_subjects: 4    # other people to be tested on
+    train_subjects: 6   # people to learn from
+    test_subjects: 3    # other people to be tested on
     validation_subjects: 0   # again other people, to choose settings with: see demo_validation
     takes: 2            # clips per person and action
-    frames: 40          # per clip, at 16 frames/s
-    size: 160           # px
+    frames: 24          # per clip, at 16 frames/s
+    size: 128           # px
 
-  # The demo's training videos and its encoders, and more people: 20 to be tested on (400 clips) and 10 to choose settings
+  # The demo's encoders, on longer clips of more people: 20 to be tested on (400 clips) and 10 to choose settings
   # with (200 clips). For ablations; `make demo` needs none of it.
   demo_large: &demo_large {kind: demo, recipe: demo, pretrain_on: demo, shards: 8, root: data/demo_large,
     train_subjects: 8, test_subjects: 20, validation_subjects: 10, takes: 2, frames: 40, size: 160}
@@ -259,20 +259,21 @@ recipes:
       self_training: true
       cheapest_views: true
 
-  # ---- The embedded demo: `small` with half the frames, fewer steps and a smaller input of the person networks.
+  # ---- The embedded demo: `small` with a third of the frames, fewer steps and a smaller input of the person networks.
   demo:
     <<: *small
     extraction:
       fps: 5
       rgb: *small_rgb
-      flow: *small_flow
+      flow: {<<: *small_flow, compute_short_side: 96}
       mask:
         short_side: 72
-        selfie: {movenet: &movenet {frame_long_side: 192}}
+        selfie: {movenet: &movenet {frame_long_side: 160, follow: true}}
       pose: {short_side: 36, sigma: 1.0, movenet: *movenet}
     clip:
       <<: *small_clip
-      blocks: 4                   # 12 frames: 2.4 s
+      blocks: 4
+      frames_per_block: 2         # 8 frames: 1.6 s
     pretraining:
       <<: *small_pretraining
       stage2:

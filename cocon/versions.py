@@ -36,7 +36,7 @@ STAGES: dict[str, int] = {
     "model": 1,
     "download": 1,
     "export": 1,
-    "scores": 1,
+    "scores": 2,
     "backends": 2,
 }
 """The version of each stage's results. Every protocol that reads features counts as a stage."""

@@ -25,6 +25,7 @@ from pydantic import BaseModel, Field
 from cocon.config import PROGRAM, flat, merged
 from cocon.config.backends import apply_stored_backends
 from cocon.config.compat.defaults import with_kept_defaults
+from cocon.config.compat.demo import with_former_demo
 from cocon.config.compat.releases import release_of
 from cocon.config.problems import SectionT, validated
 from cocon.config.reading import parse, read_file
@@ -91,6 +92,7 @@ def load_config(
     name = " + ".join(map(_display_name, paths))
     log.debug("reading %s", name)
     document, places = stacked(paths, overrides)
+    document = with_former_demo(document, paths)
     named = validated(_Plugins, {"plugins": document.get("plugins", ())}, name, places)
     load_plugins(workdir / file for file in named.plugins)
     config = validated(Config, document, name, places, lenient=lenient)

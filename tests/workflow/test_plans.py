@@ -208,7 +208,7 @@ def test_the_shipped_demo(shipped) -> None:
     plan = shipped.plan("eval_demo")
     # Random and trained encoders of four views; the skeleton joins the trained ones in a third ensemble.
     two_encoders = {"features": 8 + 1, "evaluate_features": 2 * (8 + 1), "ensemble": 2 * 3}
-    expected = whole_plan("demo", 4, 1) | two_encoders | {"render": 1, "score_shards": 1}
+    expected = whole_plan("demo", 2, 1) | two_encoders | {"render": 1, "score_shards": 1}
     for unused in ("pretrain_stage1", "finetune"):  # it trains cmc_sync, and has no fine-tuning
         del expected[unused]
     assert plan == expected
@@ -268,7 +268,7 @@ def test_the_shipped_ablation_shares_the_encoders_and_renders_its_own_people_onc
     plan = shipped.plan("ablation_demo", "ablation_demo_validation")
     assert (plan["render"], plan["render_demo_large"]) == (1, 1)
     assert "render_demo_validation" not in plan
-    assert (plan["extract"], plan["extract_persons"]) == (2 * 4 + 2 * 8, 4 + 8)
+    assert (plan["extract"], plan["extract_persons"]) == (2 * 2 + 2 * 8, 2 + 8)
     assert (plan["pretrain_stage1"], plan["pretrain_stage2"]) == (3 * 4, 3 * len(PRESETS))
     assert plan["features"] == 2 * 3 * (1 + len(PRESETS)) * 4
     config = load_config(REPOSITORY / "config.yaml")
@@ -280,7 +280,7 @@ def test_the_shipped_ablation_shares_the_encoders_and_renders_its_own_people_onc
     videos = list_videos(config.datasets["demo_large"])
     assert sum(video.splits["1"] == "test" for video in videos) >= 400
     trained = {video.id for video in list_videos(config.datasets["demo"]) if video.splits["1"] == "train"}
-    assert trained == {video.id for video in videos if video.splits["1"] == "train"}
+    assert trained <= {video.id for video in videos if video.splits["1"] == "train"}
 
 
 def test_exports(two_videos, tmp_path: Path) -> None:
