@@ -89,7 +89,7 @@ test-simulated-gpu: .venv/dev .venv-conda/cpu-torch.txt
 
 test-journeys: .venv/slurm .venv-conda/cpu-torch.txt .venv-conda/weights.txt
 	@sh tests/apt_install.sh "slurmctld slurmd munged" slurm-wlm munge
-	$(BIN)/python -m pytest $(call MARKED,journey)
+	$(BIN)/python -m pytest -m journey tests/journeys/test_workstation.py tests/journeys/test_cluster.py
 
 # Shards on S3-compatible storage, against a local server.
 test-s3: .venv/s3

@@ -29,6 +29,7 @@ SHOWN_BY = {
     "cocon/timelines/annotations/rates.py": "run predict",
     "cocon/cli.py": "predict",
     "cocon/datasets/columns.py": "run predict embed",
+    "cocon/datasets/listing.py": "index",
     "cocon/datasets/own/ranges.py": "run predict",  # embed reads no tracks, so it never advises --rate
     "cocon/datasets/public/": "data",
     "cocon/datasets/time_columns.py": "run predict embed",
@@ -57,8 +58,8 @@ OPTION = re.compile(r"(?<![\w(-])--[a-z][a-z-]*[a-z](?![\w{-])")
 COMMAND = re.compile(r"\b(?:cocon (\w+)|view-extractors) [^`\n]*")
 #: options of other programs, and variables of CSS
 FOREIGN = re.compile(
-    r"\b(docker|sleap-convert|sbatch|squeue|pip|wsl|snakemake) |--index-url|--nodes|--signal|-per-node|"
-    r": var\("
+    r"\b(conda install|docker|sleap-convert|sbatch|squeue|pip|wsl|snakemake) |"
+    r"--index-url|--nodes|--signal|-per-node|: var\("
 )
 #: these also name a classifier and a kind of file, wherever those are spoken of
 NAMES = {"--fast", "--per-window"}

@@ -31,7 +31,7 @@ def test_github_runs_what_ci_runs(repository: Path) -> None:
     jobs = yaml.safe_load((repository / ".github" / "workflows" / "tests.yml").read_text())["jobs"]
     commands = "\n".join(command for job in jobs.values() for command in github_commands(job))
     assert "${{" not in commands
-    asked = set(re.findall(r"^make ([\w-]+)", commands, re.M))
+    asked = set(re.findall(r"^(?:sudo .* )?make ([\w-]+)", commands, re.M))
     checked = re.findall(r"\bcheck \d+ ([\w -]+)", (repository / ".ci" / "run").read_text())
     ours = set(" ".join(checked).split()) - {"conda-environments"}  # a part of test-conda
     assert ours >= {name for name in targets(repository) if name.startswith("test")} - {"test-gpu"}

@@ -28,7 +28,7 @@ from cocon.text.messages import set_up
 from cocon.text.terminal import say
 from cocon.versions import __version__
 
-USE_CPU = "set device to cpu (`--config device=cpu`, `--device cpu`), which is far slower"
+USE_CPU = "set device to cpu (in a run, `--config device=cpu`), which is far slower"
 _PATIENCE = 600  # seconds; Triton compiles its kernels meanwhile
 _CRASHES = (signal.SIGSEGV, signal.SIGABRT, signal.SIGBUS, signal.SIGILL, signal.SIGFPE)
 

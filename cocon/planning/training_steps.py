@@ -166,7 +166,8 @@ def _time_steps(loop: Loop[Any], clips: Dataset[Any], section: str) -> float:
     with workers_watched(), loop.threads(), sized_by(key):
         for batches in itertools.islice(in_groups(loop.loader, batches_per_step), _STEPS):
             began = perf_counter()
-            loop.train_step(batches).read()
+            # Its values are not read: a sample in which nobody was found would give an infinite gradient.
+            loop.train_step(batches)
             _wait_for(loop.world.device)
             times.append(perf_counter() - began)
             loop.step += 1

@@ -29,8 +29,13 @@ _RECIPE = tiny.RECIPE | {
     "extraction": {
         "rgb": {"short_side": 36},
         "flow": {"short_side": 36, "compute_short_side": 36, "tvl1": {"warps": 1, "iterations": 2}},
-        "mask": {"detectron2": {"frame_short_side": 32, "persons": 1}},
-        "pose": {"mmpose": {"model": "rtmpose-t", "detector": "frame", "score": 0}},
+        # A smaller crop could miss the little that random weights find.
+        "mask": {"short_side": 32, "detectron2": {"frame_short_side": 32, "persons": 1}},
+        "pose": {
+            "short_side": 32,
+            "sigma": 3,
+            "mmpose": {"model": "rtmpose-t", "detector": "frame", "score": 0},
+        },
     },
     "pretraining": {"stage1": _STAGE, "stage2": _STAGE, "validation_fraction": 0},
     "evaluation": {

@@ -8,8 +8,8 @@ from tests.slurm.conftest import cluster
 
 __all__ = ["cluster"]  # a fixture
 pytestmark = [pytest.mark.journey, pytest.mark.timeout(3600)]
-#: the views with weights and environments; the workstation's journey has all four
-VIEWS = ["mask", "pose"]
+#: one view without weights and an environment, and one with them; the workstation's journey has all four
+VIEWS = ["rgb", "mask"]
 GPU_RULES = ("extract", "pretrain_stage1", "pretrain_stage2", "finetune")
 PROFILE = "profiles/slurm/config.yaml"
 
@@ -29,10 +29,11 @@ def test_from_a_fresh_clone_to_the_table(user: User, cluster: Cluster) -> None:
     terminal = user.follow_readme("snakemake --workflow-profile profiles/slurm eval_hmdb51")
 
     user.assert_table_of(VIEWS)
-    assert "masks from detectron2 and poses from mmpose" in terminal
+    assert "masks from detectron2" in terminal
     assert terminal.index("The trial has passed") < terminal.index("Extracting")
-    assert len(user.tried_on_gpu()) == 7, "two views of two data sets, and three trainings"
-    for check in ("mask_detectron2", "pose_mmpose"):
-        assert "agree with MoveNet on 4 of 4" in (user.results / f"hmdb51/logs/check_{check}.log").read_text()
+    assert len(user.tried_on_gpu()) == 5, "the masks of two data sets, and three trainings"
+    assert (
+        "agree with MoveNet on 4 of 4" in (user.results / "hmdb51/logs/check_mask_detectron2.log").read_text()
+    )
     jobs = [line.split() for line in cluster.jobs("%k %P")]
     assert {partition for name, partition in jobs if name.startswith(("rule_try", "rule_check"))} == {"gpu"}

@@ -67,7 +67,7 @@ def test_a_training_of_edited_code_is_not_continued_but_one_of_another_release_i
     job: Job, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     code = {"release": "1.0.0", "cocon/losses": "original"}
-    monkeypatch.setattr("cocon.training.pretrain.training_code", lambda _: code)
+    monkeypatch.setattr("cocon.training.pretrain.training_code", lambda *_: code)
     run(job(stage1=stage(1)))
     interrupt(job(stage1=stage(3)), 1)
     code["cocon/losses"] = "edited"
