@@ -74,7 +74,7 @@ def _fuse_scores(
     scores = {view: ClassScores.load(path) for view, path in inputs.items()}
     for view, view_scores in scores.items():
         check_view(view, view_scores.task.view)
-    fused = fuse_probabilities(scores, weights)
+    fused = fuse_probabilities(scores, weights, geometric=PROTOCOLS[args.protocol].geometric)
     task = replace(fused.task, view=args.view)
     write_result(replace(fused, task=task), args.output, settings.bootstrap, weights)
 

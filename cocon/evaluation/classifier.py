@@ -15,10 +15,12 @@ import torch
 from pydantic import TypeAdapter
 from torch import Tensor, nn
 
+from cocon.classifiers.clips.logistic import softmax
 from cocon.config.schema import Clip, Network
+from cocon.config.schema.protocols import Head
 from cocon.config.schema.training import Workers
 from cocon.errors import CheckpointError, DatasetError
-from cocon.evaluation.ensemble import view_weights
+from cocon.evaluation.ensemble import mean_of_views, view_weights
 from cocon.evaluation.metrics import Task
 from cocon.features.clips.encode import apply_to_windows, usable_videos
 from cocon.files.checked import as_type, check_finite, reading
@@ -45,15 +47,17 @@ class ClassifierInfo:
         clip: the clips that it was trained on.
         extraction: the parameters of its training shards; empty if the file lacks them.
         followed: the same of the view that its crops follow, if there is one.
+        geometric: whether its protocol joins views by their geometric mean.
     """
 
     task: Task
     classes: tuple[str, ...]
-    head: Literal["context", "encoder"]
+    head: Head
     network: Network
     clip: Clip
     extraction: dict[str, Any] = field(default_factory=dict)
     followed: dict[str, Any] = field(default_factory=dict)
+    geometric: bool = False
 
 
 def save_classifier(path: Path, classifier: Classifier, info: ClassifierInfo) -> None:
@@ -103,6 +107,9 @@ def window_probabilities(
 ) -> Iterator[np.ndarray]:
     """Yield the softmax (windows, classes) of each video; see :func:`class_probabilities`."""
     classifier.eval()
+    if isinstance(classifier, Classifier) and classifier.head == "probe":
+        # As in the linear probe, a window is averaged with its mirror image before the softmax.
+        return map(softmax, apply_to_windows(classifier, shards, video_ids, clip, mirrored=True, **options))
 
     def classify(x_BNCKHW: Tensor) -> Tensor:
         logits_BC: Tensor = classifier(x_BNCKHW)
@@ -199,9 +206,9 @@ def predict(
             f"none of the {len(listed)} videos is usable in all of: {', '.join(classifiers)}",
             "look at the status rows of the shards: `cocon shards info`",
         )
-    total_NC = np.zeros((len(ids), len(classes)))
+    by_view = {}
     for view, (classifier, info) in loaded.items():
-        total_NC += checked_weights[view] * class_probabilities(
+        by_view[view] = class_probabilities(
             classifier.to(device),
             shard_sets[view],
             ids,
@@ -210,11 +217,13 @@ def predict(
             batch_size=batch_size,
             workers=workers,
         )
+    geometric = all(info.geometric for _, info in loaded.values())
+    mean_NC = mean_of_views(by_view, checked_weights, geometric=geometric)
     kept = set(ids)
     if left_out := [video for video in listed if video not in kept]:
         log.warning("%d videos cannot be classified: %s", len(left_out), ", ".join(left_out[:5]))
     rows = []
-    for video, p_C in zip(ids, total_NC / sum(checked_weights.values()), strict=True):
+    for video, p_C in zip(ids, mean_NC, strict=True):
         row = {"video": video, "label": classes[int(p_C.argmax())], "probability": f"{p_C.max():.4f}"}
         row |= {f"p_{name}": f"{value:.4f}" for name, value in zip(classes, p_C, strict=True)}
         rows.append(row)

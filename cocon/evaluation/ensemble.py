@@ -10,6 +10,7 @@ from typing import TypeVar
 import numpy as np
 
 from cocon.classifiers.clips.folds import folds_of
+from cocon.classifiers.clips.logistic import softmax
 from cocon.config.schema import Section
 from cocon.datasets.labelled_split import Split
 from cocon.errors import ConfigError, DatasetError
@@ -95,12 +96,31 @@ def _fusion(
     return lambda views: fuse_probabilities({view: scores[view] for view in views}, weights)
 
 
-def fuse_probabilities(scores: Mapping[str, ClassScores], weights: Mapping[str, float]) -> ClassScores:
+def mean_of_views(
+    probabilities: Mapping[str, np.ndarray], weights: Mapping[str, float], *, geometric: bool = False
+) -> np.ndarray:
+    """Return the weighted mean of the views' class probabilities, which are (N, C) each.
+
+    The geometric mean is normalised again. It averages logits, as a linear layer on joined features does, so
+    that a view can rule a class out.
+    """
+    total = sum(weights[view] for view in probabilities)
+    if geometric:
+        tiny = np.finfo(np.float32).tiny
+        logits = [weights[view] * np.log(p_NC + tiny) for view, p_NC in probabilities.items()]
+        return softmax(np.sum(logits, 0) / total)
+    return np.asarray(np.sum([weights[view] * p_NC for view, p_NC in probabilities.items()], 0) / total)
+
+
+def fuse_probabilities(
+    scores: Mapping[str, ClassScores], weights: Mapping[str, float], *, geometric: bool = False
+) -> ClassScores:
     """Return the weighted mean of the views' class probabilities, for the videos that all have.
 
     Args:
         scores: Scores by view, of one pretraining and protocol.
         weights: Weight by view, see `view_weights`.
+        geometric: The kind of mean, see `mean_of_views`.
 
     Raises:
         DatasetError: The scores are of different tasks, classes or labels, or share no video.
@@ -123,10 +143,8 @@ def fuse_probabilities(scores: Mapping[str, ClassScores], weights: Mapping[str, 
     labels = _common(
         "labels", {view: tuple(view_scores.labels[rows[view]]) for view, view_scores in scores.items()}
     )
-    weighted_VNC = np.stack(
-        [weights[view] * view_scores.probabilities[rows[view]] for view, view_scores in scores.items()]
-    )
-    mean_NC = (weighted_VNC.sum(0) / sum(weights[view] for view in scores)).astype(np.float32)
+    by_view = {view: view_scores.probabilities[rows[view]] for view, view_scores in scores.items()}
+    mean_NC = mean_of_views(by_view, weights, geometric=geometric).astype(np.float32)
     return replace(first, task=task, ids=ids, labels=np.array(labels), probabilities=mean_NC)
 
 

@@ -1,7 +1,7 @@
 """Supervised training: fine-tunes the whole network, or trains a linear layer on a frozen one.
 
-The protocols (CoCon's own, section 4 of the paper, and those of DPC, MemDPC and CoCLR) differ in their
-settings only, see docs/evaluation.md.
+The protocols (CoCon's own, section 4 of the paper, those of DPC, MemDPC and CoCLR, and one for few videos)
+differ in their settings only, see docs/evaluation.md.
 """
 
 from contextlib import AbstractContextManager
@@ -24,12 +24,14 @@ from cocon.datasets.manifest import read_manifest
 from cocon.evaluation.classifier import ClassifierInfo, class_probabilities, save_classifier
 from cocon.evaluation.labelled_clips import LabelledClip, LabelledClips, augment_clips
 from cocon.evaluation.metrics import Result, Task
+from cocon.evaluation.probe_head import start_from_probe
 from cocon.evaluation.scores import ClassScores, write_result
 from cocon.evaluation.settings import FinetuneSettings
 from cocon.features.clips.encode import usable_videos
 from cocon.files import check_output, fingerprint, sha256_of
 from cocon.machine.threads import divided_threads
 from cocon.models.classifier import Classifier
+from cocon.registry.protocols import PROTOCOLS
 from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters, read_with
 from cocon.training.devices import World
@@ -139,7 +141,8 @@ class ClassifierTrainer(Loop[LabelledClip]):
         with self.autocast():
             logits_BC = self.model(x_BNCKHW)
         accuracy = (logits_BC.argmax(1) == labels_B).float().mean()
-        return {"loss": F.cross_entropy(logits_BC.float(), labels_B), "accuracy/train": accuracy}
+        loss = F.cross_entropy(logits_BC.float(), labels_B, label_smoothing=self.labelling.label_smoothing)
+        return {"loss": loss, "accuracy/train": accuracy}
 
 
 @dataclass(frozen=True)
@@ -218,6 +221,7 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
 
     task = Task(dataset_name(job.manifest), info.pretraining, job.view, job.row, job.split, job.seed)
     labels = {video: split.train[video] for video in train}
+    clips = LabelledClips(shards, labels, clip, seed=job.seed, cache_bytes=settings.cache_megabytes * 2**20)
     with torch.random.fork_rng(devices=[]):
         torch.manual_seed(derived_seed(job.seed, "classifier", job.view))
         classifier = Classifier(
@@ -227,6 +231,8 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
             head=settings.head,
             frozen=settings.backbone_rate == 0,
         ).to(device)
+        if settings.head == "probe":
+            start_from_probe(classifier, clips, shards, settings, device)
     state = RunState(
         job.state,
         _description(job, clip, shards, labels, split.classes),
@@ -240,8 +246,6 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
         log = job.output.with_suffix(".log.jsonl")
         run = Run(reporter.name, state.key, log, state.rows, state.description)
         context = RunContext(World(device), job.seed, state, reporter, Loggers(run, settings.loggers))
-        cache_bytes = settings.cache_megabytes * 2**20
-        clips = LabelledClips(shards, labels, clip, seed=job.seed, cache_bytes=cache_bytes)
         trainer = ClassifierTrainer(context, classifier, clips, settings, section=job.protocol)
         rows = trainer.fit()
         probabilities_NC = class_probabilities(
@@ -257,7 +261,14 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
         write_log(log, rows)
         followed = common_parameters(shards_of_box(shards, clip.follows).shards) if clip.follows else {}
         trained = ClassifierInfo(
-            task, split.classes, settings.head, info.network, clip, common_parameters(shards.shards), followed
+            task,
+            split.classes,
+            settings.head,
+            info.network,
+            clip,
+            common_parameters(shards.shards),
+            followed,
+            PROTOCOLS[job.protocol].geometric,
         )
         save_classifier(job.output.with_suffix(".safetensors"), classifier, trained)
         scores = ClassScores.of(task, split, test, probabilities_NC)

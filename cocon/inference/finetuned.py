@@ -1,6 +1,7 @@
 """Labels video files with fine-tuned classifiers."""
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 
 import numpy as np
@@ -13,7 +14,7 @@ from cocon.evaluation.classifier import (
     training_extraction,
     window_probabilities,
 )
-from cocon.evaluation.ensemble import view_weights
+from cocon.evaluation.ensemble import mean_of_views, view_weights
 from cocon.inference.labeller import Labeller
 from cocon.inference.views.extraction import Machine, Parameters
 from cocon.inference.views.features import FeatureExtractor
@@ -68,11 +69,8 @@ def finetuned_labeller(
     features = _WindowProbabilities(
         classifiers, _common_clip(infos), _extraction(files, infos), machine, batch_size
     )
-
-    def fuse(by_view: Mapping[str, np.ndarray]) -> np.ndarray:
-        p_NC: np.ndarray = np.average([by_view[view] for view in shares], 0, list(shares.values()))
-        return p_NC
-
+    geometric = all(info.geometric for info in infos.values())
+    fuse = partial(mean_of_views, weights=shares, geometric=geometric)
     classes = next(iter(infos.values())).classes
     return Labeller(features, classes, list(files), fuse, threshold=0.0)
 

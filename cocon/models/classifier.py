@@ -6,20 +6,23 @@ head "encoder" and frozen, the linear probe of CoCLR (Han et al. 2020, arXiv 201
 
 from __future__ import annotations
 
-from typing import Literal
-
 import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from cocon.models.network import ViewNetwork, aggregate_blocks, encode_blocks
+from cocon.config.schema.protocols import Head
+from cocon.models.network import ViewNetwork, aggregate_blocks, clip_statistics, encode_blocks
+
+#: The head "probe" reads this many statistics of each feature.
+_STATISTICS = 5
 
 
 class Classifier(nn.Module):
     """Features of a clip, then batch norm, dropout and a linear layer.
 
     The head "context" reads the spatial mean of the aggregator's last state over all blocks; the head
-    "encoder" the mean of the encoder's features over blocks and locations, L2-normalised.
+    "encoder" the mean of the encoder's features over blocks and locations, L2-normalised; the head "probe"
+    all of :func:`~cocon.models.network.clip_statistics`.
 
     Args:
         network: the (pretrained) network; its encoder and aggregator are shared, not copied.
@@ -35,7 +38,7 @@ class Classifier(nn.Module):
         classes: int,
         dropout: float,
         *,
-        head: Literal["context", "encoder"] = "context",
+        head: Head = "context",
         frozen: bool = False,
     ) -> None:
         super().__init__()
@@ -43,9 +46,11 @@ class Classifier(nn.Module):
         self.frozen = frozen
         self.encoder = network.encoder
         self.aggregator = network.aggregator
-        self.norm = nn.BatchNorm1d(network.settings.features)
+        inputs = network.settings.features * (_STATISTICS if head == "probe" else 1)
+        # The usual epsilon would drown the statistics that vary little.
+        self.norm = nn.BatchNorm1d(inputs, eps=1e-8 if head == "probe" else 1e-5)
         self.dropout = nn.Dropout(dropout)
-        self.linear = nn.Linear(network.settings.features, classes)
+        self.linear = nn.Linear(inputs, classes)
         if frozen:
             self.encoder.requires_grad_(False)
         if frozen or head == "encoder":
@@ -53,7 +58,7 @@ class Classifier(nn.Module):
 
     def backbone(self) -> list[nn.Parameter]:
         """Return the pretrained parameters that the head depends on."""
-        parts = [self.encoder, self.aggregator] if self.head == "context" else [self.encoder]
+        parts = [self.encoder] if self.head == "encoder" else [self.encoder, self.aggregator]
         return [parameter for part in parts for parameter in part.parameters()]
 
     def train(self, mode: bool = True) -> Classifier:
@@ -65,12 +70,15 @@ class Classifier(nn.Module):
         return self
 
     def features(self, x_BNCKHW: Tensor) -> Tensor:
-        """Return the features (B, D) that the head reads."""
+        """Return the features (B, D or 5 D) that the head reads."""
         with torch.set_grad_enabled(torch.is_grad_enabled() and not self.frozen):
             z_BNDSS = encode_blocks(self.encoder, x_BNCKHW)
             if self.head == "encoder":
                 return F.normalize(z_BNDSS.mean((1, 3, 4)), dim=1)
-            return aggregate_blocks(self.aggregator, z_BNDSS).mean((2, 3))
+            context_BDSS = aggregate_blocks(self.aggregator, z_BNDSS)
+            if self.head == "probe":
+                return clip_statistics(z_BNDSS, context_BDSS, temporal=True)
+            return context_BDSS.mean((2, 3))
 
     def forward(self, x_BNCKHW: Tensor) -> Tensor:
         """Return the logits (B, classes) of clips of N blocks of K frames."""

@@ -115,6 +115,20 @@ def aggregate_blocks(aggregator: ConvGRU, z_BNDSS: Tensor) -> Tensor:
     return _to_maps(aggregator(_to_rows(z_BNDSS)), z_BNDSS)
 
 
+def clip_statistics(z_BNDSS: Tensor, context_BDSS: Tensor, *, temporal: bool) -> Tensor:
+    """Pool the features of clips into what a linear probe reads, float32 (B, 3 D or 5 D).
+
+    These are the mean and the maximum of the encoder's features, and the mean of the aggregator's state.
+    ``temporal`` adds the standard deviation over the blocks, and the second half minus the first.
+    """
+    z_BNDSS = z_BNDSS.float()
+    parts = [z_BNDSS.mean((1, 3, 4)), z_BNDSS.amax((1, 3, 4)), context_BDSS.float().mean((2, 3))]
+    if temporal:
+        early_BD, late_BD = (part.mean((1, 3, 4)) for part in z_BNDSS.tensor_split(2, dim=1))
+        parts += [z_BNDSS.std(1).mean((2, 3)), late_BD - early_BD]
+    return torch.cat(parts, 1)
+
+
 def _to_rows(z_BNDSS: Tensor) -> Tensor:
     """Maps of N blocks (B, N, D, S, S) as N tables of locations (N, B S S, D)."""
     return z_BNDSS.permute(1, 0, 3, 4, 2).flatten(1, 3)

@@ -293,11 +293,14 @@ class Plan:
         trained = self.tried.get(f"{protocol} {view}", trained)
         batch = section.model_copy(update={"batch_size": min(section.batch_size, max(1, roles.train))})
         clips = section.whole_epochs(_steps(roles.train, batch)) * roles.train
+        passes = roles.test * section.test_crops
+        if section.head == "probe":  # it is fitted on the training videos, and mirrors every window
+            passes = 2 * roles.train + roles.test * max(2, section.test_crops)
         return PlannedJobs(
             f"{protocol} {view}",
             "finetune",
             count,
-            clips * trained + roles.test * self.windows * section.test_crops * evaluated,
+            clips * trained + passes * self.windows * evaluated,
             getattr(self.config.jobs, PROTOCOLS[kind].job).threads_with(self._gpu),
             self._gpu,
             count * roles.test * roles.classes * _FLOAT_BYTES,

@@ -41,6 +41,7 @@ class Protocol:
         job: the section of ``jobs`` with its threads, memory and time. Without it a job has one thread and
             no GPU.
         source: the paper that introduced it.
+        geometric: whether the ensemble of a protocol that reads frames takes the geometric mean instead.
         part: the code and settings of a plugin's entry; None for ours.
     """
 
@@ -53,6 +54,7 @@ class Protocol:
     job: str = ""
     source: str = ""
     part: Part | None = None
+    geometric: bool = False
 
     @property
     def heading(self) -> str:
@@ -79,7 +81,7 @@ class Protocol:
         return resolve_name(self.joined)
 
 
-def _finetuning(title: str, section: str, source: str) -> Protocol:
+def _finetuning(title: str, section: str, source: str, *, geometric: bool = False) -> Protocol:
     return Protocol(
         title,
         "top-1",
@@ -88,6 +90,7 @@ def _finetuning(title: str, section: str, source: str) -> Protocol:
         reads=FRAMES,
         job="finetune",
         source=source,
+        geometric=geometric,
     )
 
 
@@ -109,6 +112,12 @@ PROTOCOLS: dict[str, Protocol] = {
     "finetune_dpc": _finetuning("Fine-tuning as in DPC", "FinetuneDpc", "Han et al. 2019, arXiv 1909.04656"),
     "finetune_memdpc": _finetuning("Fine-tuning as in MemDPC", "FinetuneMemdpc", _MEMDPC),
     "finetune_coclr": _finetuning("Fine-tuning as in CoCLR", "FinetuneCoclr", _COCLR),
+    "finetune_probe": _finetuning(
+        "Fine-tuning from the linear probe",
+        "FinetuneProbe",
+        "Kumar et al. 2022, arXiv 2202.10054",
+        geometric=True,
+    ),
     SEGMENTATION: Protocol(
         "Temporal segmentation by a probe",
         "probe accuracy",

@@ -11,7 +11,7 @@ from cocon.evaluation import retrieval
 from cocon.evaluation.ensemble import best_views, fuse_features, fuse_probabilities, view_weights
 from cocon.evaluation.scores import ClassScores, write_result
 from cocon.features.clips.table import Features
-from tests.evaluation.conftest import TASK, make_features, make_videos
+from tests.evaluation.conftest import TASK, make_features, make_videos, run
 
 
 def _scores(view: str, rows: dict[str, tuple[int, list[float]]]) -> ClassScores:
@@ -51,6 +51,22 @@ def test_weights_are_honoured() -> None:
     np.testing.assert_allclose(fused.probabilities[2], [0.3125, 0.2375, 0.45], rtol=1e-6)
     alone = fuse_probabilities(views, {"rgb": 1.0, "flow": 0.0})
     np.testing.assert_allclose(alone.probabilities, views["rgb"].probabilities, rtol=1e-6)
+
+
+@pytest.mark.parametrize(
+    ("protocol", "mean"), [("finetune", [0.4, 0.15, 0.45]), ("finetune_probe", [0, 1 / 3, 2 / 3])]
+)
+def test_the_mean_is_geometric_after_fine_tuning_from_the_probe(
+    protocol: str, mean: list[float], tmp_path: Path
+) -> None:
+    inputs = []
+    for view, probabilities in {"rgb": [0.8, 0.1, 0.1], "flow": [0.0, 0.2, 0.8]}.items():
+        write_result(_scores(view, {"v0": (2, probabilities)}), tmp_path / f"{view}.json", bootstrap=10)
+        inputs.append(f"{view}={tmp_path / view}.npz")
+    assert (
+        run("ensemble", "--protocol", protocol, "--inputs", *inputs, "--output", tmp_path / "all.json") == 0
+    )
+    np.testing.assert_allclose(ClassScores.load(tmp_path / "all.npz").probabilities, [mean], atol=1e-6)
 
 
 def test_videos_that_a_view_lacks_or_orders_otherwise(tmp_path: Path) -> None:

@@ -8,16 +8,21 @@ import numpy as np
 import pytest
 import torch
 
-from cocon.config.schema import Finetune, LinearSgd
+from cocon.classifiers.clips.logistic import softmax
+from cocon.config.schema import Finetune, Linear, LinearSgd
 from cocon.data.augmentation import to_network_input
 from cocon.data.clips import read_windows
+from cocon.datasets.labelled_split import labelled_split
+from cocon.datasets.manifest import read_manifest
 from cocon.errors import CoConError, ConfigError, ShardError
 from cocon.evaluation import finetune as module
-from cocon.evaluation.classifier import load_classifier
+from cocon.evaluation import linear
+from cocon.evaluation.classifier import class_probabilities, load_classifier, window_probabilities
 from cocon.evaluation.finetune import ClassifierTrainer, FinetuneJob, finetune
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import ClassScores
 from cocon.evaluation.settings import FinetuneSettings
+from cocon.features.clips.encode import encode_videos
 from cocon.files import read_json
 from cocon.shards import ShardSet
 from cocon.training import state as state_module
@@ -140,6 +145,42 @@ def test_linear_sgd_leaves_the_encoder_as_it_is(striped: Path, trainers: list[Cl
         assert torch.equal(tensor, before.encoder.state_dict()[name]), name
 
 
+def test_the_head_starts_as_the_linear_probe(
+    striped: Path, shards: ShardSet, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(ClassifierTrainer, "fit", lambda self: [])
+    job = _job(striped, protocol="finetune_probe")
+    task = finetune(job, CPU).task
+    classifier, _ = load_classifier(job.output.with_suffix(".safetensors"), "mask")
+    network, info = load_network(job.checkpoint)
+    assert not any(map(torch.equal, classifier.encoder.buffers(), network.encoder.buffers()))
+    network.encoder = classifier.encoder  # with the batch-norm statistics of the training clips
+    split = labelled_split(read_manifest(job.manifest), "1")
+    clip = info.clip.model_copy(update={"pooling": "temporal"})
+    features = encode_videos(
+        network, shards, [*split.train, *split.test], clip, pretraining="random", device=CPU
+    )
+    probe = linear.evaluate(task, split, features, Linear())
+    windows = window_probabilities(classifier, shards, probe.ids, clip, device=CPU, batch_size=4)
+    # The probe averages the features of a video's windows, and so their logits.
+    logits_NC = np.array([np.log(p_WC).mean(0) for p_WC in windows])
+    np.testing.assert_allclose(softmax(logits_NC), probe.probabilities, atol=0.01)
+
+
+def test_fine_tuning_from_the_probe_trains_the_encoder(striped: Path, shards: ShardSet) -> None:
+    job = _job(striped, protocol="finetune_probe", learning_rate=1e-3)
+    assert finetune(job, CPU).top1 >= 0.8
+    classifier, info = load_classifier(job.output.with_suffix(".safetensors"), "mask")
+    assert info.geometric
+    before, _ = load_network(job.checkpoint)
+    assert not any(map(torch.equal, classifier.encoder.parameters(), before.encoder.parameters()))
+    scores = ClassScores.load(job.output.with_suffix(".npz"))
+    again_NC = class_probabilities(
+        classifier, shards, scores.ids, info.clip, device=CPU, batch_size=6, workers=0
+    )
+    np.testing.assert_allclose(again_NC, scores.probabilities, atol=1e-4)
+
+
 def test_test_crops_change_the_test_and_not_the_training(striped: Path) -> None:
     ten, one = (_job(striped, epochs=1, folder=f"crops{n}", test_crops=n) for n in (10, 1))
     finetune(ten, CPU)
@@ -165,6 +206,7 @@ def test_protocols_are_those_of_the_papers(protocol: str, figures: tuple, milest
     s = FinetuneSettings().of(protocol)
     assert (s.epochs, s.dropout, s.weight_decay, s.learning_rate, s.backbone_rate, s.test_crops) == figures
     assert [round(part * s.epochs) for part in s.milestones] == milestones
+    assert s.label_smoothing == 0
     assert Finetune().jitter == 0.3
 
 

@@ -47,16 +47,21 @@ class Segmentation(Section):
 
 Optimiser = Annotated[Literal["adam", "sgd"], Field(description="adam (Kingma and Ba 2015), or sgd")]
 Head = Annotated[
-    Literal["context", "encoder"],
+    Literal["context", "encoder", "probe"],
     Field(
-        description="what is classified: the aggregator's last state, or the mean of the encoder's features, "
-        "L2-normalised"
+        description="what is classified; context: the aggregator's last state; encoder: the mean of the "
+        "encoder's features, L2-normalised; probe: the linear probe's features, starting from its weights"
     ),
 ]
 Dropout = Annotated[Fraction, Field(description="probability of dropout before the linear layer")]
+LabelSmoothing = Annotated[Fraction, Field(description="share of a label that is spread over all classes")]
 BackboneRate = Annotated[
     Fraction,
     Field(description="learning rate of encoder and aggregator, as a fraction of learning_rate; 0: frozen"),
+]
+Decay = Annotated[
+    Literal["step", "cosine", "constant"],
+    Field(description="how the learning rate falls: tenfold at every milestone, along a cosine to 0, or not"),
 ]
 Milestones = Annotated[
     tuple[Fraction, ...],
@@ -80,13 +85,11 @@ class Finetune(Length, Training):
     momentum: float = Field(
         0.9, ge=0, lt=1, description="with optimiser sgd: part of the last step that is added to the next"
     )
-    schedule: Literal["step", "cosine", "constant"] = Field(
-        "step",
-        description="how the learning rate falls: tenfold at every milestone, along a cosine to 0, or not",
-    )
+    schedule: Decay = "step"
     milestones: Milestones = (0.5, 0.7, 0.9)
     head: Head = "context"
     dropout: Dropout = 0.7
+    label_smoothing: LabelSmoothing = 0.0
     jitter: Fraction = Field(
         0.3,
         description="probability of a colour jitter of rgb, equal for all frames of a clip (Rai et al. 2021)",
@@ -132,6 +135,16 @@ class FinetuneCoclr(Finetune):
     milestones: Milestones = (0.8, 0.9)
     dropout: Dropout = 0.9
     test_crops: TestCrops = 10
+
+
+class FinetuneProbe(Finetune):
+    """A short fine-tuning for few videos, which starts from the linear probe (Kumar et al. 2022)."""
+
+    epochs: Epochs = 3
+    schedule: Decay = "cosine"
+    head: Head = "probe"
+    dropout: Dropout = 0.3
+    label_smoothing: LabelSmoothing = 0.1
 
 
 class LinearSgd(Finetune):

@@ -25,7 +25,7 @@ from cocon.files.checked import check_finite
 from cocon.machine.gpu_errors import sized_by
 from cocon.machine.host_to_device import PendingCopy
 from cocon.machine.threads import divided_threads, prefetched
-from cocon.models.network import ViewNetwork
+from cocon.models.network import ViewNetwork, clip_statistics
 from cocon.shards import ShardSet
 from cocon.training.devices import autocast
 
@@ -139,12 +139,7 @@ def _feature_function(
         with autocast(device, "fp16" if half else "off"):
             z_BNDSS = network.encode(x_BNCKHW)
             context_BDSS = network.context(z_BNDSS)
-        z_BNDSS = z_BNDSS.float()
-        parts = [z_BNDSS.mean((1, 3, 4)), z_BNDSS.amax((1, 3, 4)), context_BDSS.float().mean((2, 3))]
-        if clip.pooling == "temporal":
-            early_BD, late_BD = (part.mean((1, 3, 4)) for part in z_BNDSS.tensor_split(2, dim=1))
-            parts += [z_BNDSS.std(1).mean((2, 3)), late_BD - early_BD]
-        return torch.cat(parts, 1)
+        return clip_statistics(z_BNDSS, context_BDSS, temporal=clip.pooling == "temporal")
 
     return encode
 
