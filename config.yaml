@@ -127,7 +127,7 @@ recipes:
       validation_fraction: 0.0    # there are too few videos to hold any out
     evaluation: &small_evaluation
       pretrainings: [random, cmc_sync]
-      # With finetune among them: finetune_pretrainings: [random, cmc_sync]; finetune: {epochs: 5, batch_size: 8, dropout: 0.3}
+      # To fine-tune, add the protocol finetune_probe, and finetune_pretrainings: [random, cmc_sync]
       protocols: [linear, retrieval]
       ensemble: {rgb: 1, flow: 1, mask: 1, pose: 1}
       skeleton: true              # statistics of the keypoints are a view

@@ -469,7 +469,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # cocon_nce or coclr]
       pretrainings: [random, stage1, cocon]
       # ways to evaluate: linear, linear_sgd, retrieval, finetune, finetune_dpc, finetune_memdpc, finetune_coclr,
-      # segmentation, and the names under own [list, each text]
+      # finetune_probe, segmentation, and the names under own [list, each text]
       protocols: [linear, retrieval, finetune]
       # encoders that are evaluated by the slow protocols, which train on frames: linear_sgd and the kinds of finetune
       # [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync, cocon_nce or coclr]
@@ -526,10 +526,11 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         # with schedule step: the learning rate falls tenfold at these fractions of the epochs [list, each number 0 to
         # 1]
         milestones: [0.5, 0.7, 0.9]
-        # what is classified: the aggregator's last state, or the mean of the encoder's features, L2-normalised [context
-        # or encoder]
+        # what is classified; context: the aggregator's last state; encoder: the mean of the encoder's features,
+        # L2-normalised; probe: the linear probe's features, starting from its weights [context, encoder or probe]
         head: context
         dropout: 0.7  # probability of dropout before the linear layer [number 0 to 1]
+        label_smoothing: 0.0  # share of a label that is spread over all classes [number 0 to 1]
         # probability of a colour jitter of rgb, equal for all frames of a clip (Rai et al. 2021) [number 0 to 1]
         jitter: 0.3
         test_crops: 1  # crops averaged per window: 1, the centre; 10, centre and corners, each mirrored too [1 or 10]
@@ -563,6 +564,13 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         milestones: [0.8, 0.9]
         dropout: 0.9
         test_crops: 10
+      finetune_probe:  # A short fine-tuning for few videos, which starts from the linear probe (Kumar et al. 2022).
+        # as in evaluation.finetune: every key that is not given below
+        epochs: 3
+        schedule: cosine
+        head: probe
+        dropout: 0.3
+        label_smoothing: 0.1
       relations:  # Do the views agree on which classes are alike? See cocon/evaluation/relations.py.
         neighbours: 5  # nearest classes that are compared per class (Rai et al. 2021: 5) [integer ≥ 1]
         # the views agree on a class if they share this number of its nearest classes (Rai et al. 2021: 4) [integer ≥ 1]
@@ -576,7 +584,7 @@ ablations:  # by name; each gives the target ablation_<name>
     pretrainings: [random, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync, cocon_nce, coclr]
     seeds: 3  # number of repetitions, with the seeds seed, seed + 1, ... [integer ≥ 1]
     # ways to evaluate them [list, each linear, linear_sgd, retrieval, finetune, finetune_dpc, finetune_memdpc,
-    # finetune_coclr or segmentation]
+    # finetune_coclr, finetune_probe or segmentation]
     protocols: [linear, retrieval]
     splits: []  # splits of the data set; empty: all that it is evaluated on [list, each text]
     sweep: {}  # values to compare, by dotted key of the recipe; of several keys, all combinations [for any key: list]
