@@ -468,8 +468,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # encoders that are evaluated [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync,
       # cocon_nce or coclr]
       pretrainings: [random, stage1, cocon]
-      # ways to evaluate: linear, linear_sgd, retrieval, finetune, finetune_dpc, finetune_memdpc, finetune_coclr,
-      # finetune_probe, segmentation, and the names under own [list, each text]
+      # ways to evaluate: linear, linear_sgd, retrieval, finetune, finetune_probe, finetune_dpc, finetune_memdpc,
+      # finetune_coclr, segmentation, and the names under own [list, each text]
       protocols: [linear, retrieval, finetune]
       # encoders that are evaluated by the slow protocols, which train on frames: linear_sgd and the kinds of finetune
       # [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync, cocon_nce or coclr]
@@ -543,6 +543,13 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         milestones: [0.6, 0.8]
         head: encoder
         dropout: 0.0
+      finetune_probe:  # A short fine-tuning for few videos, which starts from the linear probe (Kumar et al. 2022).
+        # as in evaluation.finetune: every key that is not given below
+        epochs: 3
+        schedule: cosine
+        head: probe
+        dropout: 0.3
+        label_smoothing: 0.1
       finetune_dpc:  # Fine-tuning as in DPC (Han et al. 2019); milestones for UCF101 at 128 px.
         # as in evaluation.finetune: every key that is not given below
         weight_decay: 0.001
@@ -564,13 +571,6 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         milestones: [0.8, 0.9]
         dropout: 0.9
         test_crops: 10
-      finetune_probe:  # A short fine-tuning for few videos, which starts from the linear probe (Kumar et al. 2022).
-        # as in evaluation.finetune: every key that is not given below
-        epochs: 3
-        schedule: cosine
-        head: probe
-        dropout: 0.3
-        label_smoothing: 0.1
       relations:  # Do the views agree on which classes are alike? See cocon/evaluation/relations.py.
         neighbours: 5  # nearest classes that are compared per class (Rai et al. 2021: 5) [integer ≥ 1]
         # the views agree on a class if they share this number of its nearest classes (Rai et al. 2021: 4) [integer ≥ 1]
@@ -583,8 +583,8 @@ ablations:  # by name; each gives the target ablation_<name>
     # cocon_nce or coclr]
     pretrainings: [random, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync, cocon_nce, coclr]
     seeds: 3  # number of repetitions, with the seeds seed, seed + 1, ... [integer ≥ 1]
-    # ways to evaluate them [list, each linear, linear_sgd, retrieval, finetune, finetune_dpc, finetune_memdpc,
-    # finetune_coclr, finetune_probe or segmentation]
+    # ways to evaluate them [list, each linear, linear_sgd, retrieval, finetune, finetune_probe, finetune_dpc,
+    # finetune_memdpc, finetune_coclr or segmentation]
     protocols: [linear, retrieval]
     splits: []  # splits of the data set; empty: all that it is evaluated on [list, each text]
     sweep: {}  # values to compare, by dotted key of the recipe; of several keys, all combinations [for any key: list]

@@ -46,6 +46,7 @@ SHOWN_BY = {
     "cocon/report/contact_sheet.py": "shards",
     "cocon/signals/": "run predict",
     "cocon/timelines/marking/": "suggest",
+    "cocon/timelines/marking/saved_marks.py": "run",
     "cocon/timelines/prediction/": "predict",
     "cocon/datasets/given_views.py": "run predict",
     "cocon/datasets/video_table.py": "predict embed",

@@ -109,15 +109,15 @@ PROTOCOLS: dict[str, Protocol] = {
         source=f"{_MEMDPC}; {_COCLR}",
     ),
     "finetune": _finetuning("Fine-tuning", "Finetune", "Rai et al. 2021, arXiv 2104.14764"),
-    "finetune_dpc": _finetuning("Fine-tuning as in DPC", "FinetuneDpc", "Han et al. 2019, arXiv 1909.04656"),
-    "finetune_memdpc": _finetuning("Fine-tuning as in MemDPC", "FinetuneMemdpc", _MEMDPC),
-    "finetune_coclr": _finetuning("Fine-tuning as in CoCLR", "FinetuneCoclr", _COCLR),
     "finetune_probe": _finetuning(
         "Fine-tuning from the linear probe",
         "FinetuneProbe",
         "Kumar et al. 2022, arXiv 2202.10054",
         geometric=True,
     ),
+    "finetune_dpc": _finetuning("Fine-tuning as in DPC", "FinetuneDpc", "Han et al. 2019, arXiv 1909.04656"),
+    "finetune_memdpc": _finetuning("Fine-tuning as in MemDPC", "FinetuneMemdpc", _MEMDPC),
+    "finetune_coclr": _finetuning("Fine-tuning as in CoCLR", "FinetuneCoclr", _COCLR),
     SEGMENTATION: Protocol(
         "Temporal segmentation by a probe",
         "probe accuracy",

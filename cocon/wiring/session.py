@@ -186,7 +186,8 @@ class Session:
         ]
         if options.waiting_targets(self.workflow.dag) and not self.is_partial:
             for goal in self.goals:
-                for dataset in downloads.new_to(self.config, goal.verb, goal.dataset):
+                new_datasets = downloads.new_to(self.config, goal.verb, goal.dataset)
+                for dataset in set(new_datasets).intersection(goal.datasets(self.config)):
                     jobs += [("extract", dataset, view) for view in self.config.views_of(dataset)]
         return jobs
 

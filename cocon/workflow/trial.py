@@ -49,8 +49,10 @@ class Goal:
     protocols: tuple[str, ...] = ()
 
     def datasets(self, config: Config) -> list[str]:
-        """Return the data sets whose shards it reads."""
-        return downloads.read_by(config, self.verb, self.dataset)
+        """Return the data sets whose shards it reads: its own, and the one that it pretrains on, if any."""
+        datasets = downloads.read_by(config, self.verb, self.dataset)
+        are_given = config.datasets[config.trained_on(self.dataset)].encoders
+        return datasets[:1] if are_given or set(self.pretrainings) <= {RANDOM} else datasets
 
 
 def goals_of(config: Config, targets: Iterable[str]) -> list[Goal]:

@@ -202,7 +202,7 @@ def _skeletons(sketch: Sketch, frames: range) -> dict[str, Any]:
 def _ends(points_FP2: np.ndarray) -> tuple[int, int]:
     """Return the two points that are furthest apart, such as the nose and the tip of the tail."""
     distances_FPP = np.linalg.norm(points_FP2[:, :, None] - points_FP2[:, None], axis=3)
-    return divmod(int(np.nansum(distances_FPP, axis=0).argmax()), points_FP2.shape[1])
+    return divmod(int(np.nansum(distances_FPP, axis=0).argmax()), int(points_FP2.shape[1]))
 
 
 def _curves(sketch: Sketch, samples: range, stride: int) -> dict[str, Any]:
