@@ -25,11 +25,11 @@ from cocon.text.messages import level
 from cocon.text.terminal import printable, say
 from cocon.workflow.plain_errors import sentence
 
-#: the rules of each stage. Those that render have the data set's name behind theirs. A rule without a stage
-#: is a target, which runs nothing.
+#: the rules of each stage. Those that render or try have a further name behind theirs. A rule without a
+#: stage is a target, which runs nothing.
 STAGES = {
     "videos": "render get index index_for_pretraining index_events",
-    "trial": "check_backend try_extract try_pretrain_stage1 try_pretrain_stage2 try_finetune trial",
+    "trial": "check_backend try trial",
     "views": "download extract_in_one_pass extract extract_persons extract_signals "
     "score_shards score_backends",
     "encoders": "initialise pretrain_stage1 pretrain_stage2 encoder export",
@@ -252,7 +252,9 @@ class Progress:
 
 def stage_of(rule: str) -> str:
     """Return the stage that a rule belongs to, or "" for a target."""
-    return _STAGE_OF.get("render" if rule.startswith("render") else rule, "")
+    if rule.startswith(("render", "try_")):
+        rule = rule.partition("_")[0]
+    return _STAGE_OF.get(rule, "")
 
 
 def clock(seconds: float) -> str:

@@ -232,5 +232,5 @@ def test_another_encoder_in_the_configuration(checkpoint: Callable[..., Path], t
         encoder="r2plus1d_18",
         width=4,
     )
-    fail("later release of cocon .views.rgb.network.encoder: Input should be .resnet2d3d", encoder="i4d")
+    fail("needs the encoder 'i4d', which is not loaded", encoder="i4d")
     fail("the encoder s3d does not read 'layers'", encoder="s3d", layers=[1, 1, 1, 1])
