@@ -19,6 +19,8 @@ ROOT_FILES = {
     "CITATION.cff": "CITATION.cff",
     "examples/own_training_loop.py": "examples/own_training_loop.py",
     "examples/read_a_shard.py": "examples/read_a_shard.py",
+    "examples/own_parts.py": "examples/own_parts.py",
+    "examples/own_parts.yaml": "examples/own_parts.yaml",
     "examples/embed_a_folder.py": "examples/embed_a_folder.py",
 }
 #: whose options the site shows below docs/commands.md

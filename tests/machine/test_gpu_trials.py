@@ -25,4 +25,6 @@ def test_in_a_process_of_its_own() -> None:
 @pytest.mark.parametrize("part", PARTS)
 def test_on_a_gpu(part: str) -> None:
     verdict = answer_of(PARTS[part].program, [part, "cuda:0"], 600)
-    assert (verdict["fault"], verdict["slower"]) == ("", [])
+    assert verdict["fault"] == ""
+    if torch.version.cuda:  # the simulated GPU runs no fused kernels
+        assert verdict["slower"] == []

@@ -29,6 +29,7 @@ from tests.workflow.conftest import (
 
 #: the jobs that give encoders of two views
 TRAINED = {"index_for_pretraining": 1, "extract": 2, "pretrain_stage1": 2, "pretrain_stage2": 1, "encoder": 2}
+TRIAL = {"try_extract": 3, "try_pretrain_stage1": 1, "try_pretrain_stage2": 1, "try_finetune": 1, "trial": 1}
 #: a recipe without training
 RANDOM = {"evaluation": {"pretrainings": ["random"], "protocols": ["linear"]}}
 PUBLIC = {
@@ -63,6 +64,7 @@ def whole_plan(dataset: str, shards: int, splits: int) -> dict[str, int]:
         "summary": 1,
         "page": 1,
         f"eval_{dataset}": 1,
+        **(TRIAL if dataset in PUBLIC else {}),
     }
 
 
@@ -113,7 +115,7 @@ def test_what_is_odd_about_lists_and_tables_is_said_once(public) -> None:
 def test_encoders_of_another_data_set(public) -> None:
     with_videos(public, with_keys(PUBLIC, {"hmdb51.pretrain_on": "ucf101"}))
     expected = whole_plan("hmdb51", 2, 3) | {"index": 1, "extract": 4 + 6, "extract_persons": 2 + 3}
-    assert public.plan("eval_hmdb51") == expected
+    assert public.plan("eval_hmdb51") == expected | {"try_extract": 6}
 
 
 @pytest.mark.parametrize("dataset", ["ucf101", "hmdb51"])
