@@ -29,7 +29,11 @@ def before_extraction(session: Session, dataset: str, shard: str, view: str = "p
 def before_all_views(session: Session, dataset: str) -> list[str]:
     """Return the checks of a data set's backends, and the trials of all targets that read it."""
     files = list(_pending_checks(session, dataset).values())
-    if _may_add_jobs(session) and trial.long_extractions(session.project, dataset):
+    if (
+        _may_add_jobs(session)
+        and _planned_rules(session)
+        and trial.long_extractions(session.project, dataset)
+    ):
         readers = {goal.dataset for goal in session.goals if dataset in goal.datasets(session.config)}
         files += [trial.summary_file(session.project, reader) for reader in sorted(readers)]
     return files

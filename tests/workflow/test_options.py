@@ -38,7 +38,8 @@ def test_each_command_before_the_download_and_after_it(fresh: Workflow) -> None:
     assert jobs_in(fresh.run(*ONE_FILE)) == {"get": 1, "extract": 1, "get_hmdb51": 1}
 
     assert fresh.plan(*ONE_FILE) == {"extract": 1}
-    assert fresh.plan(*UNTIL) == {"extract": 1, "index_for_pretraining": 1, "pretrain_stage1": 2}
+    trial = {"try_extract": 1, "try_pretrain_stage1": 1, "trial": 1}
+    assert fresh.plan(*UNTIL) == {"extract": 1, "index_for_pretraining": 1, "pretrain_stage1": 2, **trial}
     assert {"pretrain_stage2", "page"} < set(fresh.plan(*FORCERUN))
     next(fresh.folder.glob("data/hmdb51/videos/*/*")).write_bytes(b"changed")
     fresh.run(*TOUCH)

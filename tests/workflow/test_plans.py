@@ -361,6 +361,11 @@ def test_the_paper_s_table_is_one_plan(workflow) -> None:
     official_lists(workflow.folder, "data/{}/lists", takes=20)
     stand_in_videos(workflow.folder, PUBLIC)
     assert workflow.plan("reproduce_paper") == {
+        "try_extract": 6 * 2 + 2,
+        "try_pretrain_stage1": 3,
+        "try_pretrain_stage2": 3,
+        "try_finetune": 6,
+        "trial": 6,
         "index": 6,
         "index_for_pretraining": 3,  # UCF101, and Kinetics-400 at 128 and at 224 px
         "extract": 6 * 2,  # UCF101 and HMDB51 at 128 px once for both pretrainings

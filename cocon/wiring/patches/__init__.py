@@ -10,13 +10,12 @@ Patches go through :func:`internal` and :func:`replace`, so a version of Snakema
 run with one sentence. Only ``rule_names`` is optional, and does nothing in that case.
 """
 
+import re
 import shlex
 import sys
 from importlib import metadata
 from operator import attrgetter
 from typing import Any
-
-from packaging.version import Version
 
 from cocon.errors import ConfigError
 
@@ -29,10 +28,14 @@ _INSTALL = shlex.join([sys.executable, "-m", "pip", "install", f"snakemake=={NEW
 def check_version() -> None:
     """Raise a ``ConfigError`` unless the patches are known to fit the installed Snakemake."""
     installed = metadata.version("snakemake")
-    if not Version(OLDEST_VERSION) <= Version(installed) <= Version(NEWEST_VERSION):
+    if not _numbers(OLDEST_VERSION) <= _numbers(installed) <= _numbers(NEWEST_VERSION):
         raise ConfigError(
             f"CoCon needs Snakemake {OLDEST_VERSION} to {NEWEST_VERSION}, and this is {installed}", _INSTALL
         )
+
+
+def _numbers(version: str) -> list[int]:
+    return [int(number) for number in re.findall(r"\d+", version)]
 
 
 def internal(owner: object, name: str) -> Any:
