@@ -77,7 +77,11 @@ def _goal_of(config: Config, target: str) -> Goal | None:
         return None
     evaluation = config.recipe_of(name).evaluation
     if verb == "eval":
-        evaluated = [each for protocol in evaluation.protocols for each in evaluation.evaluated_by(protocol)]
+        evaluated = [
+            pretraining
+            for protocol in evaluation.protocols
+            for pretraining in evaluation.evaluated_by(protocol)
+        ]
         return Goal(verb, name, tuple(evaluated), tuple(evaluation.protocols))
     if verb in ("pretrain", "export", "model"):
         return Goal(verb, name, (evaluation.chosen,))
