@@ -30,7 +30,7 @@ _BY_PRODUCT = re.compile(
     r"|^(?i:readme|licen[cs]e|notes|log|metadata)\.\w+$|^layout\.(csv|xlsx)$"
 )
 #: Words that say what a file holds, and not to which recording it belongs.
-_CONTENT = (
+CONTENT_WORDS = (
     rf"{SENSORS}|tracks?|tracking|trajectories|poses?|keypoints|dlc|sleap|predictions"
     r"|kin(ematics)?|e[cem]g|data|[23]d"
 )
@@ -157,7 +157,7 @@ def match_files(
         keys = list(enumerate(_spellings(path.relative_to(root), view)))
         if view in path.name:  # wrist/wrist_a.csv belongs to ankle_a.csv
             keys.append((_BESIDE_VIEW, keys[-1][1]))
-        candidates = (_nearest(path, root, by_spelling.get(key, [])) for key in keys)
+        candidates = (nearest_recordings(path, root, by_spelling.get(key, [])) for key in keys)
         owners = next(filter(None, candidates), [])  # The most exact spelling that has any decides.
         if len(owners) > 1:
             raise DatasetError(
@@ -183,7 +183,7 @@ def _spellings(path: PurePath, view: str) -> Iterator[str]:
     name = recording_name(path)
     yield name
     yield look_alike(name)
-    content = f"(?:{_CONTENT}|{re.escape(view)})"
+    content = f"(?:{CONTENT_WORDS}|{re.escape(view)})"
     bare = re.sub(rf"^(?:{content}(?:[\s._-]+|$))+|(?:[\s._-]+{content})+$", "", name, flags=re.I)
     yield look_alike(bare or path.parent.name)  # exp01/acc.csv
 
@@ -198,7 +198,7 @@ def _without_common_word(recordings: Sequence[str]) -> dict[str, str]:
     return {}
 
 
-def _nearest(path: Path, root: Path, recordings: Sequence[str]) -> list[str]:
+def nearest_recordings(path: Path, root: Path, recordings: Sequence[str]) -> list[str]:
     """Return the recordings that share the most folders with a file, and are not in a conflicting one."""
     file_folders = set(map(look_alike, path.relative_to(root).parent.parts))
     closeness = {}
