@@ -138,6 +138,39 @@ recipes:
         standardise: true         # false: as in published figures
       relations: {neighbours: 3, shared: 2}
 
+  # ---- For clips with a second camera, tracks or a sensor, on two cores: cheap encoders, and many steps of contrast.
+  # Command:   cocon run videos/ --table table.csv --view imu=imu/
+  # Expected:  see docs/results.md
+  observed:
+    extraction: {<<: *small_extraction, fps: 15, brighten: false}   # in depth, dark means near or far
+    clip:
+      <<: *small_clip
+      stride: 4                   # a clip of up to 6.4 s is seen whole
+      crop: {rgb: 32, flow: 32, mask: 32, pose: 32}
+    network:
+      encoder: stacked_convnet
+      width: 32
+      features: 128
+      keypoint_encoder: true
+      views: {rgb: &narrow {width: 16}, flow: *narrow, mask: *narrow, pose: *narrow}
+    pretraining:
+      <<: *small_pretraining
+      stage1: {steps: 300, batch_size: 24, learning_rate: 5.0e-3}
+      stage2: {steps: 900, min_epochs: 20, batch_size: 24, learning_rate: 5.0e-3}
+      loss: {temperature: 0.1, contrast_temperature: 0.1, cooperation: 1, earned: 20}
+      augmentation:
+        resized_crop: [rgb, flow, mask]
+        crop_area: [0.6, 1.0]
+        crop_candidates: 1
+        rgb_flip: 0               # a sensor tells left from right
+        grey: 0                   # colours that change from frame to frame would drown the movement
+        brightness: 0
+        contrast: 0
+        saturation: 0
+        hue: 0
+        dropped_measures: 0
+    evaluation: {<<: *small_evaluation, cheapest_views: false}
+
   # ---- For long recordings of a fixed camera, on two cores: small encoders see the whole picture, and keep where things are.
   # For a small subject, `cocon run` adds crops.
   # Command:   cocon run recordings/ --table events.csv

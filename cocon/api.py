@@ -81,8 +81,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
     __metadata_request__fit: ClassVar = dict.fromkeys(
         ("videos", "columns", "views", "training_views", "rate"), UNUSED
     )
-    __metadata_request__predict: ClassVar = {"videos": UNUSED}
-    __metadata_request__predict_proba: ClassVar = {"videos": UNUSED}
+    __metadata_request__predict: ClassVar = dict.fromkeys(("videos", "views", "rate"), UNUSED)
+    __metadata_request__predict_proba: ClassVar = dict.fromkeys(("videos", "views", "rate"), UNUSED)
 
     def __init__(
         self,
@@ -127,8 +127,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             groups: a person or recording per video; the videos of a group are held out together.
             table: the labels or events of the folder ``videos``, as for ``cocon run FOLDER --table FILE``.
             columns: where that table has unusual names, as ``--column`` says: ``{"label": "Verhalten"}``.
-            views: folders of tracks or sensors, as ``--view`` says: ``{"tracks": "dlc/"}``. The folder
-                ``videos`` may also hold such files in the place of videos.
+            views: folders of second videos, tracks or sensors, as ``--view`` says: ``{"tracks": "dlc/"}``.
+                The folder ``videos`` may also hold tracks or a sensor's files in the place of videos.
             rate: rows per second of files without times: a number, or one by view.
             training_views: like ``views``, but only pretraining needs them.
 
@@ -175,22 +175,30 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             used = {backend: python for backend, python in interpreters.items() if backend in backends}
             return self._open(folder, labels, used)
 
-    def predict(self, videos: Videos) -> np.ndarray:
+    def predict(
+        self, videos: Videos, *, views: Folders | None = None, rate: Rates | None = None
+    ) -> np.ndarray:
         """Return the likeliest class of each video, (N,); an unreadable one gets None and a warning.
+
+        The arguments are those of :meth:`annotate`.
 
         Examples:
             >>> cocon.load("run/results/videos/model").predict("new/a.mp4").tolist()
             ['jump']
         """
-        p_NC = self.predict_proba(videos)
+        p_NC = self.predict_proba(videos, views=views, rate=rate)
         labels_N: np.ndarray = self.classes_[p_NC.argmax(1)]
         unreadable_N = np.isnan(p_NC[:, 0])
         if unreadable_N.any():
             return np.where(unreadable_N, np.array(None), labels_N.astype(object))
         return labels_N
 
-    def predict_proba(self, videos: Videos) -> np.ndarray:
+    def predict_proba(
+        self, videos: Videos, *, views: Folders | None = None, rate: Rates | None = None
+    ) -> np.ndarray:
         """Return the probabilities of ``classes_``, (N, C); an unreadable video gets NaN and a warning.
+
+        The arguments are those of :meth:`annotate`.
 
         Raises:
             ConfigError: the training videos had no classes.
@@ -199,7 +207,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             >>> cocon.load("run/results/videos/model").predict_proba(["new/a.mp4", "new/b.mp4"]).shape
             (2, 2)
         """
-        results = self.annotate(videos)
+        results = self.annotate(videos, views=views, rate=rate)
         _warn_if_unreadable({result.video: result.reason for result in results if not result.usable})
         labels = list(self._labels.values())
         rows = [[result.scores.get(labels[column], np.nan) for column in self._columns] for result in results]
@@ -237,7 +245,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             table: the events of the folder ``videos``, to score timelines.
             columns: unusual names in that table, as for :meth:`fit`; None: as in training.
             unmarked: what the table's unmarked time is, as ``--unmarked`` says; None: as in training.
-            views: the folders of tracks or sensors, as for :meth:`timeline`.
+            views: the folders of observed views, as for :meth:`timeline`.
             rate: their rows per second; None: as in training.
 
         Returns:
@@ -284,7 +292,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             video: the path of a video of any length.
             threshold: score below which the label is None, "none of the classes"; None: the model's.
             min_duration: the shortest segment, s; None: the model's.
-            views: the folders or files of its tracks or sensors, by the names that they had in training.
+            views: the folders or files of its observed views, by the names that they had in training.
             rate: rows per second of files without times; None: as in training.
 
         Raises:
@@ -323,7 +331,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             threshold: the score below which a segment has no class; None: the model's.
             min_duration: the shortest segment, s; None: the model's.
             fast: use the model's second classifier, of cheaper views.
-            views: the folders of tracks or sensors, as for :meth:`timeline`.
+            views: the folders of observed views, as for :meth:`timeline`.
             rate: their rows per second; None: as in training.
 
         Examples:

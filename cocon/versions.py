@@ -5,6 +5,7 @@ not continued. Finished results note their version and stay: nothing is computed
 """
 
 from cocon.registry.backends import BACKENDS
+from cocon.registry.views import view_named
 
 __version__ = "0.11.0"
 
@@ -56,5 +57,6 @@ def extraction_version(view: str, backend: str) -> int:
 
     An empty ``backend`` stands for the view's only backend.
     """
+    view = view_named(view).like
     backend = backend or next(iter(BACKENDS[view]))
     return _RAISED.get(f"{view}/{backend}", 1)

@@ -133,7 +133,7 @@ class Extractor(ABC):
         zoom: multiplies the sizes in px of its settings; set before :meth:`start` as well.
     """
 
-    view: ClassVar[str]
+    view: str
     backend: ClassVar[str]
     section: ClassVar[type[BaseModel]]
     network: ClassVar[type[SharedNetwork] | None] = None

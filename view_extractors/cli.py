@@ -23,6 +23,7 @@ from cocon.machine.host import available_cores
 from cocon.registry.backends import BACKENDS, Backend
 from cocon.registry.plugins import load_plugins
 from cocon.registry.published_models import PUBLISHED
+from cocon.registry.views import PHOTOGRAPH, SECOND_VIDEO
 from cocon.shards import shard_of
 from cocon.text.messages import Parser, of_command
 from cocon.text.terminal import aligned, say
@@ -122,6 +123,15 @@ def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
     )
     views = parser.add_argument_group("views").add_argument
     views("--output", type=Path, required=True, help="the HDF5 file to write")
+    if view == PHOTOGRAPH:
+        views(
+            "--second-video",
+            dest="view",
+            type=lambda name: name + SECOND_VIDEO,
+            default=argparse.SUPPRESS,
+            metavar="NAME",
+            help="store the frames of another camera, as the view NAME.video",
+        )
     views(
         "--remember",
         action="store_true",

@@ -14,6 +14,7 @@ from cocon.errors import CoConError
 from cocon.installation import PKG_RESOURCES, how_to_install
 from cocon.registry.backends import BACKENDS, Backend
 from cocon.registry.published_models import PINNED, PUBLISHED, view_name
+from cocon.registry.views import view_named
 from view_extractors.base import Extractor, Resources
 from view_extractors.networks.devices import uses_gpu
 from view_extractors.plugin import plugin_extractor
@@ -87,7 +88,12 @@ def extractor_of(view: str, settings: str) -> Extractor:
     """Return the extractor of a view with the settings given on the command line.
 
     A pretrained model's view is ``published``, or the view's own name, so that one pass can write several.
+    A second video, such as ``side.video``, is decoded like rgb.
     """
+    if (like := view_named(view).like) != view:
+        extractor = extractor_of(like, settings)
+        extractor.view = view
+        return extractor
     if view not in BACKENDS:
         published = parse_settings(settings, PublishedSettings)
         if view in PINNED and "model" not in published.model_fields_set:

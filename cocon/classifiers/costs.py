@@ -49,7 +49,7 @@ def cost_of(views: Iterable[str], follows_persons: bool = False, *, follows_mask
     """
     seconds = _SECONDS | (_WITHOUT_PERSONS if follows_mask else {})
     passes = _required_passes(views, follows_persons, follows_mask)
-    return round(sum(seconds.get(name, _UNKNOWN) for name in passes), 6)
+    return round(sum(seconds.get(view_named(name).like, _UNKNOWN) for name in passes), 6)
 
 
 def view_sets(

@@ -238,16 +238,16 @@ _workers.__name__ = "number, or auto"
 
 
 class EncodedViews(tuple[str, ...]):
-    """The choices of ``--views``: these, and the encoded views of any tracker or sensor (tracks.static)."""
+    """The choices of ``--views``: these, and any observed view with an encoder, as side.video."""
 
     def __contains__(self, name: object) -> bool:
         return view_named(str(name)).channels > 0
 
 
 def add_views(parser: argparse.ArgumentParser, *, training: bool = False) -> None:
-    """Declare the options for tracks and sensors, which :func:`views_of` reads."""
-    add = partial(parser.add_argument_group("keypoint tracks and sensors").add_argument, action="append")
-    about = "a file of DeepLabCut, SLEAP or a sensor for each recording, as tracks=dlc/; may be repeated"
+    """Declare the options for observed views, which :func:`views_of` reads."""
+    add = partial(parser.add_argument_group("observed views").add_argument, action="append")
+    about = "a second video, tracks or a sensor's file for each video, as side=camera2/; may be repeated"
     add("--view", metavar="NAME=FOLDER", help=about)
     if training:
         about = "the same, but it only helps to pretrain the other views: no prediction needs it"

@@ -8,9 +8,10 @@ import argparse
 from pathlib import Path
 
 from cocon.classifiers.clips.self_training import unlabelled_ids
-from cocon.commands.arguments import add_shards
+from cocon.commands.arguments import EncodedViews, add_shards
 from cocon.commands.ensemble import parse_inputs
 from cocon.config.load import parse_settings
+from cocon.data.signal_clips import open_view
 from cocon.datasets.labelled_split import labelled_split
 from cocon.datasets.manifest import read_manifest
 from cocon.evaluation.audit import Audit, write_audit
@@ -20,7 +21,6 @@ from cocon.evaluation.settings import EnsembleSettings
 from cocon.features.clips.table import read_views
 from cocon.files import output_file
 from cocon.registry.views import PHOTOGRAPH, VIEWS
-from cocon.shards import ShardSet
 from cocon.text.terminal import say
 
 
@@ -29,7 +29,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("--manifest", type=Path, required=True, help="table of the videos")
     add_shards(parser)
-    add("--view", choices=list(VIEWS), default=PHOTOGRAPH, help="whose frames are compared; default: rgb")
+    add(
+        "--view",
+        choices=EncodedViews(VIEWS),
+        default=PHOTOGRAPH,
+        help="whose frames are compared; default: rgb",
+    )
     add("--splits", nargs="+", default=["1"], metavar="SPLIT", help="names of the splits; default: 1")
     add("--features", nargs="+", default=[], metavar="VIEW=FILE", help="features of the ensemble's views")
     add("--settings", default="{}", help="JSON or a file: ensemble, ensemble_views, linear")
@@ -41,7 +46,7 @@ def run(args: argparse.Namespace) -> None:
     settings = parse_settings(args.settings, EnsembleSettings)
     files = parse_inputs(args.features, "--features")
     videos = read_manifest(args.manifest)
-    shards = ShardSet.of_folder(args.shards / args.view, args.shard_count)
+    shards = open_view(args.shards, args.view, args.shard_count)
     shards.check_videos(videos)
     splits = [labelled_split(videos, name, need_test=False) for name in args.splits]
     audit = Audit(find_duplicates(shards, [split for split in splits if split.test]))

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 from cocon.commands.arguments import add_inference, add_shards
 from cocon.config.load import parse_settings
 from cocon.config.schema import Clip
+from cocon.data.signal_clips import open_view
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import ConfigError
 from cocon.evaluation.settings import FeaturesSettings
@@ -24,7 +25,7 @@ from cocon.features.clips.selection import labelled_ids, stored_views, videos_to
 from cocon.features.clips.table import Features, write_features
 from cocon.files import fingerprint, output_file, sha256_of
 from cocon.registry.pretrainings import RANDOM
-from cocon.registry.views import SKELETON, VIEWS, shards_of, view_named
+from cocon.registry.views import SKELETON, VIEWS, view_named
 from cocon.shards import ShardSet
 from cocon.versions import STAGES
 
@@ -55,12 +56,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> None:
     """Encode the videos and write the features."""
     settings = parse_settings(args.settings, FeaturesSettings)
-    if view_named(args.view).is_picture and not args.checkpoint:
+    if view_named(args.view).is_encoded and not args.checkpoint:
         raise ConfigError(f"the view {args.view} needs its encoder", "give it with --checkpoint")
     encoder = cache(partial(_encoder, args))
     if args.checkpoint and not args.reuse:  # a wrong file shows first; reused features need no torch
         encoder()
-    shards = ShardSet.of_folder(args.shards / shards_of(args.view), args.shard_count)
+    shards = open_view(args.shards, args.view, args.shard_count)
     ids = sorted(shards.videos)
     if args.manifest:
         videos = read_manifest(args.manifest)
@@ -80,7 +81,7 @@ def run(args: argparse.Namespace) -> None:
 def _keys(args: argparse.Namespace, settings: FeaturesSettings, ids: Sequence[str]) -> dict[str, str]:
     """Return for each video a fingerprint of its frames, the encoder and the settings."""
     views = stored_views([args.view], settings.clip or Clip())
-    tables = [ShardSet.of_folder(args.shards / view, args.shard_count).videos for view in views]
+    tables = [open_view(args.shards, view, args.shard_count).videos for view in views]
     encoder = sha256_of(args.checkpoint) if args.checkpoint else args.pretraining
     job = fingerprint([STAGES["features"], args.view, encoder, args.amp, settings.model_dump(mode="json")])
     return {video: fingerprint([job, video, *(table[video].crc32 for table in tables)]) for video in ids}

@@ -7,7 +7,7 @@ command resumes an interrupted run.
 import argparse
 from pathlib import Path
 
-from cocon.commands.arguments import add_device, add_shards
+from cocon.commands.arguments import EncodedViews, add_device, add_shards
 from cocon.config.load import parse_settings
 from cocon.files import output_file, output_folder
 from cocon.registry.protocols import FRAMES, PROTOCOLS, described, protocols_on
@@ -19,7 +19,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("--manifest", type=Path, required=True, help="table of videos")
     add_shards(parser)
-    add("--view", required=True, choices=tuple(VIEWS))
+    add("--view", required=True, choices=EncodedViews(VIEWS))
     add("--checkpoint", type=Path, required=True, help="the encoder, <view>.safetensors")
     add("--split", required=True, help="name of the split, for instance 1")
     add(

@@ -10,6 +10,7 @@ from cocon.datasets.registry import listing_of
 from cocon.datasets.splits import limited_to
 from cocon.errors import DatasetError
 from cocon.files import output_file
+from cocon.registry.forms import CLIPS
 from cocon.workflow.lists import as_text, members_of, states_of, table_of, tracked
 
 log = logging.getLogger(__name__)
@@ -22,6 +23,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--output", type=output_file, required=True, help="the manifest, a CSV file")
     add("--shard", type=int, metavar="K", help="list part K of the videos (from 0); default: all")
     add("--shards", type=int, default=1, metavar="N", help="of N parts, assigned by id (default 1)")
+    add("--second-video", metavar="NAME", help="list the files of this view under `observed` instead")
     add("--sample", type=int, metavar="N", help="list only N videos whose files exist, evenly spaced")
     add("--split", help="list the roles of this split only, or of common, all, any")
     add(
@@ -44,12 +46,20 @@ def run(args: argparse.Namespace) -> None:
         DatasetError: the lists are wrong, or not those that ``--expect`` identifies.
     """
     settings = parse_settings(args.settings, AnyDataset).root
-    listing = listing_of(settings)
+    # Tracks and sensors beside the videos change no row, and their many files take time to check.
+    needed = {name: view for name, view in settings.observed.items() if not view.files or view.is_video}
+    listing = listing_of(
+        settings.model_copy(update={"observed": needed}) if settings.form == CLIPS else settings
+    )
     what = "the data set"
     videos = listing.videos
     if args.shard is not None:
         videos = [video for video in listing.stored if video.shard(args.shards) == args.shard]
         what = f"shard {args.shard} of {args.shards}"
+    if args.second_video:
+        if args.second_video not in listing.second_videos:
+            raise DatasetError(f"the settings have no videos under observed.{args.second_video}")
+        videos = listing.second_videos_of(args.second_video, videos)
     files = states_of(videos) if tracked(settings) and args.expect else None
     identity = table_of(videos, files, labels=True) if args.shard is None else members_of(videos, files)
     if args.expect not in (None, as_text(identity)):

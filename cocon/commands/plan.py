@@ -49,12 +49,12 @@ def run(args: argparse.Namespace) -> None:
         raise ConfigError("--cpus must be at least 1, --gpus at least 0, and --gpu-tflops positive")
     config = configuration(args)
     section = config.datasets[args.dataset]
-    if getattr(section, "in_place_of_videos", ""):
+    if section.in_place_of_videos:
         raise ConfigError(
             f"only the work on videos is estimated, and {args.dataset} has none",
             f"`cocon run eval_{args.dataset} -n` lists its jobs",
         )
-    if observed := getattr(section, "observed", ()):
+    if observed := section.observed:
         log.warning("only the work on videos is estimated, not that on %s", ", ".join(observed))
     choose_backends(config, has_gpu=args.gpus > 0 and config.device != "cpu")
     config = config.model_copy(update={"views": config.views_of(args.dataset)})

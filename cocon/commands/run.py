@@ -40,6 +40,7 @@ from cocon.files.read_once import read_once
 from cocon.installation import require_training
 from cocon.machine.preloader import preload_jobs
 from cocon.machine.storage import keep_cache_in_reach
+from cocon.registry.forms import CLIPS
 from cocon.text.messages import level
 from cocon.text.terminal import say
 from cocon.workflow.recipe_choice import PUBLISHED_MODELS
@@ -63,6 +64,7 @@ options of Snakemake (`snakemake --help` lists all):
 examples:
   cocon run videos/                                 everything, for your own videos
   cocon run videos/ --table labels.csv              with the labels of some of them
+  cocon run videos/ --view side=camera2/            with a second camera, tracks or a sensor
   cocon run recordings/                             long recordings without labels: their motifs
   cocon run recordings/ --table actions.xlsx        with labels and times from a table
   cocon run tracks/ --table events.csv --rate 30    keypoint tracks or a sensor, without videos
@@ -118,6 +120,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--recipe",
         metavar="NAME",
         help="for a new folder of videos: small, for up to some hundred clips on a laptop (the default); "
+        "observed, for clips with --view (their default); "
         "recordings, for long ones (their default), or recordings_cropped; large, for a "
         "thousand or more on a GPU; r18_128, the paper's",
     )
@@ -247,7 +250,10 @@ def _say_how_to_predict(config: Config, name: str, model: str) -> None:
         view for view, source in config.observed_of(name).items() if source.files and not source.training_only
     ]
     views = "".join(f" --view {view}=NEW_{view.upper()}" for view in needed)
-    say(f"  draw timelines:       cocon predict NEW_FOLDER{views} --model {model} --timeline")
+    if config.datasets[name].form == CLIPS:
+        say(f"  label new clips:      cocon predict NEW_FOLDER{views} --model {model}")
+    else:
+        say(f"  draw timelines:       cocon predict NEW_FOLDER{views} --model {model} --timeline")
 
 
 def _warn_of_empty_views(config: Config, dataset: str) -> None:

@@ -9,7 +9,7 @@ from pkgutil import resolve_name
 from typing import Any, ClassVar
 
 from cocon.config.schema import Config, FolderDataset
-from cocon.config.schema.datasets import ONLY_FOR_RECORDINGS, Dataset
+from cocon.config.schema.datasets import Dataset
 from cocon.datasets.findings import named, without_file
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.listing import Listing
@@ -39,7 +39,7 @@ class Choices:
         subjects: what the videos show; None: as the settings have it, or a few frames tell.
         unmarked: what the unmarked time of recordings is; None: as the settings say.
         columns: the keys of ``columns`` that change.
-        views: tracks and sensors that are added or changed.
+        views: observed views that are added or changed.
         motifs: the number of motifs; None: as the settings say.
         motif_names: the table that names motifs; None: as the settings say.
         new_defaults: whether a project that was begun without labels takes the time step that they need.
@@ -84,15 +84,22 @@ class Guide:
 
     def keys_of_options(self, section: Dataset, choices: Choices) -> dict[str, Any]:
         """Return the keys that the options of this form change. Those of other forms raise ConfigError."""
-        if choices.views:
-            raise ConfigError(ONLY_FOR_RECORDINGS)
         if choices.unmarked:
             raise ConfigError(f"--unmarked is for a table with times, and {self.name} is a data set of clips")
         if choices.motifs:
             refuse_motifs(self.name)
         if choices.motif_names:
             raise ConfigError(f"--motif-names is for recordings, and {self.name} is a data set of clips")
-        return {}
+        return self.keys_of_views(section, choices.views)
+
+    @staticmethod
+    def keys_of_views(section: Dataset, views: GivenViews) -> dict[str, Any]:
+        """Return the key ``observed`` if ``--view`` and its companions change it."""
+        if not views:
+            return {}
+        observed = views.on_top_of(section.observed)
+        is_changed = observed != section.model_dump(mode="json", exclude_none=True)["observed"]
+        return {"observed": observed} if is_changed else {}
 
     def renew_settings(self, settings: Path, section: FolderDataset) -> None:
         """Write into the file of the settings what ``--new-defaults`` chooses anew; for clips, nothing."""
@@ -111,7 +118,12 @@ class Guide:
 
     def describe_table(self, section: FolderDataset, listing: Listing) -> None:
         """Say which videos the table lacks, and which of its labels are not used."""
-        if line := unlisted(section, listing.videos):
+        seconds = [
+            second
+            for name in listing.second_videos
+            for second in listing.second_videos_of(name, listing.videos)
+        ]
+        if line := unlisted(section, [*listing.videos, *seconds]):
             say(line)
         idle = [video.id for video in listing.videos if video.label and not any(video.splits.values())]
         if idle and uses_unlabelled(section):

@@ -4,11 +4,12 @@ import argparse
 import logging
 
 from cocon.config.load import parse_settings
-from cocon.config.schema import FolderDataset
+from cocon.config.schema import AnyDataset
 from cocon.datasets.registry import listing_of
 from cocon.errors import ConfigError
 from cocon.files import fingerprint, output_file
 from cocon.registry.protocols import STEP
+from cocon.registry.views import SIGNAL
 from cocon.shards.signals import write_signals
 from cocon.signals.measures import Measures
 from cocon.text.words import counted
@@ -30,11 +31,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Learn the measures from some training recordings, and write the samples of all."""
-    settings = parse_settings(args.settings, FolderDataset)
-    if args.view not in settings.observed or not args.time_step > 0:
+    settings = parse_settings(args.settings, AnyDataset).root
+    name = args.view.removesuffix(SIGNAL)
+    if name not in settings.observed or settings.observed[name].is_video or not args.time_step > 0:
         raise ConfigError("--view has to be an observed view of the settings, and --time-step above 0")
     listed = listing_of(settings)
-    observed = listed.observed[args.view]
+    observed = listed.observed[name]
     training = listed.pretrained_on(settings.pretrained_on(settings.first_split))
     sample = {}
     for recording in sorted(training & observed.files.keys(), key=fingerprint):
@@ -44,7 +46,11 @@ def run(args: argparse.Namespace) -> None:
     measures = Measures.fit(list(sample.values()), args.time_step, observed.options)
     paths = {recording: file.path for recording, file in observed.files.items()}
     write_signals(
-        args.output, args.view, measures, paths, lambda name: sample.get(name) or observed.read(name)
+        args.output,
+        settings.stored_view(name),
+        measures,
+        paths,
+        lambda recording: sample.get(recording) or observed.read(recording),
     )
     log.info(
         "%s: %s, %d measures", args.output, counted(len(paths), "recording"), sum(map(len, measures.means))

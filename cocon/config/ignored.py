@@ -11,7 +11,12 @@ from cocon.registry.protocols import FRAMES, PROTOCOLS
 
 #: Our own recipes set these keys for the usual backends, so they are not reported when another is used.
 _SHIPPED = ("halve_short", "follow", "motion")
-_FOLDER_RECIPES = ("recipes.small.", "recipes.recordings.", "recipes.recordings_cropped.")
+_FOLDER_RECIPES = (
+    "recipes.small.",
+    "recipes.observed.",
+    "recipes.recordings.",
+    "recipes.recordings_cropped.",
+)
 
 
 def notices(config: Config) -> Iterator[str]:
@@ -77,6 +82,8 @@ def _unused_recipe_keys(config: Config, name: str) -> Iterator[str]:
     for key in ("time_shift", "dropped_measures"):
         if key in changed_augmentation and not any(map(config.observed_of, datasets)):
             yield f"{prefix}.pretraining.augmentation.{key} is not read: it is for tracks and sensors"
+        elif key in changed_augmentation and key == "time_shift" and not has_recordings:
+            yield f"{prefix}.pretraining.augmentation.{key} is not read: none of its data sets is untrimmed"
     if evaluation.ensemble_views != "weighted":
         switches = [key for key in ("cheapest_views", "self_training") if getattr(evaluation, key)]
         if not has_recordings:

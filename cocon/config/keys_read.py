@@ -71,6 +71,7 @@ def defaults_of(recipe: Recipe | None = None) -> dict[str, Any]:
 
 def clip_settings(clip: Clip, views: Sequence[str], without: Collection[str] = ()) -> Document:
     """Return the section ``clip`` with only these views' crops, and without ``pooling`` and ``without``."""
+    views = [view_named(view).like for view in views]
     crops = {view: clip.crop_of(view) for view in VIEWS if view in views}
     return {"clip": values_of(clip, {"crop", "pooling", *without}) | {"crop": crops}}
 
@@ -102,6 +103,7 @@ def loss_settings(loss: Loss, preset: str, views: Sequence[str]) -> Document:
 
 def augmentation_settings(augmentation: Augmentation, views: Sequence[str]) -> Document:
     """Return the settings of the augmentation that act on these views."""
+    views = [view_named(view).like for view in views]
     idle = {f"{view}_flip" for view in VIEWS if view not in views}
     resized = [view for view in augmentation.resized_crop if view in views]
     if not any(view_named(view).content == "photograph" for view in views):

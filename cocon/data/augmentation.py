@@ -57,8 +57,8 @@ def normalise(x_BTCHW: Tensor, view: str, clip: Clip) -> Tensor:
         view: name of the view, which determines the mean and the standard deviation.
         clip: number of blocks N and frames per block K.
     """
-    mean = VIEWS[view].mean
-    std = VIEWS[view].std
+    mean = view_named(view).mean
+    std = view_named(view).std
     if any(mean):
         x_BTCHW.sub_(constant(mean, x_BTCHW.device, x_BTCHW.dtype).view(-1, 1, 1))
     if set(std) != {1.0}:
@@ -70,7 +70,7 @@ def normalise(x_BTCHW: Tensor, view: str, clip: Clip) -> Tensor:
 
 def mirror(x_BTCHW: Tensor, view: str) -> Tensor:
     """Mirror clips in [0, 1] horizontally: flow's u changes sign, left and right joints are swapped."""
-    view_info = VIEWS[view]
+    view_info = view_named(view)
     x_BTCHW = _reversed(x_BTCHW, view)
     for channel in view_info.negated:
         x_BTCHW[:, :, channel] = 2 * view_info.zero / 255 - x_BTCHW[:, :, channel]
@@ -88,7 +88,7 @@ def mirror_some(x_u8_BTCHW: Tensor, flipped_B: Tensor, view: str) -> Tensor:
         flipped_B: which clips, on the same device.
         view: name of the view.
     """
-    view_info = VIEWS[view]
+    view_info = view_named(view)
     if x_u8_BTCHW.device.type == "cpu":
         x_BTCHW = unit_range(x_u8_BTCHW)
         for clip in flipped_B.nonzero().flatten().tolist():
@@ -105,7 +105,7 @@ def mirror_some(x_u8_BTCHW: Tensor, flipped_B: Tensor, view: str) -> Tensor:
 
 def _reversed(x_BTCHW: Tensor, view: str) -> Tensor:
     """Return a copy of clips with the columns in reverse order and left and right joints swapped."""
-    channel_order = VIEWS[view].mirrored
+    channel_order = view_named(view).mirrored
     if not channel_order:
         return x_BTCHW.flip(-1)
     # With the channels last in memory, as clips come, a row is one run of width * C values.
@@ -177,9 +177,9 @@ class Augmenter:
         if view_info.is_observed:
             kept = torch.rand(count * view_info.channels, generator=generator) >= settings.dropped_measures
             return {"kept": kept / (1 - settings.dropped_measures)}
-        if flip_probability := settings.flips[view]:
+        if flip_probability := settings.flips[view_info.like]:
             draws["flipped"] = torch.rand(clips, generator=generator) < flip_probability
-        if VIEWS[view].content == "photograph":
+        if view_named(view).content == "photograph":
 
             def random_shifts(strength: float) -> Tensor:
                 return (2 * torch.rand(count, generator=generator) - 1) * strength
@@ -218,7 +218,7 @@ def by_operations(x_u8_BTCHW: Tensor, view: str, draws: Mapping[str, Tensor], cl
         x_BTCHW = mirror_some(x_u8_BTCHW, draws["flipped"] > 0, view)
     else:
         x_BTCHW = unit_range(x_u8_BTCHW)
-    if VIEWS[view].content == "photograph":
+    if view_named(view).content == "photograph":
         x_BTCHW = _recoloured(x_BTCHW.contiguous().flatten(0, 1), draws).view_as(x_BTCHW)
     return normalise(x_BTCHW, view, clip)
 

@@ -20,7 +20,7 @@ from torch import Tensor
 
 from cocon.config.schema import Clip
 from cocon.machine.host_to_device import constant
-from cocon.registry.views import VIEWS
+from cocon.registry.views import view_named
 
 #: Luma weights, repeated from augmentation.py, which imports this module and checks that the results agree.
 LUMA = (0.299, 0.587, 0.114)
@@ -178,7 +178,7 @@ def augment(x_u8_BTCHW: Tensor, view: str, draws: Mapping[str, Tensor], clip: Cl
     Returns:
         ``float32`` (B, N, C, K, H, W), its channels last in memory.
     """
-    view_info = VIEWS[view]
+    view_info = view_named(view)
     device = x_u8_BTCHW.device
     clips, frames, channels, height, width = x_u8_BTCHW.shape
     size = height * width

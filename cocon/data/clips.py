@@ -15,14 +15,16 @@ from cocon.data.cropping import centre_crop as centre_crop
 from cocon.data.cropping import check_crop as check_crop
 from cocon.data.cropping import crop_size as crop_size
 from cocon.data.cropping import resized_crop_at as resized_crop_at
-from cocon.data.observed import ObservedClips
+from cocon.data.observed import ObservedClips, substitute
 from cocon.data.reader import ClipReader as ClipReader
 from cocon.data.reader import FrameCache as FrameCache
+from cocon.data.signal_clips import SignalClips
 from cocon.data.windows import clip_frames as clip_frames
 from cocon.data.windows import eval_windows as eval_windows
+from cocon.data.windows import frames_at, places_of
 from cocon.data.windows import stride_of as stride_of
 from cocon.errors import ShardError
-from cocon.registry.views import VIEWS
+from cocon.registry.views import by_origin, view_named
 from cocon.shards import ShardSet
 from cocon.shards.ranges import range_of
 
@@ -51,7 +53,7 @@ def rescale_vectors(frames_THWC: np.ndarray, view: str, crop: Crop, size: int) -
         size: the side after resizing, px.
     """
     factors = np.array([size / crop.width, size / crop.height], np.float32)
-    zero = VIEWS[view].zero
+    zero = view_named(view).zero
     values = (frames_THWC.astype(np.float32) - zero) * factors + zero
     return values.round().clip(0, 255).astype(np.uint8)
 
@@ -61,7 +63,7 @@ def best_crop(frames_THWC: np.ndarray, view: str, crops: list[Crop]) -> Crop:
 
     Content is |flow| or intensity, averaged over the clip.
     """
-    if zero := VIEWS[view].zero:
+    if zero := view_named(view).zero:
         frames_THWC = np.where(frames_THWC < zero, zero - frames_THWC, frames_THWC - zero)
     total_HW = frames_THWC.sum(axis=0, dtype=np.uint32).sum(axis=-1)
     content_1HW = total_HW[None] / np.float64(frames_THWC[:, 0, 0].size)
@@ -82,14 +84,14 @@ class Clips(NamedTuple):
 
 
 class ClipDataset(Dataset[Clips]):
-    """Random clips of videos; every view shows the same frames of the video.
+    """Random clips of videos; every view shows the same moments of the video.
 
     An item's key is (epoch, number of the clip), where the clips of the first video come first. All
     randomness follows from the seed and that key, so neither the number of worker processes nor an
     interruption changes it.
 
     Args:
-        shards: the shards by view; each must hold all of ``video_ids``.
+        shards: the shards by view; each must hold all of ``video_ids``, unless the view is observed.
         video_ids: the videos.
         clip: frames and crop sizes.
         augmentation: how crops are drawn; None takes the middle of the video, in time and in space.
@@ -97,7 +99,7 @@ class ClipDataset(Dataset[Clips]):
         seed: seed of sampling.
         cache_bytes: memory for decoded frames, see :class:`FrameCache`.
         per_video: clips of a video and epoch.
-        observed: tracks and sensors of the same videos; with them, ``shards`` may be empty.
+        observed: tracks and sensors of the same recordings; with them, ``shards`` may be empty.
 
     Raises:
         ShardError: when two views have different numbers of frames of a video.
@@ -123,9 +125,23 @@ class ClipDataset(Dataset[Clips]):
         self.per_video = per_video
         self.shards = shards
         self.observed = observed
-        self._reader = ClipReader(shards, clip, cache_bytes)
+        groups = by_origin(shards)
+        pictures = {origin: views for origin, views in groups.items() if view_named(views[0]).is_picture}
+        self._readers = {
+            origin: ClipReader({view: shards[view] for view in views}, clip, cache_bytes // len(pictures))
+            for origin, views in pictures.items()
+        }
+        #: by origin, the shards of its first view; all its views have the same frames
+        self._first_shards = {origin: shards[views[0]] for origin, views in groups.items()}
+        #: by observed view that some of the videos lack, the videos that can take their place
+        self._substitutes: dict[str, list[str]] = {}
+        for view, view_shards in shards.items():
+            if view_named(view).origin and not all(map(view_shards.has, self.video_ids)):
+                complete = list(filter(view_shards.has, self.video_ids))
+                # A few held-out videos may all lack it.
+                self._substitutes[view] = complete or list(filter(view_shards.has, view_shards.videos))
         for video_id in self.video_ids:
-            lengths = {view: self._reader.frames_of(view, video_id) for view in self.shards}
+            lengths = {view: shards[view].videos[video_id].frames for view in groups.get("", ())}
             if len(set(lengths.values())) > 1:
                 raise ShardError(
                     f"the views of video '{video_id}' differ in their number of frames: {lengths}",
@@ -141,12 +157,14 @@ class ClipDataset(Dataset[Clips]):
         video_number, part = divmod(number, self.per_video)
         video_id = self.video_ids[video_number]
         times_F = self._times(video_id) if self.observed else np.zeros(0)
-        length = len(times_F) or self._reader.frames_of(next(iter(self.shards)), video_id)
+        length = len(times_F) or self._length(video_id)
         is_random = self.augmentation is not None
         generator = np.random.default_rng([self.seed, epoch, number]) if is_random else None
         middle_of_part = (2 * part + 1, 2 * self.per_video)
         indices = clip_frames(length, self.clip, generator, middle_of_part)
-        views = self._pictures(video_id, indices, generator) if self.shards else {}
+        views: dict[str, Tensor] = {}
+        for origin in self._first_shards:
+            views |= self._views_of(origin, video_id, places_of(indices, length), generator)
         for source in self.observed:
             middles_N = times_F[indices[self.clip.frames_per_block // 2 :: self.clip.frames_per_block]]
             blocks = source.blocks(video_id, middles_N, generator)
@@ -154,8 +172,27 @@ class ClipDataset(Dataset[Clips]):
         return Clips(video_id, views)
 
     def present(self, video_ids: Sequence[str]) -> dict[str, list[bool]]:
-        """Return, for each view of tracks or sensors, which of these videos have it."""
-        return {view: [*map(source.has, video_ids)] for source in self.observed for view in source.views}
+        """Return, for each view that a video may lack, which of these videos have it."""
+        present = {view: [*map(source.has, video_ids)] for source in self.observed for view in source.views}
+        return present | {view: [*map(self.shards[view].has, video_ids)] for view in self._substitutes}
+
+    def _length(self, video_id: str) -> int:
+        """Return the number of frames of a video in the first view that has it."""
+        candidates = list(self._first_shards.values())
+        shards = next((shards for shards in candidates if shards.has(video_id)), candidates[0])
+        return shards.videos[video_id].frames
+
+    def _views_of(
+        self, origin: str, video_id: str, places_T: np.ndarray, generator: np.random.Generator | None
+    ) -> dict[str, Tensor]:
+        """Read a clip in the views that come from one of the video's files."""
+        shards = self._first_shards[origin]
+        if origin and not shards.has(video_id):
+            video_id = substitute(video_id, self._substitutes[shards.view])
+        if isinstance(shards, SignalClips):
+            return {shards.view: torch.from_numpy(shards.blocks(video_id, places_T, self.clip, generator))}
+        indices = frames_at(places_T, shards.videos[video_id].frames)
+        return self._pictures(self._readers[origin], video_id, indices, generator)
 
     def _times(self, video_id: str) -> np.ndarray:
         """Return the times in seconds of a video's stored frames or, without shards, of its time steps."""
@@ -165,17 +202,17 @@ class ClipDataset(Dataset[Clips]):
         return np.arange(start, end, self.observed[0].step)
 
     def _pictures(
-        self, video_id: str, indices: np.ndarray, generator: np.random.Generator | None
+        self, reader: ClipReader, video_id: str, indices: np.ndarray, generator: np.random.Generator | None
     ) -> dict[str, Tensor]:
-        """Read and crop these frames in every view of the shards, ``uint8`` (T, C, crop, crop)."""
+        """Read and crop these frames in every view of a reader, ``uint8`` (T, C, crop, crop)."""
         is_random = generator is not None
         shared = generator.random(4) if generator is not None else np.zeros(4)
         views = {}
-        for view, (frames_FHWC, rows) in self._reader.read(video_id, indices, slack=is_random).items():
+        for view, (frames_FHWC, rows) in reader.read(video_id, indices, slack=is_random).items():
             size = crop_size(self.clip, view)
             crop = self._crop(frames_FHWC, rows, view, generator, shared)
             part_THWC = scaled(crop.of(frames_FHWC)[rows], size)
-            if VIEWS[view].content == "vectors" and (crop.height, crop.width) != (size, size):
+            if view_named(view).content == "vectors" and (crop.height, crop.width) != (size, size):
                 part_THWC = rescale_vectors(part_THWC, view, crop, size)
             # The channels stay last in memory, as stored; collation keeps that.
             views[view] = torch.from_numpy(np.ascontiguousarray(part_THWC)).permute(0, 3, 1, 2)
@@ -201,7 +238,7 @@ class ClipDataset(Dataset[Clips]):
         settings = self.augmentation
 
         def crop_from(numbers: np.ndarray) -> Crop:
-            if view not in settings.resized_crop:
+            if view_named(view).like not in settings.resized_crop:
                 return crop_at(height, width, size, numbers[:2])
             area = np.interp(numbers[2], (0, 1), settings.crop_area)
             aspect = np.exp(np.interp(numbers[3], (0, 1), np.log(settings.crop_aspect)))
@@ -209,7 +246,7 @@ class ClipDataset(Dataset[Clips]):
 
         if settings.shared_crop:
             return crop_from(shared)
-        candidates = settings.crop_candidates if VIEWS[view].sparse else 1
+        candidates = settings.crop_candidates if view_named(view).sparse else 1
         crops = [crop_from(numbers) for numbers in generator.random((candidates, 4))]
         return best_crop(frames_FHWC[rows], view, crops) if candidates > 1 else crops[0]
 
@@ -235,10 +272,14 @@ def read_windows(
 
     Returns:
         ``uint8`` (W, T, C, crop, crop), W half-overlapping windows (see :func:`eval_windows`); with
-        ``corners`` (5 W, ...), first all windows of the middle.
+        ``corners`` (5 W, ...), first all windows of the middle. Of tracks or a sensor, their blocks, float16
+        (W, N, K, C).
     """
+    length = shards.videos[video_id].frames
+    windows = eval_windows(length, clip)[part]
+    if isinstance(shards, SignalClips):
+        return np.stack([shards.blocks(video_id, places_of(window, length), clip) for window in windows])
     reader = ClipReader({view: shards}, clip)
-    windows = eval_windows(shards.videos[video_id].frames, clip)[part]
     if clip.framing == "centre":  # windows overlap: their frames are decoded once
         frames_FHWC, rows = reader.read(video_id, np.concatenate(windows), corners)[view]
         sources = [(frames_FHWC, window_rows) for window_rows in np.split(rows, len(windows))]

@@ -8,7 +8,7 @@ import numpy as np
 
 from cocon.config.schema import Clip
 from cocon.errors import ConfigError
-from cocon.registry.views import VIEWS
+from cocon.registry.views import view_named
 
 #: Relative position of a crop (vertical, horizontal): (0, 0) is the upper left, (1, 1) the lower right.
 Position = Sequence[float] | np.ndarray
@@ -30,7 +30,7 @@ class Crop:
 
 def crop_size(clip: Clip, view: str) -> int:
     """Return the side of a view's crop in px, or 1 if the view has no pictures."""
-    return clip.crop_of(view) if view in VIEWS else 1
+    return clip.crop_of(view) if view_named(view).is_picture else 1
 
 
 def crop_at(height: int, width: int, size: int, position: Position) -> Crop:

@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 
 from cocon.errors import ShardError
-from cocon.registry.views import VIEWS
+from cocon.registry.views import view_named
 from cocon.shards import ShardSet
 from cocon.shards.codecs import render_heatmaps
 
@@ -132,7 +132,7 @@ def box_of_clip(
     Raises:
         ShardError: the shards of that view are missing.
     """
-    if not follows:
+    if not follows or not view_named(shards.view).is_cropped:
         return Box()
     followed = shards_of_box(shards, follows)
     info = followed.videos.get(video_id)
@@ -165,12 +165,12 @@ def shards_of_box(shards: ShardSet, view: str) -> ShardSet:
     """Return the shards of the view that crops follow.
 
     They have the same file names as ``shards`` and lie in a sibling folder named after ``view``. If
-    ``view`` is empty or is the view of ``shards``, these are returned themselves.
+    ``view`` is empty or is the view of ``shards``, or these are not cropped, they are returned themselves.
 
     Raises:
         ShardError: they are missing.
     """
-    if view in ("", shards.view):
+    if view in ("", shards.view) or not view_named(shards.view).is_cropped:
         return shards
     shards_by_view = _FOLLOWED_SHARDS.setdefault(shards, {})
     if view not in shards_by_view:
@@ -214,10 +214,10 @@ def cut_frames(
     part_THWC = frames_THWC[chosen, top : top + rows, left : left + columns]
     squares = [cv2.resize(frame, (side, side), interpolation=method) for frame in part_THWC]
     squares_THWC = np.stack(squares).reshape(-1, side, side, channels)
-    if VIEWS[view].content != "vectors":
+    if view_named(view).content != "vectors":
         return squares_THWC
     zoom_2 = np.float32(min(height, width) / zoom) / np.array([columns, rows], np.float32)
-    zero = VIEWS[view].zero
+    zero = view_named(view).zero
     vectors_THWC = (squares_THWC.astype(np.float32) - zero) * zoom_2 + zero
     return np.asarray(vectors_THWC.round().clip(1, 255), np.uint8)
 

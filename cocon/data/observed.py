@@ -17,13 +17,16 @@ from cocon.signals.sampling import Parts
 
 
 def encoder_input(parts: Parts, view: str) -> np.ndarray:
-    """Return the measures of a view in the C channels of its encoder, float16 (T, C); 0 where it is absent.
+    """Return a view's measures in the C channels of its encoder, float16 (T, C); 0 where it is absent."""
+    return in_channels(getattr(parts, view.partition(".")[2]), view_named(view).channels)
+
+
+def in_channels(x_TM: np.ndarray, channels: int) -> np.ndarray:
+    """Return M measures in so many channels, float16 (T, C), with 0 for NaN.
 
     The fixed number of channels lets one network suit any skeleton. Where there are more measures than
     channels, several share one.
     """
-    x_TM = getattr(parts, view.partition(".")[2])
-    channels = view_named(view).channels
     per_channel = math.ceil(x_TM.shape[1] / channels)
     x_TM = np.pad(np.nan_to_num(x_TM.astype(np.float32)), ((0, 0), (0, -x_TM.shape[1] % channels)))
     return np.asarray(x_TM.reshape(len(x_TM), per_channel, channels).sum(1) / per_channel**0.5, np.float16)
@@ -32,6 +35,14 @@ def encoder_input(parts: Parts, view: str) -> np.ndarray:
 def targets_key(view: str) -> str:
     """Return the key under which a clip holds the measures that the encoder of a view is to predict."""
     return f"{view}:targets"
+
+
+def substitute(video_id: str, complete: Sequence[str]) -> str:
+    """Return which of the ``complete`` videos lends a view to a video that lacks it.
+
+    Batch norm and the terms of a single view then see real data, and the terms between views leave it out.
+    """
+    return complete[zlib.crc32(video_id.encode(errors="surrogateescape")) % len(complete)]
 
 
 class ObservedClips:
@@ -101,8 +112,7 @@ class ObservedClips:
     ) -> dict[str, np.ndarray]:
         """Return the blocks around N times of a range, float16 (N, K, C) by view.
 
-        A range without samples gets those of another one: batch norm and the terms of a single view then
-        see real data, and the terms between views leave it out. The targets of a view, under
+        A range without samples gets those of its :func:`substitute`. The targets of a view, under
         :func:`targets_key`, are the measures of all V views at the middle of its blocks, (N, V C).
 
         Args:
@@ -112,8 +122,7 @@ class ObservedClips:
         """
         steps_N = np.rint(times_N / self.step).astype(int) - round(range_of(video_id)[1] / self.step)
         if not self.has(video_id):
-            checksum = zlib.crc32(video_id.encode(errors="surrogateescape"))
-            video_id = self._complete_ranges[checksum % len(self._complete_ranges)]
+            video_id = substitute(video_id, self._complete_ranges)
         recording, first = self._places[video_id]
         inputs = self._inputs[recording]
         around_K = np.arange(TCN_STEPS) - TCN_STEPS // 2

@@ -7,7 +7,7 @@ import numpy as np
 from cocon.config.schema import Clip
 from cocon.data.cropping import crop_size
 from cocon.data.framing import box_of_clip, cut_frames, draw_keypoints, zoom_of
-from cocon.registry.views import VIEWS
+from cocon.registry.views import view_named
 from cocon.shards import ShardSet
 
 #: a box that random crops are cut from is this much larger than they are
@@ -52,7 +52,7 @@ class FrameCache:
         if key in self._frames:
             return self._frames[key], indices
         info = self._videos[view][video_id]
-        video_bytes = info.frames * info.height * info.width * VIEWS[view].channels
+        video_bytes = info.frames * info.height * info.width * view_named(view).channels
         torch_data = sys.modules.get("torch.utils.data")  # always imported in a loader's worker
         worker = torch_data and torch_data.get_worker_info()
         worker_count = worker.num_workers if worker else 1
@@ -106,7 +106,7 @@ class ClipReader:
         frames_by_view = {}
         for view, shards in self.shards.items():
             side = round(factor * crop_size(self.clip, view))
-            if VIEWS[view].content == "heatmaps":
+            if view_named(view).content == "heatmaps":
                 frames_by_view[view] = draw_keypoints(shards, video_id, needed, box, side), rows
             else:
                 frames_FHWC, needed_rows = self._cache.read(view, video_id, needed)

@@ -9,6 +9,7 @@ from cocon.config.schema import Pretraining
 from cocon.datasets.manifest import TEST, Video
 from cocon.datasets.splits import pretraining_videos
 from cocon.errors import DatasetError
+from cocon.registry.views import view_named
 from cocon.shards import ShardSet
 
 #: of the videos that select an epoch, at most one in this many is a held-out query
@@ -29,9 +30,10 @@ class Selection:
 def select_videos(
     videos: Sequence[Video], split: str, shards: dict[str, ShardSet], validation_fraction: float, seed: int
 ) -> Selection:
-    """Choose the training videos of a split that every view has, and hold out some of their groups.
+    """Choose the training videos of a split that have frames, and hold out some of their groups.
 
-    Unlabelled videos count; a label is not needed here. Test videos of the split are never touched.
+    A video needs all of its own views; where only observed views are trained, any of these. Unlabelled videos
+    count. Test videos of the split are never touched.
 
     Args:
         videos: the manifest.
@@ -45,7 +47,7 @@ def select_videos(
     """
     candidates = pretraining_videos(videos, split)
     left_out: Counter[str] = Counter()
-    tables = {view: shard_set.videos for view, shard_set in shards.items()}
+    tables = {view: shard_set.videos for view, shard_set in shards.items() if not view_named(view).origin}
     chosen = []
     for video in candidates:
         missing = [view for view, table in tables.items() if video.id not in table]
@@ -54,6 +56,8 @@ def select_videos(
             left_out[f"not in the shards of {', '.join(missing)}"] += 1
         elif skipped:
             left_out[f"skipped by the extraction of {', '.join(skipped)}"] += 1
+        elif shards and not tables and not any(shard_set.has(video.id) for shard_set in shards.values()):
+            left_out[f"without {', '.join(shards)}"] += 1
         else:
             chosen.append(video)
     if not chosen:

@@ -60,3 +60,16 @@ def eval_windows(length: int, clip: Clip) -> list[np.ndarray]:
     last_start = len(positions) - clip.frames
     starts = [*range(0, last_start, step), last_start]
     return [positions[start : start + clip.frames] for start in starts]
+
+
+def places_of(indices: np.ndarray, length: int) -> np.ndarray:
+    """Return the middles of some frames as shares of a video of ``length`` frames, between 0 and 1.
+
+    Observed views have their own rates and lengths. The same place counts as the same moment in all.
+    """
+    return (indices + 0.5) / length
+
+
+def frames_at(places: np.ndarray, length: int) -> np.ndarray:
+    """Return the frames at the :func:`places_of` another view, in a video of ``length`` frames."""
+    return (places * length).astype(np.int64)

@@ -78,11 +78,13 @@ def check_videos(name: str, settings: Any, videos: Sequence[Video], max_failed_f
         *_spelling_faults(videos),
         *_table_notes(settings, videos),
     ]
-    if not getattr(settings, "observed", None):  # with signals, ranges are not used as clips
+    if not (settings.observed and is_untrimmed(settings)):  # their ranges are not used as clips
         findings += _divided_recordings(duplicates)
     for finding in findings:
         log.warning(f"data set '{name}': {finding.sentence}")
     missing = without_file([video for video in videos if not video.there])  # the listing saw the others
+    if settings.in_place_of_videos:  # a table of videos may be used for a sensor that some of them lack
+        max_failed_fraction = max(max_failed_fraction, 0.5)
     if len(missing) > max(max_failed_fraction, dataset_source.official.may_lack) * len(videos):
         files = list(dict.fromkeys(video.location for video in missing))[:_EXAMPLES]
         examples = "\n".join(f"    {with_likely_file(Path(file))}" for file in files)
@@ -93,7 +95,9 @@ def check_videos(name: str, settings: Any, videos: Sequence[Video], max_failed_f
         )
     for finding in _classes_without_files(videos, missing):
         log.warning(f"data set '{name}': {finding.sentence}")
-    if not is_untrimmed(settings):  # untrimmed recordings were checked when they were listed
+    if not (
+        is_untrimmed(settings) or settings.in_place_of_videos
+    ):  # these were checked when they were listed
         check_ends(videos)
     for leak in _leaks(duplicates):
         raise DatasetError(leak.sentence, "leave out one of each pair")

@@ -6,7 +6,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Self, cast, get_args
 
-from cocon.config.schema.datasets import ObservedView, check_name_of_view
+from cocon.config.schema.datasets import VIDEOS_COME_FIRST
+from cocon.config.schema.observed import ObservedView, check_name_of_view
 from cocon.errors import ConfigError
 from cocon.signals.options import ColumnRole
 
@@ -22,7 +23,7 @@ def _absolute(folders: Folders | None) -> dict[str, Path]:
 
 @dataclass(frozen=True)
 class GivenViews:
-    """The folders of tracks and sensors and their rates (Hz), by the name of their view.
+    """The folders of second videos, tracks and sensors and their rates (Hz), by the name of their view.
 
     ``roles`` has what ``--read-as`` says about their columns, by the name of the column.
 
@@ -114,13 +115,22 @@ class GivenViews:
                 "files": str(files),
                 "training_only": name in self.training_views,
             }
+            if ObservedView(**sections[name]).is_video:
+                sections[name]["content"] = "videos"  # so that no job has to look
         self.check_rates(sections)
+        has_videos = all(section["files"] for section in sections.values())
+        for name, section in sections.items():
+            if section.get("content") == "videos" and not has_videos:
+                raise ConfigError(
+                    f"the view '{name}' has videos: {VIDEOS_COME_FIRST}", "exchange the two folders"
+                )
         # A plain rate is meant for what this command names, and not for the views of earlier ones.
         for name, section in sections.items():
             is_named = not section["files"] or name in {*self.views, *self.training_views, *self.rates}
             if is_named or not (self.views or self.training_views):
                 section["rate"] = self.rate_of(name, section.get("rate"))
-            section["read_as"] = self.roles_on_top_of(section.get("read_as") or {}) or None
+            if section.get("content") != "videos":
+                section["read_as"] = self.roles_on_top_of(section.get("read_as") or {}) or None
         return {
             name: ObservedView(**section).model_dump(mode="json", exclude_none=True)
             for name, section in sections.items()

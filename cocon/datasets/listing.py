@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -26,12 +26,14 @@ class Listing:
         stored: the videos that are extracted into shards.
         pretrained: the videos that pretraining draws from.
         observed: the files of tracks and sensors, by the name of their view.
+        second_videos: by the name of their view, the file that belongs to each video's file.
     """
 
     videos: list[Video]
     stored: list[Video]
     pretrained: list[Video]
     observed: Mapping[str, ObservedFiles] = field(default_factory=dict)
+    second_videos: Mapping[str, Mapping[Path, Path]] = field(default_factory=dict)
 
     @property
     def has_own_pretraining_list(self) -> bool:
@@ -41,6 +43,11 @@ class Listing:
     def pretrained_on(self, split: str) -> set[str]:
         """Return the ids of the files that the pretraining of a split sees."""
         return {video.id for video in pretraining_videos(self.pretrained, split)}
+
+    def second_videos_of(self, name: str, videos: Iterable[Video]) -> list[Video]:
+        """Return those videos that have a second one of this name, with its file in the place of theirs."""
+        files = self.second_videos[name]
+        return [replace(video, location=files[video.path]) for video in videos if video.path in files]
 
     def rows_for_pretraining(self, settings: Dataset, videos: list[Video]) -> list[Video]:
         """Return what pretraining reads in the place of these videos: the same, without test labels."""

@@ -63,6 +63,7 @@ class Video:
         origin: its table and line, for messages.
         cells: the user's own columns, such as animal and treatment, from a table of videos to predict.
         signals: the tracks and sensors of a video to predict, by the name of their view.
+        second_videos: its files of other cameras, likewise.
 
     Equality compares only the id, path, label, group, splits and span.
     """
@@ -78,11 +79,21 @@ class Video:
     origin: str = ""
     cells: Mapping[str, str] = field(default_factory=dict)
     signals: Mapping[str, SignalFile] = field(default_factory=dict)
+    second_videos: Mapping[str, Path] = field(default_factory=dict)
 
     @property
     def path(self) -> Path:
         """Where the file is. Created on access: 300,000 paths take longer than all other fields."""
         return Path(self.location)
+
+    def has_file_of(self, origin: str) -> bool:
+        """Return whether a video to predict has the observed view of this name; "" means the video itself."""
+        return not origin or origin in self.signals or origin in self.second_videos
+
+    @property
+    def files(self) -> list[Path]:
+        """Its own file, and those of its observed views."""
+        return [self.path, *(file.path for file in self.signals.values()), *self.second_videos.values()]
 
     def shard(self, shards: int) -> int:
         """Return the number of the video's shard. Regions of one file share a shard, to be decoded once."""

@@ -57,6 +57,15 @@ def list_clips(settings: Any) -> Listing:
         DatasetError: when lists are missing or contradict themselves, there are far more shards than videos,
             or no validation videos to evaluate on, with what to do about it.
     """
+    if settings.observed:
+        from cocon.datasets.paired import list_with_observed_views  # it loads all readers
+
+        return list_with_observed_views(settings, _checked_clips)
+    videos = _checked_clips(settings)
+    return Listing(videos, videos, videos)
+
+
+def _checked_clips(settings: Any) -> list[Video]:
     with no_collection():
         videos = source(settings.kind).list_videos(settings)
     if not videos:
@@ -74,5 +83,4 @@ def list_clips(settings: Any) -> Listing:
         )
     if settings.evaluate_on == VALIDATION:
         videos = with_validation_tested(videos)
-    videos = sorted(videos, key=_ID)
-    return Listing(videos, videos, videos)
+    return sorted(videos, key=_ID)

@@ -18,6 +18,7 @@ from cocon.registry.views import (
     ENSEMBLE_TRAINED,
     ENSEMBLES,
     SKELETON,
+    STATISTICS,
     VIEWS,
     view_named,
 )
@@ -110,6 +111,9 @@ class AccuracyTable:
         is_untrained = self.pretrainings == [RANDOM]
         ours = "Untrained encoders" if is_untrained else "CoCon's encoders, pretrained here without labels"
         origins = _ORIGINS | dict.fromkeys(filter(is_ours, self.cells), ours)
+        if statistics := [view for view in self.cells if view.endswith(STATISTICS)]:
+            origins |= dict.fromkeys([*statistics, SKELETON], "Statistics, no training")
+            origins[ENSEMBLE_LOCAL] = "CoCon's encoders and statistics"
         if any(row.tradeoffs for row in results):
             origins[ENSEMBLE] = "The views that the model takes"
         self.groups = grouped(

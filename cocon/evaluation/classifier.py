@@ -19,6 +19,7 @@ from cocon.classifiers.clips.logistic import softmax
 from cocon.config.schema import Clip, Network
 from cocon.config.schema.protocols import Head
 from cocon.config.schema.training import Workers
+from cocon.data.signal_clips import open_view
 from cocon.errors import CheckpointError, DatasetError
 from cocon.evaluation.ensemble import mean_of_views, view_weights
 from cocon.evaluation.metrics import Task
@@ -194,7 +195,7 @@ def predict(
     checked_weights = view_weights(classifiers, weights)
     loaded = load_classifiers(classifiers)
     classes = next(info.classes for _, info in loaded.values())
-    shard_sets = {view: ShardSet.of_folder(shards / view, shard_count) for view in classifiers}
+    shard_sets = {view: open_view(shards, view, shard_count) for view in classifiers}
     for view, (_, info) in loaded.items():
         _check_extraction(classifiers[view], info, shard_sets[view])
     listed = list(dict.fromkeys(video for shard_set in shard_sets.values() for video in shard_set.videos))

@@ -10,7 +10,7 @@ from cocon.datasets.own.copies import FRAMES, SKETCH_FRAMES, find_copies, signat
 from cocon.datasets.own.scenes import colour_histogram
 from cocon.evaluation.audit import MOST_SCENES, Duplicates
 from cocon.evaluation.same_scene import Scenes
-from cocon.registry.views import PHOTOGRAPH
+from cocon.registry.views import PHOTOGRAPH, view_named
 from cocon.shards import ShardSet
 
 
@@ -47,11 +47,13 @@ def find_duplicates(shards: ShardSet, splits: Sequence[Split]) -> dict[str, Dupl
 
     Eight frames are read of every video, and up to 100 of the candidates for copies. Scenes are compared in
     rgb only, among at most ``MOST_SCENES`` videos. In another view, videos without any motion are left out,
-    because all empty ones are equal.
+    because all empty ones are equal. Tracks and sensors are copies if all their samples are equal.
 
     Raises:
         ShardError: A frame is damaged.
     """
+    if view_named(shards.view).is_observed:
+        return {split.name: Duplicates(_equal_signals(shards, split)) for split in splits}
     sketches = {}
     histograms = {}
     listed = list(dict.fromkeys(video for split in splits for video in (*split.train, *split.test)))
@@ -79,3 +81,10 @@ def find_duplicates(shards: ShardSet, splits: Sequence[Split]) -> dict[str, Dupl
         confirmed = [video for video, match in shared.items() if match.confirmed]
         duplicates[split.name] = Duplicates(copies, same_scene, confirmed)
     return duplicates
+
+
+def _equal_signals(shards: ShardSet, split: Split) -> dict[str, str]:
+    """Return the training clip of each test clip that has the same samples."""
+    contents = {clip: (row.crc32, row.frames) for clip, row in shards.videos.items()}
+    trained = {contents[clip]: clip for clip in split.train if clip in contents}
+    return {clip: trained[contents[clip]] for clip in split.test if contents.get(clip) in trained}

@@ -4,22 +4,23 @@ import logging
 import math
 from collections.abc import Callable, Mapping
 from dataclasses import replace
-from itertools import combinations
+from itertools import chain, combinations
 from typing import TypeVar
 
 import numpy as np
 
 from cocon.classifiers.clips.folds import folds_of
 from cocon.classifiers.clips.logistic import softmax
+from cocon.classifiers.clips.scaling import lacks_view
 from cocon.config.schema import Section
 from cocon.datasets.labelled_split import Split
 from cocon.errors import ConfigError, DatasetError
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import ClassScores, Scores
-from cocon.features.clips.table import Features
+from cocon.features.clips.table import Features, with_needed_views
 from cocon.registry.parts import parts_of
 from cocon.registry.protocols import PROTOCOLS
-from cocon.registry.views import ENSEMBLE
+from cocon.registry.views import ENSEMBLE, view_named
 
 VIEW = ENSEMBLE
 ValueT = TypeVar("ValueT")
@@ -28,12 +29,13 @@ log = logging.getLogger(__name__)
 
 
 def view_weights(views: Mapping[str, object], weights: Mapping[str, float]) -> dict[str, float]:
-    """Select the weights of ``views``, and check them. That of a plugin's view is 1 by default.
+    """Select the weights of ``views``, and check them. Observed and plugins' views have 1 by default.
 
     Raises:
         ConfigError: A weight is missing, negative or not finite, or no weight is positive.
     """
-    weights = {**dict.fromkeys(parts_of("view"), 1.0), **weights}
+    observed = [view for view in views if view_named(view).origin]
+    weights = {**dict.fromkeys([*parts_of("view"), *observed], 1.0), **weights}
     missing = [view for view in views if view not in weights]
     if missing:
         raise ConfigError(
@@ -102,20 +104,21 @@ def mean_of_views(
     """Return the weighted mean of the views' class probabilities, which are (N, C) each.
 
     The geometric mean is normalised again. It averages logits, as a linear layer on joined features does, so
-    that a view can rule a class out.
+    that a view can rule a class out. A video that lacks a view has NaN in it, and gets the others' mean.
     """
-    total = sum(weights[view] for view in probabilities)
-    if geometric:
-        tiny = np.finfo(np.float32).tiny
-        logits = [weights[view] * np.log(p_NC + tiny) for view, p_NC in probabilities.items()]
-        return softmax(np.sum(logits, 0) / total)
-    return np.asarray(np.sum([weights[view] * p_NC for view, p_NC in probabilities.items()], 0) / total)
+    p_VNC = np.array(list(probabilities.values()))
+    weights_VN1 = np.array([weights[view] * ~lacks_view(p_NC) for view, p_NC in probabilities.items()])[
+        ..., None
+    ]
+    terms_VNC = np.log(p_VNC + np.finfo(np.float32).tiny) if geometric else p_VNC
+    mean_NC = np.asarray(np.nansum(weights_VN1 * terms_VNC, 0) / weights_VN1.sum(0), p_VNC.dtype)
+    return softmax(mean_NC) if geometric else mean_NC
 
 
 def fuse_probabilities(
     scores: Mapping[str, ClassScores], weights: Mapping[str, float], *, geometric: bool = False
 ) -> ClassScores:
-    """Return the weighted mean of the views' class probabilities, for the videos that all have.
+    """Return the weighted mean of the views' class probabilities. A video may lack observed views.
 
     Args:
         scores: Scores by view, of one pretraining and protocol.
@@ -133,17 +136,19 @@ def fuse_probabilities(
         view: {video: row for row, video in enumerate(view_scores.ids)}
         for view, view_scores in scores.items()
     }
-    ids = [video for video in first.ids if all(video in row_by_id for row_by_id in rows_by_view.values())]
+    ids = with_needed_views(rows_by_view, dict.fromkeys(chain.from_iterable(rows_by_view.values())))
     if not ids:
         raise DatasetError(
             f"no test video has scores in all of: {', '.join(scores)}",
             "leave out the view with the most missing videos (see `cocon shards show --status`)",
         )
-    rows = {view: [row_by_id[video] for video in ids] for view, row_by_id in rows_by_view.items()}
-    labels = _common(
-        "labels", {view: tuple(view_scores.labels[rows[view]]) for view, view_scores in scores.items()}
-    )
-    by_view = {view: view_scores.probabilities[rows[view]] for view, view_scores in scores.items()}
+    labels = []
+    by_view = {view: np.full((len(ids), len(first.classes)), np.nan, np.float32) for view in scores}
+    for place, video in enumerate(ids):
+        rows = {view: row_by_id[video] for view, row_by_id in rows_by_view.items() if video in row_by_id}
+        labels.append(_common("labels", {view: scores[view].labels[row] for view, row in rows.items()}))
+        for view, row in rows.items():
+            by_view[view][place] = scores[view].probabilities[row]
     mean_NC = mean_of_views(by_view, weights, geometric=geometric).astype(np.float32)
     return replace(first, task=task, ids=ids, labels=np.array(labels), probabilities=mean_NC)
 

@@ -19,6 +19,7 @@ from cocon.config.schema import Clip, Finetune
 from cocon.data.clips import check_crop, crop_size
 from cocon.data.framing import shards_of_box
 from cocon.data.loader import clip_bytes, number_of_workers, steps_per_epoch
+from cocon.data.signal_clips import open_view
 from cocon.datasets.labelled_split import dataset_name, labelled_split
 from cocon.datasets.manifest import read_manifest
 from cocon.evaluation.classifier import ClassifierInfo, class_probabilities, save_classifier
@@ -210,7 +211,7 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
         check_output(job.output.with_suffix(suffix))
     network, info = load_network(job.checkpoint, view=job.view)
     clip = job.settings.clip or info.clip
-    shards = ShardSet.of_folder(job.shards / job.view, job.shard_count)
+    shards = open_view(job.shards, job.view, job.shard_count)
     videos = read_manifest(job.manifest)
     shards.check_videos(videos)
     split = labelled_split(videos, job.split)

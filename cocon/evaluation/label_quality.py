@@ -17,7 +17,7 @@ from cocon.datasets.labelled_split import Split
 from cocon.evaluation.audit import CurvePoint, LabelIssue
 from cocon.evaluation.fusion import fit_classifier
 from cocon.evaluation.settings import EnsembleSettings
-from cocon.features.clips.table import Features
+from cocon.features.clips.table import Features, in_all
 
 #: The classifier is fitted on at most this many videos.
 _MOST_VIDEOS = 5000
@@ -54,7 +54,7 @@ def check_labels(
     Raises:
         DatasetError: Too few videos or classes are in all views, or features are not finite.
     """
-    known_ids = set.intersection(*(set(table.rows) for table in features.values()))
+    known_ids = set(in_all(features, [*split.train, *split.test, *unlabelled]))
     train, test = split.available(known_ids)
     kept = np.sort(np.random.default_rng(0).permutation(len(train))[:_MOST_VIDEOS])
     split = replace(

@@ -17,11 +17,14 @@ from cocon.data.augmentation import (
     by_operations,
     mirror_some,
     normalise,
+    to_network_input,
     way_on,
 )
 from cocon.data.clips import ClipReader, Key, clip_frames, crop_size, resized_crop_at, scaled
+from cocon.data.signal_clips import SignalClips
+from cocon.data.windows import places_of
 from cocon.machine.host_to_device import sent_together
-from cocon.registry.views import VIEWS
+from cocon.registry.views import view_named
 from cocon.shards import ShardSet
 
 _AREA_RANGE = 0.5, 1.0
@@ -36,7 +39,7 @@ class LabelledClip(NamedTuple):
 
     Attributes:
         video_id: the id; in a batch a list of ids.
-        frames: ``uint8`` (T, C, crop, crop); in a batch (B, T, C, crop, crop).
+        frames: ``uint8`` (T, C, crop, crop); in a batch (B, T, C, crop, crop). Of a signal, its blocks.
         label: number of the class; in a batch ``int64`` (B,).
     """
 
@@ -68,6 +71,7 @@ class LabelledClips(Dataset[LabelledClip]):
         self.video_ids = list(labels)
         self.clip = clip
         self.seed = seed
+        self._shards = shards
         self._reader = ClipReader({self.view: shards}, clip, cache_bytes)
 
     def __len__(self) -> int:
@@ -77,7 +81,11 @@ class LabelledClips(Dataset[LabelledClip]):
         epoch, number = key
         video = self.video_ids[number]
         generator = np.random.default_rng([self.seed, epoch, number])
-        indices = clip_frames(self._reader.frames_of(self.view, video), self.clip, generator=generator)
+        length = self._reader.frames_of(self.view, video)
+        indices = clip_frames(length, self.clip, generator=generator)
+        if isinstance(self._shards, SignalClips):
+            x_NKC = self._shards.blocks(video, places_of(indices, length), self.clip, generator)
+            return LabelledClip(video, torch.from_numpy(x_NKC), self.labels[video])
         frames_FHWC, rows = self._reader.read(video, indices, slack=True)[self.view]
         clip_TCHW = _resized_crop(frames_FHWC, rows, crop_size(self.clip, self.view), generator)
         return LabelledClip(video, clip_TCHW, self.labels[video])
@@ -111,7 +119,9 @@ def augment_clips(
     Returns:
         Network input, ``float32`` (B, N, C, K, H, W).
     """
-    drawn = _draws(len(x_u8_BTCHW), VIEWS[view].content == "photograph", jitter, generator)
+    if view_named(view).is_observed:  # it was augmented when it was read
+        return to_network_input(x_u8_BTCHW, view, clip)
+    drawn = _draws(len(x_u8_BTCHW), view_named(view).content == "photograph", jitter, generator)
     draws = sent_together({name: values.float() for name, values in drawn.items()}, x_u8_BTCHW.device)
     augment = way_on(x_u8_BTCHW.device)
     if augment is not by_operations:  # this device has a faster implementation

@@ -9,7 +9,7 @@ from cocon.config.schema import Retrieval
 from cocon.datasets.labelled_split import Split
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import NeighbourScores
-from cocon.features.clips.table import Features
+from cocon.features.clips.table import Features, in_all
 
 KEPT_NEIGHBOURS = 10
 _QUERIES_AT_ONCE = 256
@@ -37,7 +37,7 @@ def evaluate_views(
     weights: Mapping[str, float],
     settings: Retrieval,
 ) -> NeighbourScores:
-    """Rank by the weighted mean of the views' cosine similarities, over the videos all views have.
+    """Rank by the weighted mean of the views' cosine similarities.
 
     Args:
         task: What is evaluated.
@@ -49,8 +49,7 @@ def evaluate_views(
     Raises:
         DatasetError: Too few videos or classes are in all views, or features are not finite.
     """
-    common = set.intersection(*(set(view.rows) for view in features.values()))
-    gallery, queries = split.available(common)
+    gallery, queries = split.available(set(in_all(features, [*split.train, *split.test])))
     pairs = {name: _vectors(view, queries, gallery, settings) for name, view in features.items()}
     total = sum(weights.values())
     # Side by side, the dot product of two rows is the weighted mean of the cosines.

@@ -11,8 +11,9 @@ from cocon.datasets.manifest import Video
 from cocon.export.embeddings import Embeddings, VideoStatus
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.extraction import Machine
-from cocon.inference.views.features import AT_ONCE, FeatureExtractor, Windows
+from cocon.inference.views.features import AT_ONCE, FeatureExtractor
 from cocon.inference.views.published import describe_models, published_features
+from cocon.inference.views.windows import Windows
 from cocon.training.class_similarity import unit_rows
 
 ByView = Mapping[str, np.ndarray]

@@ -26,7 +26,8 @@ from cocon.features.clips.encode import apply_to_windows
 from cocon.files.checked import check_finite, parse_object, reading
 from cocon.inference.embedding import EmbeddingSpace
 from cocon.inference.views.extraction import Machine
-from cocon.inference.views.features import FeatureExtractor, Windows, borrowed_torch
+from cocon.inference.views.features import FeatureExtractor, borrowed_torch
+from cocon.inference.views.windows import Windows
 from cocon.models.network import build_network
 from cocon.shards import ShardSet
 from cocon.training.devices import resolve_device

@@ -13,9 +13,10 @@ from cocon.datasets.chunks import chunks_of, extent_of, within
 from cocon.datasets.manifest import OK, REPAIRED, SKIPPED, Video
 from cocon.errors import DatasetError
 from cocon.export.embeddings import video_status
-from cocon.inference.views.features import FeatureExtractor, Windows
+from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, reasons_of, resumed_chunks
 from cocon.inference.views.observed import MeasuredRecording, ObservedModel
+from cocon.inference.views.windows import Windows
 from cocon.registry.views import shards_of
 from cocon.shards import ShardSet
 from cocon.shards.codecs import without_numba

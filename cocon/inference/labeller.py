@@ -14,8 +14,9 @@ from cocon.datasets.chunks import chunks_of, extent_of
 from cocon.datasets.manifest import OK, Video
 from cocon.errors import ConfigError
 from cocon.inference.timeline import WindowScores
-from cocon.inference.views.features import FeatureExtractor, Windows
+from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, reasons_of, resumed_chunks
+from cocon.inference.views.windows import Windows
 
 #: The windows of a timeline span at least this many stored frames.
 _FEWEST_FRAMES = 6
@@ -78,7 +79,9 @@ class Labeller:
         for arrays, reason in chunks:
             reasons.append(reason)
             if arrays:
-                features = {view: arrays[f"features.{view}"] for view in self.views}
+                features = {
+                    view: arrays[f"features.{view}"] for view in self.views if f"features.{view}" in arrays
+                }
                 yield Windows("", OK, "", arrays["frames"], arrays["times"], features)
 
     def _encoded(self, chunks: Sequence[Video], at_once: int) -> Iterator[EncodedChunk]:
@@ -117,7 +120,12 @@ class Labeller:
             p_PWC = self._pooled(waiting, max_pooled)
             ready = max(p_PWC.shape[1] - max_pooled + 1, 0)  # later windows wait for the next chunk
             scored.append(p_PWC[:, :ready])
-            waiting = {view: np.r_[x_WD[ready:], chunk.features[view]] for view, x_WD in waiting.items()}
+            # An observed view may end before the video does.
+            waiting = {
+                view: np.r_[x_WD[ready:], chunk.features[view]]
+                for view, x_WD in waiting.items()
+                if view in chunk.features
+            }
         p_PWC = np.concatenate([*scored, self._pooled(waiting, max_pooled)], axis=1)
         times_W2 = np.concatenate(times)
         frames_F2 = np.concatenate(frames)

@@ -1,4 +1,4 @@
-"""Gives the recordings of a prediction their tracks and sensors."""
+"""Gives the videos of a prediction their second videos, tracks and sensors."""
 
 import logging
 import os
@@ -12,14 +12,18 @@ from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.observed import FilesByView, align_views, files_beside
 from cocon.datasets.own.offsets import Offsets, offset_in
+from cocon.datasets.paired import clip_files, second_videos_of, without_second_videos
 from cocon.errors import ConfigError, DatasetError
 from cocon.inference.saved_model.load import Model
+from cocon.registry.views import SECOND_VIDEO, SIGNAL
 from cocon.shards.ranges import range_of
 from cocon.signals.clock import SignalFile
 from cocon.signals.matching import is_overlay
 from cocon.signals.measures import Measures
 from cocon.signals.options import ReadOptions
 from cocon.signals.recordings import as_recordings
+from cocon.text.terminal import printable
+from cocon.text.words import listed
 
 log = logging.getLogger(__name__)
 
@@ -38,13 +42,69 @@ def with_signals(
     Raises:
         CoConError: the model has no such view, or a file fits neither it nor its recording.
     """
-    observed = model.config.observed
-    beside = [name for name, view in observed.items() if view.role == "view"]
+    config = model.config
+    beside = [name for name, view in config.observed.items() if view.role == "view"]
     _check_given(given, model, beside)
-    if not model.config.needed:
-        return list(videos)
     if beside:
         videos = [video for video in videos if not is_overlay(video.path)] or videos
+    cameras = {name: folder for name, folder in given.views.items() if name + SECOND_VIDEO in config.views}
+    for name, folder in cameras.items():
+        videos = without_second_videos(videos, name, folder)
+    for name, folder in cameras.items():
+        videos = _with_second_videos(videos, name, folder)
+    if config.signals_of_recordings:
+        videos = _with_signals_of_recordings(videos, model, given, table)
+    for name in sorted(config.needed, key=lambda name: name in beside):
+        if name + SIGNAL in config.extraction and (name in given.views or name not in beside):
+            videos = _with_signal_of_clips(videos, name, model, given)
+    for name in beside:
+        if name not in config.signals_of_recordings:
+            _check_partners(videos, name, given)
+    return list(videos)
+
+
+def _with_second_videos(videos: Sequence[Video], name: str, folder: Path) -> list[Video]:
+    files = second_videos_of([video.path for video in videos], name, folder)
+    return [
+        replace(video, second_videos={**video.second_videos, name: files[video.path]})
+        if video.path in files
+        else video
+        for video in videos
+    ]
+
+
+def _with_signal_of_clips(videos: Sequence[Video], name: str, model: Model, given: GivenViews) -> list[Video]:
+    measures = Measures.model_validate(model.config.extraction[name + SIGNAL])
+    rate = given.rate_of(name, model.config.observed[name].rate)
+    with own_files(videos):
+        files = clip_files(videos, name, given.views.get(name), rate, _options(measures, given))
+    return [
+        replace(video, signals={**video.signals, name: files[video.id]}) if video.id in files else video
+        for video in videos
+    ]
+
+
+def _check_partners(videos: Sequence[Video], name: str, given: GivenViews) -> None:
+    """Warn of the videos that lack a view. Raise DatasetError if its folder has a file for none of them."""
+    lacking = [video.id for video in videos if not video.has_file_of(name)]
+    if name not in given.views:
+        log.warning("the view %s is not given, so the model is less accurate: --view %s=FOLDER", name, name)
+    elif len(lacking) == len(videos):
+        raise DatasetError(
+            f"no file of {given.views[name]} belongs to a video such as {videos[0].id}",
+            "give each file the name of its video",
+        )
+    elif lacking:
+        log.warning(
+            "the view %s has no file for %s: the other views decide", name, printable(listed(lacking, 3))
+        )
+
+
+def _with_signals_of_recordings(
+    videos: Sequence[Video], model: Model, given: GivenViews, table: Path | None
+) -> list[Video]:
+    observed = {name: model.config.observed[name] for name in model.config.signals_of_recordings}
+    beside = [name for name, view in observed.items() if view.role == "view"]
     recordings = {_recording_name(video): video for video in videos}
     paths = {name: video.path for name, video in recordings.items()}
     read_offsets = cache(Offsets)
@@ -65,7 +125,7 @@ def with_signals(
             for name, file in _as_in_training(files, measures).items()
         }
 
-    by_view: FilesByView = {view: files_of(view) for view in model.config.needed if view not in beside}
+    by_view: FilesByView = {view: files_of(view) for view in observed if view not in beside}
     with as_recordings(file for files in by_view.values() for file in files.values()):
         for view in sorted(given.views.keys() & set(beside)):
             by_view[view] = files_of(view)

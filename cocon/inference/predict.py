@@ -59,8 +59,7 @@ def _predict_timelines(segmenter: Segmenter, videos: Sequence[Video]) -> Iterato
 
 
 def _file_states(video: Video) -> list[FileState]:
-    paths = [video.path, *(file.path for file in video.signals.values())]
-    return [FileState.of(path) for path in paths]
+    return [FileState.of(path) for path in video.files]
 
 
 def _result(video: Video, before: Sequence[FileState], reason: str) -> Result:

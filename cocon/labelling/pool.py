@@ -15,7 +15,7 @@ from cocon.classifiers.clips.weighting import unlabelled_weights
 from cocon.data.training_videos import sorted_by_hash
 from cocon.datasets.manifest import TEST, TRAIN, Video, splits_of
 from cocon.errors import DatasetError
-from cocon.features.clips.table import Features, read_features
+from cocon.features.clips.table import Features, in_all, read_features
 from cocon.inference.saved_model.config import read_config
 
 #: candidates, and labelled videos beside them, at most: time and memory grow with the square
@@ -60,7 +60,8 @@ def pool_of(videos: Sequence[Video], features: Mapping[str, Features]) -> Pool:
         DatasetError: no training video is without a label, or none of these has features.
     """
     split = next(iter(splits_of(videos)), "1")
-    by_id = {v.id: v for v in videos if all(v.id in table.rows for table in features.values())}
+    usable = set(in_all(features, [video.id for video in videos]))
+    by_id = {video.id: video for video in videos if video.id in usable}
     tested = {video.id for video in videos if TEST in video.splits.values()}
     wanted = [video for video in unlabelled_ids(videos, split) if video not in tested]
     if not wanted:

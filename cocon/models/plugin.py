@@ -8,7 +8,7 @@ from cocon.errors import ConfigError
 from cocon.models.encoder import EncoderNetwork, build_encoder
 from cocon.registry.parts import PARTS
 from cocon.registry.plugins import blamed_on
-from cocon.registry.views import VIEWS
+from cocon.registry.views import view_named
 
 #: The blocks in a trial pass. Batch norm needs several, and no other axis is likely to have this length.
 _TRIAL_BLOCKS = 3
@@ -90,11 +90,11 @@ def try_encoder(view: str, network: Network, clip: Clip) -> None:
     fault = f"{part} fails on blocks of {view} with the shape {tuple(x_FCKHW.shape)}"
     hint = f"the axes are blocks, channels, clip.frames_per_block, and twice clip.crop.{view}"
     with torch.random.fork_rng(devices=[]), blamed_on(part.origin.file, fault, hint):
-        z_FDSS = build_encoder(VIEWS[view].channels, network)(x_FCKHW)
+        z_FDSS = build_encoder(view_named(view).channels, network)(x_FCKHW)
     if not z_FDSS.requires_grad:
         raise ConfigError(f"{part} has no weights that could be trained", "end it with a linear layer")
 
 
 def _trial_blocks(view: str, clip: Clip) -> Tensor:
     side = clip.crop_of(view)
-    return torch.zeros(_TRIAL_BLOCKS, VIEWS[view].channels, clip.frames_per_block, side, side)
+    return torch.zeros(_TRIAL_BLOCKS, view_named(view).channels, clip.frames_per_block, side, side)

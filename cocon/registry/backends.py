@@ -10,6 +10,7 @@ from functools import partial
 from typing import Literal
 
 from cocon.registry.parts import Part
+from cocon.registry.views import view_named
 
 
 @dataclass(frozen=True)
@@ -148,4 +149,5 @@ BACKENDS: dict[str, dict[str, Backend]] = {
 
 def backend_named(view: str, name: str) -> Backend:
     """Return the entry of a view's backend; the name is empty for a view with only one."""
-    return BACKENDS[view][name or next(iter(BACKENDS[view]))]
+    backends = BACKENDS[view_named(view).like]
+    return backends[name or next(iter(backends))]

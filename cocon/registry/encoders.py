@@ -118,6 +118,12 @@ ENCODERS: dict[str, EncoderEntry] = {
         "projection head of Chen et al. 2020, arXiv 2002.05709",
         reads=("width",),
     ),
+    "stacked_convnet": EncoderEntry(
+        "cocon.models.stacked_convnet:StackedConvNet",
+        "2D ConvNet on stacked frames",
+        "frame differences of Wang et al. 2016, arXiv 1608.00859",
+        reads=("width",),
+    ),
     TCN: EncoderEntry(
         "cocon.models.tcn:Tcn",
         "Temporal ConvNet",

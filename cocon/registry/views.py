@@ -4,6 +4,7 @@ Networks, crops, augmentation, schema, shards, reports and exports read a view's
 :func:`cocon.plugins.view` adds an entry.
 """
 
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Literal
@@ -37,6 +38,8 @@ class View:
         source: the stored view that it is computed from; empty: it is stored itself.
         is_observed: whether it comes from the files of a tracker or a sensor, and not from the video.
         is_cropped: whether it sees the crop that follows the subject.
+        origin: the name under ``observed`` of the files that it comes from, which a video may lack; empty:
+            it comes from the video itself.
     """
 
     name: str
@@ -57,11 +60,17 @@ class View:
     source: str = ""
     is_observed: bool = False
     is_cropped: bool = True
+    origin: str = ""
 
     @property
     def is_picture(self) -> bool:
-        """Whether a backend extracts it from the video, as frames."""
-        return self.is_encoded and not self.source
+        """Whether a backend extracts it from a video, as frames."""
+        return self.is_encoded and not self.source and not self.is_observed
+
+    @property
+    def like(self) -> str:
+        """The view whose settings apply to it: rgb for a second video, and otherwise itself."""
+        return _RGB.name if self.origin and self.is_picture else self.name
 
     @property
     def is_encoded(self) -> bool:
@@ -130,27 +139,33 @@ MOTION = "motion"
 DIFFERENCES = "differences"
 #: Follows the name of a sensor, as in ``imu.sway``.
 SWAY = ".sway"
-# Placeholders in the table for names that users choose: of a pretrained model, and of tracks or a sensor.
+#: Follows the name of a second camera, as in ``side.video``.
+SECOND_VIDEO = ".video"
+#: These follow the name of the tracks or the sensor of clips.
+SIGNAL = ".signal"
+STATISTICS = ".statistics"
+# Placeholders in the table for names that users choose: of a pretrained model, and of an observed view.
 _MODEL = "<model>"
 _OBSERVED = "<observed>"
 
 _numbers = partial(View, content="numbers", is_cropped=False)
 _described = partial(_numbers, features="described")
-_observed = partial(_numbers, source=_OBSERVED, is_observed=True)
+_observed = partial(_numbers, source=_OBSERVED, is_observed=True, origin=_OBSERVED)
+_RGB = View(
+    "rgb",
+    3,
+    mean=(0.485, 0.456, 0.406),
+    std=(0.229, 0.224, 0.225),
+    colours=("#0077bb", "#4cb4f0"),
+    weight=2.0,
+    flip=0.5,
+    content="photograph",
+)
 
 REGISTRY: dict[str, View] = {
     view.name: view
     for view in (
-        View(
-            "rgb",
-            3,
-            mean=(0.485, 0.456, 0.406),
-            std=(0.229, 0.224, 0.225),
-            colours=("#0077bb", "#4cb4f0"),
-            weight=2.0,
-            flip=0.5,
-            content="photograph",
-        ),
+        _RGB,
         View(
             "flow",
             2,
@@ -203,14 +218,18 @@ REGISTRY: dict[str, View] = {
         _observed(f"{_OBSERVED}.measures", features="described"),
         # Faint, slow deviations of a sensor at rest.
         _observed(_OBSERVED + SWAY, features="described"),
+        # Of clips: the coordinates or channels themselves, and statistics of their measures.
+        _observed(_OBSERVED + SIGNAL, 160, source=""),
+        _observed(_OBSERVED + STATISTICS, features="described", source=_OBSERVED + SIGNAL),
+        replace(_RGB, name=_OBSERVED + SECOND_VIDEO, is_cropped=False, origin=_OBSERVED),
         _numbers(_MODEL, features="pretrained"),
         *(_numbers(name, features="joined") for name in ENSEMBLES),
     )
 }
 """All views by name; :func:`view_named` also finds those whose names users choose."""
 
-VIEWS = {name: view for name, view in REGISTRY.items() if view.is_picture}
-"""The views that are stored as pictures, in the order of tables and of all computations with several."""
+VIEWS = {name: view for name, view in REGISTRY.items() if view.is_picture and not view.origin}
+"""The video's views that are stored as pictures, in the order of tables and of all computations."""
 
 PHOTOGRAPH = next(view.name for view in VIEWS.values() if view.content == "photograph")
 """The name of the RGB view, over which the other views are drawn."""
@@ -223,16 +242,23 @@ def view_named(name: str) -> View:
     """Return the entry of any view, such as ``rgb``, ``tracks.static`` or a pretrained model's name."""
     if name in REGISTRY:
         return REGISTRY[name]
-    source, _, part = name.partition(".")
+    origin, _, part = name.partition(".")
     if entry := REGISTRY.get(f"{_OBSERVED}.{part}"):
-        return replace(entry, name=name, source=source)
+        return replace(entry, name=name, source=entry.source.replace(_OBSERVED, origin), origin=origin)
     return replace(REGISTRY[_MODEL], name=name)
 
 
 def views_of_observed(source: str) -> list[str]:
-    """Return the views that are always computed from the stored tracks or channels of this name."""
-    names = [name for name, view in REGISTRY.items() if view.is_observed and not name.endswith(SWAY)]
-    return [name.replace(_OBSERVED, source) for name in names]
+    """Return the views that are always computed from recordings' tracks or channels of this name."""
+    return [f"{source}.{part}" for part in ("static", "dynamic", "measures")]
+
+
+def by_origin(views: Iterable[str]) -> dict[str, list[str]]:
+    """Group views by the files that they come from. Those of the video itself are first, under ""."""
+    groups: dict[str, list[str]] = {}
+    for view in sorted(map(view_named, views), key=lambda view: view.origin):
+        groups.setdefault(view.origin, []).append(view.name)
+    return groups
 
 
 def shards_of(view: str) -> str:

@@ -11,7 +11,7 @@ import jinja2
 from markupsafe import Markup
 
 from cocon.files import atomic_path
-from cocon.registry.report_sections import TEST_VIDEOS, ReportSection, all_sections
+from cocon.registry.report_sections import TEST_VIDEOS, VIDEOS, ReportSection, all_sections
 from cocon.report.inputs import Inputs, Missing
 from cocon.report.sections import (
     accuracy,
@@ -78,7 +78,7 @@ def _entry_of(module: ModuleType, inputs: Inputs) -> ReportSection | None:
     if module is accuracy and inputs.lead:
         return inputs.lead.accuracy
     entry = all_sections()[module.__name__]
-    if entry.needs and not inputs.has_videos:
+    if entry.needs == VIDEOS and not inputs.has_videos:
         return None
     has_test_videos = inputs.settings.recipe.evaluation.of_clips and not inputs.summary.no_accuracy
     if entry.needs == TEST_VIDEOS and not has_test_videos:

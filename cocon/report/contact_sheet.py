@@ -8,7 +8,7 @@ import numpy as np
 
 from cocon.errors import ShardError
 from cocon.files import atomic_path
-from cocon.registry.views import COCO_KEYPOINTS, PHOTOGRAPH, VIEWS
+from cocon.registry.views import COCO_KEYPOINTS, PHOTOGRAPH, VIEWS, view_named
 from cocon.report.flow_colour import colour_of_stored
 from cocon.report.pictures import PERSONS, draw_skeleton, encoded, grey_to_rgb, numbers_of_persons, spaced
 from cocon.shards import Shard
@@ -84,7 +84,7 @@ def _painted(
 ) -> list[np.ndarray]:
     """Return the frames of a view as rgb pictures; masks and poses are laid over those ``below``."""
     stored_THWC = shard.read(video_id, frames)
-    content = VIEWS[shard.view].content
+    content = view_named(shard.view).content
     if content == "vectors":
         painted_THW3, _ = colour_of_stored(stored_THWC, float(shard.parameters["bound"]))
         return [_scaled(picture, size) for picture in painted_THW3]

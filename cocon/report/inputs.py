@@ -21,7 +21,7 @@ from cocon.features.clips.table import Features, read_features
 from cocon.files.checked import in_short
 from cocon.registry.pretrainings import main_of
 from cocon.registry.report_sections import ReportSection, all_sections
-from cocon.registry.views import ENSEMBLE, ENSEMBLES, VIEWS, view_named
+from cocon.registry.views import ENSEMBLE, ENSEMBLES, VIEWS, by_origin, shards_of, view_named
 from cocon.report.pictures import filmstrip
 from cocon.report.settings import ReportSettings
 from cocon.report.signal_pictures import stretch
@@ -128,11 +128,7 @@ class Inputs:
         available = {row.task.view for row in self.summary.results} | set(self.shards)
         self.views = tuple(views) or (
             *(view for view in VIEWS if view in available),
-            *(
-                view.name
-                for view in map(view_named, sorted(available))
-                if view.is_observed and view.is_encoded
-            ),
+            *(view.name for view in map(view_named, sorted(available)) if view.origin and view.is_encoded),
         )
         self.signals = self._open_signals(shards or results / "shards")
         self.has_videos = not self.views or any(view_named(view).is_picture for view in self.views)
@@ -140,7 +136,9 @@ class Inputs:
         self.pretraining = pretraining or main_of(self.pretrainings)
         self._rows = [row for row in self.summary.results if row.task.pretraining == self.pretraining]
         shown = ordered("view", (row.task.view for row in self._rows))
-        self.evaluated = (*self.views, *(view for view in shown if view_named(view).is_frozen))
+        # An observed view without a row is a training view.
+        encoded = [view for view in self.views if view in shown or not view_named(view).origin]
+        self.evaluated = (*encoded, *(view for view in shown if view_named(view).is_frozen))
         self.ensembles = (
             tuple(view for view in reversed(shown) if view in ENSEMBLES) if shown else (ENSEMBLE,)
         )
@@ -175,15 +173,20 @@ class Inputs:
 
     def _open_signals(self, folder: Path) -> dict[str, SignalShard]:
         by_name = {}
-        for name in dict.fromkeys(view.source for view in map(view_named, self.views) if view.is_observed):
+        for name, views in by_origin(view for view in self.views if view_named(view).is_observed).items():
             with self.missing["signals"].on_failure(f"The view {name} has no shard to show"):
-                by_name[name] = SignalShard(folder, name)
+                by_name[name] = SignalShard(folder, shards_of(views[0]))
         return by_name
 
     def filmstrip(self, video_id: str) -> list[str]:
-        """Return pictures of a range of a recording as data URIs: frames, or else skeletons or curves."""
+        """Return pictures of a clip or a range as data URIs: frames, or else skeletons or curves."""
         recording, start, end = range_of(video_id)
-        signals = (shard.signal(recording) for shard in self.signals.values() if recording in shard.videos)
+        signals = (
+            shard.signal(stored)
+            for shard in self.signals.values()
+            for stored in dict.fromkeys([video_id, recording])
+            if stored in shard.videos
+        )
         drawn = (stretch(Sketch(signal), start, end) for signal in signals)
         return filmstrip(self.shards, video_id) or next(filter(None, drawn), [])
 

@@ -7,7 +7,7 @@ from typing import TypeVar
 import cv2
 import numpy as np
 
-from cocon.registry.views import VIEWS
+from cocon.registry.views import view_named
 from cocon.shards import ShardSet
 from cocon.video.tracks import Tracks
 
@@ -64,7 +64,7 @@ def grey_to_rgb(image_HWC: np.ndarray) -> np.ndarray:
 def shown_by(shards: Mapping[str, ShardSet]) -> ShardSet | None:
     """Return the shards that show a video best, or None if no view is a plain picture."""
     kinds = ("photograph", "silhouette", "grey")
-    return next((shards[view] for kind in kinds for view in shards if VIEWS[view].content == kind), None)
+    return next((shards[view] for kind in kinds for view in shards if view_named(view).content == kind), None)
 
 
 def numbers_of_persons(persons: Sequence[np.ndarray]) -> list[np.ndarray] | None:

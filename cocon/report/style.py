@@ -40,7 +40,7 @@ def style_sheet(views: Iterable[str] = ()) -> str:
     )
     classes = "".join(f".view-{view} {{ --series: var(--{view}); }}\n" for view in VIEWS)
     # The first four colours are those of the pictures.
-    for place, view in enumerate(view for view in views if view_named(view).is_observed):
+    for place, view in enumerate(view for view in views if view_named(view).origin):
         classes += f'[class~="view-{view}"] {{ --series: var(--class-{4 + place % (_CLASSES - 3)}); }}\n'
     classes += "".join(f".dot-{name} {{ --mark: var(--{colour_of(name)}); }}\n" for name in PRESETS)
     return (

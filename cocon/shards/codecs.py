@@ -24,7 +24,7 @@ import lz4.block
 import numpy as np
 from xxhash import xxh64_intdigest
 
-from cocon.registry.views import VIEWS
+from cocon.registry.views import view_named
 from cocon.shards.format import KEYPOINT_SHAPE, VideoInfo
 
 PictureCodec = Literal["jpeg", "dct", "delta"]
@@ -284,7 +284,7 @@ def with_nobody_counted(
     frames_V = np.array([row.frames for row in rows], np.int64)
     if codec == "keypoints":
         empty_F = np.diff(offsets) == 0
-    elif codec == "delta" and VIEWS[view].content == "silhouette" and checksums is not None:
+    elif codec == "delta" and view_named(view).content == "silhouette" and checksums is not None:
         sizes = {(row.height, row.width) for row in rows if row.usable}
         empty_checksums = {
             size: xxh64_intdigest(encode_as("delta", np.zeros((*size, 1), "u1"), 0)) for size in sizes

@@ -24,7 +24,7 @@ import numpy as np
 from xxhash import xxh64_intdigest
 
 from cocon.errors import ShardError
-from cocon.registry.views import VIEWS, view_named
+from cocon.registry.views import view_named
 from cocon.shards.codecs import decode_into, render_heatmaps, with_nobody_counted
 from cocon.shards.format import (
     FORMAT,
@@ -175,7 +175,9 @@ class Shard:
             points_NJ3, counts_T = self._points(video_id, indices)
             return render_heatmaps(points_NJ3, counts_T, info.height, info.width, self._sigma())
         frames = list(self.stored(video_id, indices))
-        frames_THWC = np.empty((len(frames), info.height, info.width, VIEWS[self.view].channels), np.uint8)
+        frames_THWC = np.empty(
+            (len(frames), info.height, info.width, view_named(self.view).channels), np.uint8
+        )
         try:
             decode_into(frames, frames_THWC)
         except ValueError as error:
@@ -294,6 +296,10 @@ class ShardSet:
         rows = {video_id: shard.videos[video_id] for video_id, shard in self._shard_by_video.items()}
         return VideoTable(rows, partial(_stored_times, self._shard_by_video))
 
+    def has(self, video_id: str) -> bool:
+        """Return whether a video or range has frames here."""
+        return video_id in self.videos and self.videos[video_id].usable
+
     def check_videos(self, videos: Iterable[Listed]) -> None:
         """Refuse shards that were extracted for another list of videos, or from other files.
 
@@ -315,6 +321,8 @@ class ShardSet:
             for video_id, source in listed.items()
             if video_id in rows and source.contradicts(rows[video_id].source)
         ]
+        if view_named(self.view).origin:  # it has other files than the list, and a video may lack one
+            absent = changed = []
         mismatches = [
             (absent, "in no shard"),
             (unlisted, "in the shards and not in the list"),

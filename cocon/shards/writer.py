@@ -314,7 +314,7 @@ def essential(view: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
 
     Leaving out defaults makes an older shard comparable with one that has keys which were added later.
     """
-    section = getattr(Extraction(), view, None) if view_named(view).is_picture else None
+    section = getattr(Extraction(), view_named(view).like, None) if view_named(view).is_picture else None
     defaults = flat(section.model_dump(mode="json", by_alias=True)) if section else {}
     return {
         key: value for key, value in flat(parameters).items() if key not in defaults or defaults[key] != value

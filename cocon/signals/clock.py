@@ -148,6 +148,14 @@ class SignalFile:
             return signal
         return _cut_to_recording(signal, self.until)
 
+    def identity(self) -> list[object]:
+        """Return what decides its samples: its content, and its place on the recording's clock."""
+        start, end = self.extent
+        if self.options.legacy:
+            # A project of release 0.9.0 has recorded these three, and a fourth would repeat its trainings.
+            return [self.outline.checksum, start, end]
+        return [self.outline.checksum, start, end, self.until]
+
     def doubts(self) -> list[str]:
         """Return sentences on what was repaired in the file, or may be misread."""
         doubts = list(self.outline.details.doubts)

@@ -89,6 +89,15 @@ def signal_files(folder: Path, *, legacy: bool = False) -> list[Path]:
     return sorted([*readable, *filter(needs_export, files)])
 
 
+def holds_videos(folder: Path) -> bool:
+    """Return whether a view's folder has videos. Those that lie beside their own tracks do not count."""
+    if not folder.is_dir():
+        return folder.suffix.lower() in (*VIDEO_SUFFIXES, *RARE_SUFFIXES)
+    tables = [recording_name(path) for path in signal_files(folder) if path.suffix.lower() != ".json"]
+    videos = [video.stem for video in videos_below(folder) if not is_overlay(video)]
+    return len(videos) > len(tables) and set(videos).isdisjoint(tables)
+
+
 def files_but_videos(folder: Path) -> list[Path]:
     """Return the visible files below a folder that are no videos. Raises DatasetError if it is unreadable."""
     files: list[Path] = []

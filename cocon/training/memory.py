@@ -12,7 +12,7 @@ from dataclasses import asdict, dataclass
 from cocon.config.schema import Clip, Finetune, Jobs, Network, Recipe, Training
 from cocon.registry.encoders import KEYPOINT_MLP
 from cocon.registry.plugins import load_plugins
-from cocon.registry.views import VIEWS
+from cocon.registry.views import view_named
 from cocon.text.terminal import say
 
 _FLOAT = 4  # bytes of a weight
@@ -121,7 +121,7 @@ def footprint_of(view: str, clip: Clip, network: Network) -> Footprint:
     with torch.device("meta"):
         model = build_network(view, network)
         x_u8_BTCHW = torch.empty(
-            2, clip.frames, VIEWS[view].channels, *[clip.crop_of(view)] * 2, dtype=torch.uint8
+            2, clip.frames, view_named(view).channels, *[clip.crop_of(view)] * 2, dtype=torch.uint8
         )
 
     def kept(dtype: torch.dtype) -> int:

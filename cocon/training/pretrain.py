@@ -22,6 +22,7 @@ from cocon.config.schema import Pretraining, Stage
 from cocon.data.clips import ClipDataset, check_crop
 from cocon.data.loader import steps_per_epoch
 from cocon.data.observed import ObservedClips
+from cocon.data.signal_clips import SignalClips
 from cocon.data.training_videos import BestEpochVideos, Selection, choosing_videos, select_videos
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import ConfigError
@@ -31,7 +32,7 @@ from cocon.losses.cocon import CoConLoss, canonical_order
 from cocon.machine.host import processor
 from cocon.models.network import ViewNetwork
 from cocon.registry.pretrainings import PRESETS, STAGE1, WITHOUT_STAGE1
-from cocon.registry.views import shards_of, view_named
+from cocon.registry.views import SIGNAL, shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters, read_with
 from cocon.shards.ranges import range_of
@@ -183,9 +184,8 @@ def pretrain(job: PretrainJob, world: World) -> None:
         for view in job.views
         if view_named(view).is_picture
     }
-    signals = {
-        view: SignalShard(job.shards, shards_of(view)) for view in job.views if view_named(view).is_observed
-    }
+    shards |= {view: SignalClips(job.shards, view) for view in job.views if view.endswith(SIGNAL)}
+    signals = {view: SignalShard(job.shards, shards_of(view)) for view in job.views if view not in shards}
     for shard_set in shards.values():
         shard_set.check_videos(videos)
     extraction = {view: common_parameters(shard_set.shards) for view, shard_set in shards.items()}
@@ -341,10 +341,11 @@ def _check_sizes(job: PretrainJob, shards: dict[str, ShardSet], selection: Selec
     for view, shard_set in shards.items():
         # Random resized crops of training clips are scaled; all others are cut out unscaled.
         probed = settings.probe_every or settings.reads_labels
-        scaled = view in settings.augmentation.resized_crop and not probed
+        scaled = view_named(view).like in settings.augmentation.resized_crop and not probed
         infos = shard_set.videos
         for video in (*selection.validation, *(() if scaled else selection.train)):
-            check_crop(infos[video].height, infos[video].width, job.settings.clip, view)
+            if shard_set.has(video):
+                check_crop(infos[video].height, infos[video].width, job.settings.clip, view)
 
 
 def _description(
@@ -377,7 +378,7 @@ def _description(
             "validation_videos": fingerprint(selection.validation),
             **({"choosing": fingerprint(asdict(choosing))} if choosing else {}),
             **{
-                view: {"content": fingerprint([[name, table[name].crc32] for name in ids])}
+                view: {"content": fingerprint([[name, table[name].crc32] for name in ids if name in table])}
                 for view, table in tables.items()
             },
         },

@@ -253,7 +253,8 @@ class Trainer(Loop[Clips]):
         self, outputs: Outputs, videos: Sequence[str], targets: dict[str, Tensor]
     ) -> dict[str, Tensor]:
         mining = self.epoch >= self.mines_from
-        present = self.train.present(videos) if any(view_named(view).is_observed for view in outputs) else {}
+        clips = self.train if self.model.training else self.validation or self.train
+        present = clips.present(videos) if any(view_named(view).origin for view in outputs) else {}
         measures = {view: targets[targets_key(view)] for view in outputs if targets_key(view) in targets}
         terms = self.loss(
             outputs,

@@ -78,7 +78,7 @@ def compare(project: Project, dataset: str, ablation: str) -> Job:
     inputs: dict[str, list[str]] = {}
     for kind in ("metrics", "scores", "relations", "neighbours"):
         inputs[kind] = sorted({file for files in files_by_label.values() for file in files[kind]})
-    if inputs["neighbours"]:
+    if inputs["neighbours"] and project.config.views_of(dataset):
         inputs["sizes"] = [paths.frame_size(dataset, split) for split in splits]
     depends: Document = {"version": STAGES["ablation"], "metrics": sorted(cell.name for cell in cells)}
     # Under a section of the recipe, so that it also differs from a record that lacks the key.

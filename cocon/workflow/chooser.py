@@ -10,17 +10,24 @@ from cocon.config.compat.defaults import recipe_as_of
 from cocon.config.compat.releases import is_chosen, release_of
 from cocon.config.load import first_file
 from cocon.config.schema import Config, Recipe
-from cocon.config.schema.datasets import ONLY_FOR_RECORDINGS
+from cocon.config.schema.observed import ObservedView
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TRAIN
 from cocon.errors import ConfigError
 from cocon.files.hub import check_available
 from cocon.machine.gpu import find_gpus
+from cocon.registry.forms import CLIPS
+from cocon.registry.pretrainings import PRESETS, RANDOM
+from cocon.registry.views import PHOTOGRAPH
 from cocon.text.words import counted
 from cocon.workflow.new_settings import NewSettings
-from cocon.workflow.recipe_choice import PUBLISHED_MODELS, without_persons
-from cocon.workflow.subjects import Subjects, subjects_in
+from cocon.workflow.observed import name_of_view
+from cocon.workflow.recipe_choice import OF_OBSERVED_VIEWS, PUBLISHED_MODELS, RECIPE, without_persons
+from cocon.workflow.subjects import Subjects, has_colours, subjects_in
+
+#: The pretraining of a data set that has only one tracker or sensor.
+_OF_SINGLE_VIEW = "nce"
 
 
 class Given(NamedTuple):
@@ -31,7 +38,7 @@ class Given(NamedTuple):
         is_own_table: whether the table is the user's.
         is_folder: false for a list of videos, whose folder may hold others that must not be used.
         is_signals: whether the folder has tracks or sensors in the place of videos.
-        views: tracks and sensors beside the videos.
+        views: second videos, tracks and sensors beside the videos.
         motifs: the number of motifs to find, if the user asks for them.
         subjects: what the user says that the videos show, if anything.
         names_recipe: whether the recipe is the user's choice.
@@ -80,8 +87,12 @@ class Chooser:
             ConfigError: the user has asked for something that clips cannot have.
         """
         new = self.new
-        if given.views or given.is_signals:
-            raise ConfigError(ONLY_FOR_RECORDINGS)
+        if given.is_signals:
+            observed = given.views.on_top_of({name_of_view(new.folder): ObservedView()})
+            reason = "The folder has no videos, so its tracks or channels are the clips."
+            new.choose_for_dataset(reason, observed=observed)
+        elif observed := given.views.on_top_of({}):
+            new.choose_for_dataset("You have given these views.", observed=observed)
         if given.motifs:
             refuse_motifs(new.name)
         if given.is_own_table:
@@ -108,7 +119,13 @@ class Chooser:
 
     def choose_training(self, listing: Listing, given: Given) -> None:
         """Choose all that depends on the listed videos: recipe, views, shards and batches."""
-        self._keep_usual_or_named_recipe(listing, given)
+        if self.new.section.observed and not given.names_recipe:
+            self._choose_recipe_for_observed_views(listing, given.subjects)
+        elif not given.is_signals:
+            self._keep_usual_or_named_recipe(listing, given)
+        if given.is_signals and len(self.new.section.observed) == 1:
+            reason = "A single view has no other to be contrasted with."
+            self.new.choose_for_recipe(reason, evaluation={"pretrainings": [RANDOM, _OF_SINGLE_VIEW]})
         # One shard has 200 clips. Small sets get up to 8, so that several cores have work, of at least 30.
         videos = len(listing.stored)
         self._choose_shards(max(math.ceil(videos / 200), min(8, videos // 30)), counted(videos, "video"))
@@ -134,7 +151,14 @@ class Chooser:
 
     def _choose_batches(self, recipe: Recipe, listing: Listing, noun: str) -> None:
         """Shrink the batches that are larger than the number of videos to pretrain on, called ``noun``."""
-        available = sum(TRAIN in video.splits.values() for video in listing.pretrained)
+        training = [video for video in listing.pretrained if TRAIN in video.splits.values()]
+        available = len(training)
+        section = self.new.section
+        if section.in_place_of_videos and section.form == CLIPS:
+            available = sum(
+                video.id in listing.observed[section.in_place_of_videos].files for video in training
+            )
+            available -= available % PRESETS[_OF_SINGLE_VIEW].clips
         smaller = {}
         for name in ("stage1", "stage2"):
             stage = getattr(recipe.pretraining, name)
@@ -144,6 +168,21 @@ class Chooser:
         if smaller:
             reason = f"The {noun} to pretrain on do not fill a larger batch."
             self.new.choose_for_recipe(reason, pretraining=smaller)
+
+    def _choose_recipe_for_observed_views(self, listing: Listing, subjects: Subjects | None) -> None:
+        """Choose the recipe, and the few views that are still inferred from the videos."""
+        new = self.new
+        # A user's own copy of an earlier config.yaml lacks it.
+        recipe = OF_OBSERVED_VIEWS if OF_OBSERVED_VIEWS in self.config.recipes else RECIPE
+        new.choose_for_dataset("The clips have observed views.", recipe=recipe)
+        if new.section.in_place_of_videos:
+            return
+        if subjects is None and has_colours(listing.stored):  # the detector is made for photographs
+            subjects = self._detect_subjects(self.config, recipe, listing)
+        wanted = {PHOTOGRAPH, "pose"} if subjects == "persons" else {PHOTOGRAPH}
+        if views := [view for view in self.config.views if view in wanted]:
+            reason = "Observed views take the place of inferred ones, but for the poses of persons in colour."
+            new.choose_for_dataset(reason, views=views)
 
     def _keep_usual_or_named_recipe(self, listing: Listing, given: Given) -> None:
         if given.names_recipe:

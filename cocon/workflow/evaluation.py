@@ -52,7 +52,7 @@ def features(project: Project, dataset: str, run: str, pretraining: str, view: s
         reuse=cache,
         checkpoint=inputs["encoder"],
         settings={"clip": changed_keys(recipe.clip), **mirror},
-        device=config.device,
+        device="cpu" if view_named(view).is_observed else config.device,
         workers=job.workers,
         batch_size=job.batch_size,
         amp=job.amp,

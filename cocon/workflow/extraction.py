@@ -175,6 +175,7 @@ def extract(project: Project, dataset: str, shard: str, view: str = "") -> Job:
     Where mask and pose share a network, one job extracts both, and ``view`` may be empty.
     """
     views, depends, options = _of_all_shards(project, dataset, view)
+    origin = view_named(views[0]).origin
     inputs = {"videos": rendered(project, dataset, shard)}
     if view and view_named(view).is_pretrained:
         inputs["model"] = [project.paths.download(dataset, view)]
@@ -183,7 +184,7 @@ def extract(project: Project, dataset: str, shard: str, view: str = "") -> Job:
         paths,
         f"{' and '.join(views)} of {dataset}",
         inputs,
-        {**depends, "videos": project.lists.members(dataset, int(shard))},
+        {**depends, "videos": project.lists.members(dataset, int(shard), origin)},
         lambda: merged(*map(said_by_shard, paths)),
         **options,
     )
@@ -202,7 +203,8 @@ def _of_all_shards(project: Project, dataset: str, view: str) -> tuple[list[str]
         views = [view]
         depends = {"version": {view: 1}, **_model(source_of(config, dataset, view))}
     else:
-        views = [view] if (view,) in passes(recipe, config.views_of(dataset)) else ["mask", "pose"]
+        is_alone = view_named(view).origin or (view,) in passes(recipe, config.views_of(dataset))
+        views = [view] if is_alone else ["mask", "pose"]
         depends = {"version": {name: extraction_version(name, backend_of(recipe, name)) for name in views}}
     depends["extraction"] = recipe.extraction.in_use(map(command, views))
     options = {
@@ -210,6 +212,7 @@ def _of_all_shards(project: Project, dataset: str, view: str) -> tuple[list[str]
         "max_failed_fraction": config.max_failed_fraction(dataset),
         "device": device_of(project, dataset, views[-1]),
         "settings": settings_of_extraction(config, dataset, views[-1]),
+        "second_video": view_named(view).origin or None,
     }
     return views, depends, options
 
@@ -240,13 +243,15 @@ def target(project: Project, dataset: str) -> list[str]:
     return project.paths.shards_read(dataset, views)
 
 
-def listing(project: Project, dataset: str, shard: str) -> list[str]:
-    """Return the options with which ``cocon index`` lists the videos of a shard."""
+def listing(project: Project, dataset: str, shard: str, view: str = "") -> list[str]:
+    """Return the options with which ``cocon index`` lists the videos that a shard of a view is made from."""
+    origin = view_named(view).origin
     return cli_options(
         settings=changed_keys(project.config.datasets[dataset]),
         shard=shard,
         shards=project.config.shard_count(dataset),
-        expect=as_text(project.lists.members(dataset, int(shard))),
+        expect=as_text(project.lists.members(dataset, int(shard), origin)),
+        second_video=origin or None,
     )
 
 
@@ -278,13 +283,13 @@ def score_backends(project: Project, dataset: str) -> Job:
 
 def backend_of(recipe: Recipe, view: str) -> str:
     """Return the backend that infers a view, or "" for rgb, which is only decoded."""
-    return str(getattr(getattr(recipe.extraction, view), "backend", ""))
+    return str(getattr(getattr(recipe.extraction, command(view)), "backend", ""))
 
 
 def weights_of(recipe: Recipe, view: str) -> set[str]:
     """Return the keys of :data:`cocon.files.weights.WEIGHTS` that a view's backend loads."""
     backend = backend_named(view, backend_of(recipe, view))
-    options = dict(getattr(getattr(recipe.extraction, view), backend.name, {}))
+    options = dict(getattr(getattr(recipe.extraction, command(view)), backend.name, {}))
     return {name.format(**options) for name in backend.weights} & weights.WEIGHTS.keys()
 
 
@@ -306,7 +311,7 @@ def _network(recipe: Recipe, view: str) -> tuple[str, Any] | None:
 
 def command(view: str) -> str:
     """Return the command of ``view-extractors`` for a view, which also names its section of settings."""
-    return PUBLISHED if view_named(view).is_pretrained else view
+    return PUBLISHED if view_named(view).is_pretrained else view_named(view).like
 
 
 def environment(config: Config, dataset: str, view: str = "pose") -> str | None:

@@ -34,8 +34,12 @@ from cocon.datasets.splits import (
     with_labels_to_choose_by,
 )
 from cocon.errors import CoConError
+from cocon.registry.forms import CLIPS
+from cocon.registry.views import view_named
 from cocon.shards import Shard
 from cocon.shards.format import FileState
+from cocon.text.messages import report
+from cocon.text.terminal import printable
 from cocon.video import Footage
 from cocon.workflow.rounds import as_pretrained
 
@@ -90,6 +94,8 @@ class VideoLists:
             listing = listing_of(settings)
             if not settings.rendered and self.look:
                 check_videos(dataset, settings, listing.videos, self.config.max_failed_fraction(dataset))
+            if settings.observed and settings.form == CLIPS and self.look:
+                _review_observed_views(settings, listing)
         # They stay until the end: the garbage collector need not scan them while jobs are planned.
         gc.freeze()
         return listing
@@ -171,9 +177,17 @@ class VideoLists:
         more = [f"and {len(changes) - _NAMED:,} more"] if len(changes) > _NAMED else []
         return ", ".join(changes[:_NAMED] + more)
 
-    def _members(self, dataset: str, shard: int) -> Identity:
-        """Return the identity of a shard's videos."""
-        return members_of(self.shards(dataset)[shard], self.files(dataset))
+    def _members(self, dataset: str, shard: int, origin: str = "") -> Identity:
+        """Return the identity of a shard's videos, or of their second videos of the name ``origin``."""
+        videos = self.shards(dataset)[shard]
+        if origin:
+            return self.second_videos(dataset, origin, videos)
+        return members_of(videos, self.files(dataset))
+
+    def second_videos(self, dataset: str, origin: str, videos: Iterable[Video]) -> Identity:
+        """Return the identity of the files that some videos have in the observed view ``origin``."""
+        seconds = self.listing(dataset).second_videos_of(origin, videos)
+        return members_of(seconds, states_of(seconds) if tracked(self.config.datasets[dataset]) else None)
 
     def _splits(self, dataset: str) -> tuple[str, ...]:
         """Return the splits that a data set is evaluated on."""
@@ -292,6 +306,16 @@ class VideoLists:
                 check_batches(table, split, pretraining, self.config.seed, processes)
 
 
+def _review_observed_views(settings: Dataset, listing: Listing) -> None:
+    from cocon.datasets.paired_review import describe_pairing, doubts_about_pairing  # it loads all readers
+
+    for name in settings.observed:
+        for line in describe_pairing(name, settings, listing):
+            report(log, printable(line))
+        for doubt in doubts_about_pairing(name, settings, listing):
+            log.warning("%s", printable(doubt))
+
+
 @contextlib.contextmanager
 def _named(dataset: str) -> Iterator[None]:
     """Name the data set in errors, and in the targets that their hints advise."""
@@ -394,7 +418,7 @@ def said_by_shard(path: Path | str) -> dict[str, Any]:
     files = {name: info.source for name, info in shard.videos.items()}
     videos = _members_named(shard.videos, _if_known(files))
     decoding = {key: shard.parameters.get(key, Extraction.model_fields[key].default) for key in DECODING}
-    return {"extraction": decoding | {shard.view: shard.parameters}, "videos": videos}
+    return {"extraction": decoding | {view_named(shard.view).like: shard.parameters}, "videos": videos}
 
 
 def _if_known(files: Mapping[str, FileState]) -> Mapping[str, FileState] | None:

@@ -5,13 +5,14 @@ import os
 import re
 from pathlib import Path
 
-from cocon.config.schema.datasets import check_name_of_view
+from cocon.config.schema.observed import check_name_of_view
 from cocon.datasets.given_views import GivenViews
 from cocon.errors import DatasetError
 from cocon.files import fingerprint
 from cocon.files.videos import videos_below
+from cocon.registry.forms import CLIPS
+from cocon.registry.views import SIGNAL
 from cocon.shards.signals import SHARD
-from cocon.signals.clock import SignalFile
 from cocon.signals.matching import is_overlay
 from cocon.signals.recordings import files_in
 from cocon.versions import STAGES
@@ -19,6 +20,8 @@ from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
 
 OF_SIGNALS = "signals"
+#: The assumed frame rate of videos that are stored with all their frames.
+_USUAL_FPS = 30
 
 
 def holds_signals(folder: Path, table: Path | None, views: GivenViews) -> bool:
@@ -54,10 +57,10 @@ def extract_signals(project: Project, dataset: str, view: str) -> Job:
             "version": STAGES["signals"],
             "signals": identity(project, dataset, view),
             "training signals": identity(project, dataset, view, section.pretrained_on(section.first_split)),
-            "evaluation": {"time_step": project.config.recipe_of(dataset).evaluation.time_step},
+            "evaluation": {"time_step": _time_step(project, dataset)},
         },
         settings=changed_keys(section),
-        time_step=project.config.recipe_of(dataset).evaluation.time_step,
+        time_step=_time_step(project, dataset),
     )
 
 
@@ -69,20 +72,19 @@ def identity(project: Project, dataset: str, view: str, split: str = "") -> str:
     Args:
         project: the project.
         dataset: the name of the data set.
-        view: the name of the tracks or the sensor.
+        view: the stored view of the tracks or the sensor.
         split: if given, only the recordings that this split pretrains on count.
     """
     listed = project.lists.listing(dataset)
-    files, layout = listed.observed[view]
+    files, layout = listed.observed[view.removesuffix(SIGNAL)]
     names = files.keys() & listed.pretrained_on(split) if split else files
-    contents = {name: _file_identity(files[name]) for name in names}
-    return fingerprint([contents, layout, project.config.recipe_of(dataset).evaluation.time_step])
+    contents = {name: files[name].identity() for name in names}
+    return fingerprint([contents, layout, _time_step(project, dataset)])
 
 
-def _file_identity(file: SignalFile) -> list[object]:
-    """Return what decides the samples of a file: its content, and its place on the recording's clock."""
-    start, end = file.extent
-    if file.options.legacy:
-        # A project of release 0.9.0 has recorded these three, and a fourth would repeat its trainings.
-        return [file.outline.checksum, start, end]
-    return [file.outline.checksum, start, end, file.until]
+def _time_step(project: Project, dataset: str) -> float:
+    """Return the seconds between two time steps. Those of clips take the place of stored frames."""
+    recipe = project.config.recipe_of(dataset)
+    if project.config.datasets[dataset].form == CLIPS:
+        return 1 / (recipe.extraction.fps or _USUAL_FPS)
+    return recipe.evaluation.time_step

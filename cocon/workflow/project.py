@@ -14,7 +14,7 @@ from cocon.datasets.splits import ANY
 from cocon.files import sha256_of
 from cocon.registry.forms import form_named
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
-from cocon.registry.views import shards_of, view_named
+from cocon.registry.views import VIEWS, shards_of
 from cocon.shards.signals import SHARD
 from cocon.workflow.jobs import GIVEN_ENCODERS, Inputs, Job, Records, cli_options
 from cocon.workflow.lists import VideoLists
@@ -104,9 +104,9 @@ class Paths:
 
     def shards(self, dataset: str, view: str) -> list[str]:
         """Return all shards of a view, which may belong to another data set."""
-        if view in self.config.observed_of(dataset):
-            return [self.shard(dataset, view, SHARD)]
         owner = self.config.owner_of_shards(dataset)
+        if view in self.config.stored_signals_of(dataset):
+            return [self.shard(owner, view, SHARD)]
         return [
             self.shard(owner, view, f"{number:05d}") for number in range(self.config.shard_count(dataset))
         ]
@@ -122,7 +122,7 @@ class Paths:
         """
         stored = list(map(shards_of, views))
         followed = self.config.recipe_of(dataset).clip.follows
-        if followed and any(view_named(view).is_picture for view in stored):
+        if followed and any(view in VIEWS for view in stored):
             stored.append(followed)
         return list(dict.fromkeys(stored))
 
@@ -186,7 +186,8 @@ class Paths:
 
     def all_features(self, dataset: str, run: str, pretraining: str) -> list[str]:
         """Return the feature files of all trained views."""
-        return [self.features(dataset, run, pretraining, view) for view in self.config.views_of(dataset)]
+        views = self.config.encoded_views_of(dataset)
+        return [self.features(dataset, run, pretraining, view) for view in views]
 
     def evaluation(self, dataset: str, run: str, pretraining: str) -> str:
         """Return the folder with the metrics and scores of one pretraining."""

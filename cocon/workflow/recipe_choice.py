@@ -9,6 +9,7 @@ from cocon.datasets.manifest import Video
 from cocon.workflow.subjects import short_side
 
 RECIPE = "small"
+OF_OBSERVED_VIEWS = "observed"
 PUBLISHED_MODELS = ("xclip", "dinov2")
 #: The shorter side of the stored frame, px. An animal of a twentieth of its width is a dozen pixels long.
 _SHORT_SIDE = 192

@@ -115,7 +115,7 @@ def _identity(job: Job) -> tuple[Any, ...]:
 
 def _shard_job(project: Project, dataset: str, view: str) -> Job:
     """Return a job that stands for all shards of a view. It has no inputs: all variants have the same."""
-    if view in project.config.observed_of(dataset):
+    if view in project.config.stored_signals_of(dataset):
         return observed.extract_signals(project, dataset, view)
     first = extraction.extract(project, dataset, "00000", view)
     return Job(first.results, {}, first.depends)

@@ -97,6 +97,15 @@ def short_side(videos: Sequence[Video]) -> float:
     return statistics.median_high(sides or [math.inf])
 
 
+def has_colours(videos: Sequence[Video]) -> bool:
+    """Return whether any of a few videos has colours, which depth and infrared have not."""
+    for video in _spread(videos, _SIZED):
+        with contextlib.suppress(VideoError), open_video(video.path) as reader:
+            if np.ptp(next(iter(reader)), axis=2).max() > _CONTRAST:
+                return True
+    return False
+
+
 def _found_in(videos: Sequence[Video], config: Config, download: bool) -> tuple[Subjects, str]:
     """Return what the videos show, and the evidence in words."""
     try:

@@ -25,7 +25,7 @@ def audit(project: Project, dataset: str) -> Job:
     paths = project.paths
     splits = project.lists.splits(dataset)
     evaluation = config.recipe_of(dataset).evaluation
-    views = config.views_of(dataset)
+    views = config.encoded_views_of(dataset)
     view = PHOTOGRAPH if PHOTOGRAPH in views else views[0]
     features = {}
     if any(PROTOCOLS[evaluation.kind(name)].reads == FEATURES for name in evaluation.protocols):

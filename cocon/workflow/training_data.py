@@ -12,7 +12,8 @@ from functools import partial
 
 from cocon.config import merged
 from cocon.config.keys_read import Document
-from cocon.registry.views import view_named
+from cocon.datasets.splits import pretraining_videos
+from cocon.registry.views import SECOND_VIDEO, by_origin, view_named
 from cocon.workflow import extraction, observed
 from cocon.workflow.jobs import IsForced, Job
 from cocon.workflow.lists import identity_of_training
@@ -58,6 +59,9 @@ class TrainingData:
         if self._observed:
             identify = partial(observed.identity, self.project, self.dataset, split=self.split)
             identity["training signals"] = {view: identify(view) for view in self._observed}
+        for origin in self._second_videos:
+            videos = pretraining_videos(lists.pretrained(self.dataset), self.split)
+            identity[f"training videos of {origin}"] = lists.second_videos(self.dataset, origin, videos)
         if config.recipe_of(self.dataset).pretraining.reads_labels:
             identity["labels"] = self._table_job().depends["labels"]
         return identity
@@ -133,7 +137,11 @@ class TrainingData:
 
     @property
     def _observed(self) -> list[str]:
-        return [view for view in self.views if view in self.project.config.observed_of(self.dataset)]
+        return [view for view in self.views if view in self.project.config.stored_signals_of(self.dataset)]
+
+    @property
+    def _second_videos(self) -> list[str]:
+        return [origin for origin in by_origin(self._pictures) if origin]
 
     @property
     def _suffix(self) -> str:
@@ -144,13 +152,19 @@ class TrainingData:
 
     def _listing_jobs(self) -> list[Job]:
         """Return the jobs whose records would show a change of the list of videos."""
-        signals = [observed.extract_signals(self.project, self.dataset, view) for view in self._observed]
-        if signals or os.path.exists(self.table):
-            return [self._table_job(), *signals]
         config = self.project.config
         owner = config.owner_of_shards(self.dataset)
-        numbers = range(config.shard_count(self.dataset))
-        return [extraction.extract(self.project, owner, f"{n:05d}", self.views[0]) for n in numbers]
+
+        def extractions(view: str) -> list[Job]:
+            numbers = range(config.shard_count(self.dataset))
+            return [extraction.extract(self.project, owner, f"{number:05d}", view) for number in numbers]
+
+        jobs = [observed.extract_signals(self.project, owner, view) for view in self._observed]
+        for origin in self._second_videos:
+            jobs += extractions(origin + SECOND_VIDEO)
+        if jobs or os.path.exists(self.table):
+            return [self._table_job(), *jobs]
+        return extractions(self.views[0])
 
     def _newer(self, path: str) -> bool:
         """Return whether a file was written after the training."""

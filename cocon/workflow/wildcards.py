@@ -5,7 +5,7 @@ from collections.abc import Iterable
 
 from cocon.config.schema import Config
 from cocon.registry.protocols import protocols_on
-from cocon.registry.views import REGISTRY, SWAY, VIEWS, views_of_observed
+from cocon.registry.views import REGISTRY, SWAY, VIEWS, view_named
 from cocon.workflow.extraction import passes
 
 RUN = r"(seed\d+/)?(split\w+/)?"
@@ -27,14 +27,24 @@ def derived_views() -> list[str]:
     return [name for name, view in REGISTRY.items() if view.source in VIEWS]
 
 
-def observed(config: Config) -> list[str]:
-    """Return the names of the tracks and sensors of all data sets."""
-    return sorted({view for name in config.datasets for view in config.observed_of(name)})
+def stored_signals(config: Config) -> list[str]:
+    """Return the stored views of the tracks and sensors of all data sets."""
+    return sorted({view for name in config.datasets for view in config.stored_signals_of(name)})
 
 
 def observed_views(config: Config) -> list[str]:
-    """Return the views that can be computed from tracks and sensors."""
-    return [view for source in observed(config) for view in (*views_of_observed(source), source + SWAY)]
+    """Return the views that can be computed from second videos, tracks and sensors."""
+    views = set()
+    for dataset in config.datasets:
+        views.update(config.observed_views_of(dataset, in_training=True))
+        views.update(name + SWAY for name in config.observed_of(dataset))
+    return sorted(views)
+
+
+def extracted_views(config: Config) -> list[str]:
+    """Return the views that ``view-extractors`` makes."""
+    second_videos = [view for view in observed_views(config) if view_named(view).is_picture]
+    return [*config.views, *second_videos, *published_views(config)]
 
 
 def rendered(config: Config) -> list[str]:

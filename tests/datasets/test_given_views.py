@@ -2,7 +2,7 @@ from pathlib import Path
 
 import pytest
 
-from cocon.config.schema.datasets import ObservedView
+from cocon.config.schema.observed import ObservedView
 from cocon.datasets.given_views import GivenViews
 from cocon.errors import ConfigError
 

@@ -20,7 +20,8 @@ from cocon.inference.labeller import Labeller
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views import published
 from cocon.inference.views.extraction import Extractor
-from cocon.inference.views.features import FeatureExtractor, Windows
+from cocon.inference.views.features import FeatureExtractor
+from cocon.inference.views.windows import Windows
 from cocon.shards import ShardSet
 from cocon.training.class_similarity import unit_rows
 from tests.inference.project import CLASSES, CLIP, Project, cocon, write_video

@@ -17,8 +17,9 @@ from cocon.inference.labeller import Labeller
 from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.results import Results
 from cocon.inference.timeline import Segment, WindowScores, segments_of
-from cocon.inference.views.features import FeatureExtractor, Windows
+from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.times import frame_times
+from cocon.inference.views.windows import Windows
 from cocon.timelines.annotations import read_annotations
 from cocon.timelines.recordings.listing import annotated_time
 from tests.inference.project import CLASSES, write_video

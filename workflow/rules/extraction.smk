@@ -212,7 +212,7 @@ rule extract:
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/extract/{{view}}_{{shard}}.tsv"
     wildcard_constraints:
-        view=values.any_of([*CONFIG.views, *values.published_views(CONFIG)]),
+        view=values.any_of(values.extracted_views(CONFIG)),
     conda:
         bind_view(extraction.environment)
     threads: bind_view(GPUS.threads_of_extraction)
@@ -336,7 +336,7 @@ rule extract_signals:
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/extract/{{view}}_{SHARD}.tsv"
     wildcard_constraints:
-        view=values.any_of(values.observed(CONFIG)),
+        view=values.any_of(values.stored_signals(CONFIG)),
     conda:
         snakemake_environment
     resources:

@@ -10,7 +10,7 @@ from typing import NamedTuple, Self
 import numpy as np
 
 from cocon.classifiers.clips.logistic import softmax
-from cocon.classifiers.clips.scaling import Scaler
+from cocon.classifiers.clips.scaling import Scaler, lacks_view
 
 ByView = Mapping[str, np.ndarray]
 
@@ -45,14 +45,25 @@ class LinearEnsemble:
         return {view: probe.share for view, probe in self.probes.items()}
 
     def probabilities(self, x: ByView) -> np.ndarray:
-        """Return the class probabilities, float32 (N, C), given the features (N, D) of each view."""
+        """Return the class probabilities, float32 (N, C), given the features (N, D) of each view.
+
+        An observed view may be left out, or have rows of NaN. The other views then share its weight.
+        """
         parts = []
+        lacking_N1 = np.zeros((len(next(iter(x.values()))), 1))
         for view, (share, scaler, weight_DC, bias_C) in self.probes.items():
+            if view not in x:
+                lacking_N1 += share
+                continue
             if self.joint:
-                parts.append(scaler.unit(x[view]) @ weight_DC + bias_C)
+                part_NC = scaler.unit(x[view]) @ weight_DC + bias_C
             else:
-                parts.append(share * softmax(scaler.standard(x[view]) @ weight_DC + bias_C))
-        total_NC = np.sum(parts, axis=0)
+                part_NC = share * softmax(scaler.standard(x[view]) @ weight_DC + bias_C)
+            lacks_N = lacks_view(x[view])
+            part_NC[lacks_N] = 0
+            lacking_N1[lacks_N] += share
+            parts.append(part_NC)
+        total_NC = np.sum(parts, axis=0) / (1 - lacking_N1).clip(1e-6)
         return np.asarray(softmax(total_NC) if self.joint else total_NC, np.float32)
 
     def arrays(self) -> dict[str, np.ndarray]:

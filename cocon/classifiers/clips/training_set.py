@@ -26,7 +26,9 @@ _INVERSE_TEMPERATURES = np.geomspace(0.5, 60, 97)
 
 
 class TrainingSet:
-    """The standardised training features of the ensemble ``weighted``. Videos that lack a view are dropped.
+    """The standardised training features of the ensemble ``weighted``.
+
+    A video that lacks one of its own views is dropped. One that only lacks an observed view is kept.
 
     Args:
         features: the features of each view.

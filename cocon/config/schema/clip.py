@@ -60,7 +60,7 @@ class Clip(Section):
         return self
 
     def crop_of(self, view: str) -> int:
-        """Return the side of a view's crop, px. A plugin's view has that of rgb, unless it is named."""
+        """Return the side of a view's crop, px. A view that is not named has that of rgb."""
         return self.crop.get(view) or self.crop.get(PHOTOGRAPH, _CROPS[PHOTOGRAPH])
 
     @property

@@ -9,18 +9,20 @@ from pydantic import Field, PrivateAttr, ValidationInfo, field_validator, model_
 from cocon.config import merged
 from cocon.config.schema.base import Name, Place, PositiveInt, Section, ViewName
 from cocon.config.schema.clip import Clip
-from cocon.config.schema.datasets import Dataset, DemoDataset, FolderDataset, ObservedView
+from cocon.config.schema.datasets import Dataset, DemoDataset
 from cocon.config.schema.evaluation import Evaluation, PretrainingName
 from cocon.config.schema.extraction import BackendName, Extraction
 from cocon.config.schema.jobs import Jobs
 from cocon.config.schema.network import Network
+from cocon.config.schema.observed import ObservedView
 from cocon.config.schema.pretraining import Pretraining
 from cocon.config.schema.protocols import Protocol
 from cocon.config.typed import expanded
 from cocon.errors import CoConError
+from cocon.registry.forms import CLIPS
 from cocon.registry.pretrainings import PRESETS, PRETRAININGS, RANDOM, WITHOUT_STAGE1
 from cocon.registry.published_models import view_name
-from cocon.registry.views import SKELETON, view_named, views_of_observed
+from cocon.registry.views import SKELETON, STATISTICS, view_named
 
 #: A data set with one of these names would have a target named like a rule, such as pretrain_stage1.
 _NAMES_OF_RULES = {"stage1", "persons", "shards", "backends", "pairs"}
@@ -227,18 +229,22 @@ class Config(Section):
         return [view for view in self.views if view in listed] or list(self.views)
 
     def observed_of(self, dataset: str) -> dict[str, ObservedView]:
-        """Return the tracks and sensors of a data set, sorted by name."""
+        """Return the second videos, tracks and sensors of a data set, sorted by name."""
+        return dict(sorted(self.datasets[dataset].observed.items()))
+
+    def stored_signals_of(self, dataset: str) -> list[str]:
+        """Return the stored views of a data set's tracks and sensors, which have one shard each."""
         section = self.datasets[dataset]
-        return dict(sorted(section.observed.items())) if isinstance(section, FolderDataset) else {}
+        return [section.stored_view(name) for name, view in section.observed.items() if not view.is_video]
 
     def observed_views_of(self, dataset: str, *, in_training: bool = False) -> list[str]:
-        """Return the views computed from tracks and sensors. ``in_training`` adds training-only ones."""
-        sources = [
+        """Return the views that are computed from observed ones. ``in_training`` adds training-only ones."""
+        names = [
             name
             for name, observed in self.observed_of(dataset).items()
             if in_training or not observed.training_only
         ]
-        return [view for source in sources for view in views_of_observed(source)]
+        return [view for name in names for view in self.datasets[dataset].views_of(name)]
 
     def encoded_views_of(self, dataset: str, *, in_training: bool = False) -> list[str]:
         """Return the views of a data set that have an encoder. ``in_training`` adds training-only ones."""
@@ -250,8 +256,9 @@ class Config(Section):
         return {view_name(source): source for source in self.datasets[dataset].published_models}
 
     def frozen_views_of(self, dataset: str) -> list[str]:
-        """Return the views that are evaluated but not trained: the skeleton and pretrained models."""
-        views = list(self.published_views_of(dataset))
+        """Return the views that are evaluated but not trained: statistics and pretrained models."""
+        views = [view for view in self.observed_views_of(dataset) if view.endswith(STATISTICS)]
+        views += self.published_views_of(dataset)
         if self.recipe_of(dataset).evaluation.skeleton and "pose" in self.views_of(dataset):
             views.insert(0, SKELETON)
         return views
@@ -360,12 +367,12 @@ def _misfits(config: Config, name: str) -> Iterator[str]:
         theirs = owner.rendered_as()
         if different := [setting for setting in ours if ours[setting] != theirs[setting]]:
             yield f"{key}.shards_of: '{other}' has another {different[0]}, so other videos"
-    if lacking := set(views) - set(config.views_of(other)):
+    if lacking := {*views, *dataset.observed} - {*config.views_of(other), *owner.observed}:
         yield f"{key}.shards_of: '{other}' lacks the view {min(lacking)}"
-    if lacking := set(views) - set(config.views_of(source)):
+    if lacking := {*views, *dataset.observed} - {*config.views_of(source), *config.observed_of(source)}:
         yield f"{key}: its view {min(lacking)} is not pretrained on '{source}'"
     is_source = any(section.pretrain_on == name for section in config.datasets.values())
-    if config.observed_of(name) and recipe.evaluation.of_clips:
+    if dataset.observed and dataset.form != CLIPS and recipe.evaluation.of_clips:
         yield f"{key}.observed: the recipe '{dataset.recipe}' evaluates clips; choose the recipe 'recordings'"
     if recipe.clip.framing != "centre":  # other framings scale their crops
         return

@@ -1,12 +1,10 @@
 """Section ``datasets``: one class per kind."""
 
-import re
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Annotated, Any, ClassVar, Literal, Self
 
 from pydantic import (
-    AfterValidator,
     BeforeValidator,
     Field,
     RootModel,
@@ -20,18 +18,16 @@ from cocon.config.schema.base import (
     Extensible,
     Name,
     Place,
-    PositiveFloat,
     PositiveInt,
     Section,
     ViewName,
     by_kind,
     sections_of_parts,
 )
+from cocon.config.schema.observed import ObservedName, ObservedView
 from cocon.errors import ConfigError
 from cocon.registry.forms import CLIPS, RECORDINGS
-from cocon.registry.published_models import PINNED
-from cocon.registry.views import REGISTRY, SWAY, WHOLE
-from cocon.signals.options import ColumnRole
+from cocon.registry.views import SECOND_VIDEO, SIGNAL, STATISTICS, SWAY, WHOLE, shards_of, views_of_observed
 
 #: The number of the demo's first validation person. Training and test persons have lower numbers.
 FIRST_VALIDATION_SUBJECT = 501
@@ -43,7 +39,7 @@ ALL = "all"
 MOST_MOTIFS = 99
 #: New projects get this number of motifs. The report has a colour for each of them.
 USUAL_MOTIFS = 12
-ONLY_FOR_RECORDINGS = "tracks and sensors are for recordings with a table of events, and not for clips"
+VIDEOS_COME_FIRST = "where there are videos, they are the data set, and tracks or sensors are its views"
 
 
 def _folds(value: Any) -> Any:
@@ -89,6 +85,11 @@ class _Dataset(Section):
         description="frozen models that are further views: xclip, dinov2, or any image encoder of "
         "transformers by its name on the model hub or its folder",
     )
+    observed: dict[ObservedName, ObservedView] = Field(
+        {},
+        description="second videos, keypoint tracks or sensors, as `--view` sets them: "
+        "{gyro: {files: gyro, rate: 50, training_only: false}}",
+    )
     shards_of: str = Field(
         "", description="data set of the same videos whose shards are used; empty: its own"
     )
@@ -118,6 +119,38 @@ class _Dataset(Section):
     card_accuracies: bool = Field(
         False, description="export_<name> evaluates the encoders first, and the model card has the accuracies"
     )
+
+    @model_validator(mode="after")
+    def _observed_views_fit(self) -> Self:
+        if self.observed and self.form != CLIPS and (self.shards_of or self.pretrain_on):
+            raise ValueError("recordings with observed views have their own shards and encoders")
+        in_own_folder = [view for view in self.observed.values() if view.files is None]
+        if not in_own_folder:
+            return self
+        if not isinstance(self, FolderDataset):
+            raise ValueError("each observed view of this kind of data set needs its `files`")
+        if len(in_own_folder) > 1 or in_own_folder[0].training_only:
+            raise ValueError("only one observed view, and no training view, may lack its `files`")
+        if self.published_models:
+            raise ValueError("pretrained models need videos, and this data set has only tracks or sensors")
+        if any(view.is_video for view in self.observed.values()):
+            raise ValueError(VIDEOS_COME_FIRST)
+        return self
+
+    @property
+    def in_place_of_videos(self) -> str:
+        """The name of the observed view whose files are the clips or recordings, or "" if videos are."""
+        return next((name for name, view in self.observed.items() if view.files is None), "")
+
+    def views_of(self, name: str) -> list[str]:
+        """Return the views that are computed from the files which ``observed`` has under this name."""
+        if self.observed[name].is_video:
+            return [name + SECOND_VIDEO]
+        return [name + SIGNAL, name + STATISTICS] if self.form == CLIPS else views_of_observed(name)
+
+    def stored_view(self, name: str) -> str:
+        """Return the view whose shards hold the files which ``observed`` has under this name."""
+        return shards_of(self.views_of(name)[0])
 
     @property
     def own(self) -> bool:
@@ -283,33 +316,6 @@ class Columns(Section):
             raise ConfigError(f"columns: '{fault['loc'][0]}': {fault['msg'].lower()}") from None
 
 
-def check_name_of_view(name: str) -> str:
-    """Return a user's name for tracks or a sensor. Raise ValueError if it is invalid or reserved."""
-    if not re.fullmatch(r"[A-Za-z][A-Za-z0-9_]{0,39}", name):
-        raise ValueError(f"'{name}' cannot name a view: begin with a letter, and use letters, digits and '_'")
-    if name.lower() in (*REGISTRY, *PINNED, "video"):
-        raise ValueError(f"'{name}' is the name of a view of the video; choose another, such as 'tracks'")
-    return name
-
-
-ObservedName = Annotated[str, AfterValidator(check_name_of_view)]
-
-
-class ObservedView(Section):
-    """The files of a tracker or a sensor, one per recording."""
-
-    files: Path | None = Field(
-        None, description="their folder; null: the data set's own, which then needs no videos"
-    )
-    rate: PositiveFloat | None = Field(
-        None, le=1e6, description="rows per second of files without times; null: a row per frame of the video"
-    )
-    training_only: bool = Field(False, description="it takes part in pretraining, and no prediction needs it")
-    read_as: dict[str, ColumnRole] | None = Field(
-        None, description="the role of each column that is guessed wrongly; `--read-as` sets it"
-    )
-
-
 class FolderDataset(_Dataset):
     """Your own videos: a folder and a CSV table with the columns video, label, split (or split_1, ...)."""
 
@@ -360,11 +366,6 @@ class FolderDataset(_Dataset):
         description="what the unmarked time of annotated recordings is; auto: background, but unknown where "
         "the events of a recording plainly begin late or stop early",
     )
-    observed: dict[ObservedName, ObservedView] = Field(
-        {},
-        description="keypoint tracks or sensors of untrimmed recordings, as `--view` sets them: "
-        "{gyro: {files: gyro, rate: 50, training_only: false}}",
-    )
     extra_views: tuple[str, ...] = Field(
         (),
         description="further views for timelines, which need no training: rgb_whole and flow_whole (the "
@@ -411,19 +412,6 @@ class FolderDataset(_Dataset):
     )
 
     @model_validator(mode="after")
-    def _observed_views_fit(self) -> Self:
-        in_own_folder = [view for view in self.observed.values() if view.files is None]
-        if self.observed and not self.untrimmed:
-            raise ValueError(ONLY_FOR_RECORDINGS)
-        if self.observed and (self.shards_of or self.pretrain_on):
-            raise ValueError("a data set with observed views has its own shards and encoders")
-        if len(in_own_folder) > 1 or any(view.training_only for view in in_own_folder):
-            raise ValueError("only one observed view, and no training view, may lack its `files`")
-        if in_own_folder and self.published_models:
-            raise ValueError("pretrained models need videos, and this data set has only tracks or sensors")
-        return self
-
-    @model_validator(mode="after")
     def _extra_views_exist(self) -> Self:
         possible = [*WHOLE.values(), *(name + SWAY for name in self.observed)]
         for view in self.extra_views:
@@ -435,11 +423,6 @@ class FolderDataset(_Dataset):
     def form(self) -> str:
         """Its entry in :mod:`cocon.registry.forms`."""
         return RECORDINGS if self.untrimmed else CLIPS
-
-    @property
-    def in_place_of_videos(self) -> str:
-        """The name of the observed view whose files are the recordings, or "" if videos are."""
-        return next((name for name, view in self.observed.items() if view.files is None), "")
 
     @property
     def idle(self) -> dict[str, str]:

@@ -12,6 +12,7 @@ from cocon.config.schema.persons import MaskExtraction, PoseExtraction
 from cocon.config.schema.published import PublishedExtraction
 from cocon.registry.backends import BACKENDS
 from cocon.registry.parts import parts_of
+from cocon.registry.views import view_named
 
 MAX_FAILED_FRACTION = 0.05
 #: The keys that apply to all views. They are passed to ``extract`` and, unless off, stored in each shard.
@@ -99,12 +100,14 @@ class Extraction(Extensible):
 
     def in_use(self, views: Iterable[str]) -> dict[str, Any]:
         """Return the settings that the shards of these views depend on, as a JSON document."""
-        view_settings = {view: getattr(self, view).in_use() for view in views}
+        sections = [view_named(view).like for view in views]
+        view_settings = {section: getattr(self, section).in_use() for section in sections}
         return {key: getattr(self, key) for key in DECODING} | view_settings
 
 
 def section_of_view(view: str) -> type[ViewExtraction]:
     """Return the class of a view's settings."""
+    view = view_named(view).like
     section = Extraction.added_keys().get(view) or Extraction.model_fields[view].annotation
     assert isinstance(section, type)
     assert issubclass(section, ViewExtraction)

@@ -140,7 +140,9 @@ class Network(_WithEncoders):
 
     def of(self, view: str) -> "Network":
         """Return the settings of one view's network. Keys that its encoder does not read get defaults."""
-        overrides = {key: value for key, value in self.views.get(view, ()) if value is not None}
+        overrides = {
+            key: value for key, value in self.views.get(view_named(view).like, ()) if value is not None
+        }
         if view == "pose" and self.keypoint_encoder and "layers" not in overrides:
             overrides.setdefault("encoder", KEYPOINT_MLP)
         if view_named(view).is_observed:

@@ -35,7 +35,8 @@ from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
 from cocon.datasets.time_columns import RangeColumns, range_columns
 from cocon.errors import DatasetError
 from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES, left_out_in_words
-from cocon.signals.recordings import recording_id
+from cocon.signals.pairing import pair_files
+from cocon.signals.recordings import recording_id, signals_below
 from cocon.text.tables import Table, check_text, open_table
 from cocon.text.words import from_latin_1
 
@@ -61,6 +62,8 @@ def list_videos(settings: FolderDataset) -> list[Video]:
     columns, rows, ranges = (
         in_table(settings, settings.table) if settings.table else _rows_from_folders(settings)
     )
+    if settings.table and settings.in_place_of_videos:
+        rows = _naming_signal_files(settings, rows)
     if settings.table and settings.use_unlabelled:
         columns, rows = with_unlabelled(settings, columns, rows, ranges, place_of)
     split_columns = columns_of_splits(settings, columns)
@@ -74,6 +77,19 @@ def list_videos(settings: FolderDataset) -> list[Video]:
     if split_columns["1"] in columns and not settings.folds:
         return videos
     return with_dealt_roles(settings, videos, "group" in columns)
+
+
+def _naming_signal_files(settings: FolderDataset, rows: list[Row]) -> list[Row]:
+    """Let rows name the files of a data set without videos, so that ``a.mp4`` and ``a`` mean ``a.csv``."""
+    folder = settings.videos
+    places = [place_of(folder, row["video"]) for _, row in rows]
+    inexact = [name for name, path in places if not path.is_file()]
+    unnamed = sorted(set(signals_below(folder)) - {path for _, path in places})
+    files = pair_files(inexact, unnamed, folder, settings.in_place_of_videos)
+    return [
+        (where, row | {"video": files[name].relative_to(folder).as_posix() if name in files else name})
+        for (where, row), (name, _) in zip(rows, places, strict=True)
+    ]
 
 
 def with_dealt_roles(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:

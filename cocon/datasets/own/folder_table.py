@@ -14,6 +14,7 @@ from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video, role
 from cocon.errors import DatasetError
 from cocon.files import prepare_for_spreadsheets, write_csv
 from cocon.files.videos import left_out_in_words, video_id, videos_below
+from cocon.signals.recordings import signals_below
 
 #: Matches the group in a name like UCF101's v_Biking_g05_c02.
 _GROUP = re.compile(r"(?:^|_)(g\d+)(?=_|$)")
@@ -148,7 +149,7 @@ def table_from_folder(folder: Path, *, all_formats: bool = True, by_content: boo
     if not folder.is_dir():
         raise DatasetError(f"there is no folder {folder}", "give the folder of your videos")
     left_out: list[Path] = []
-    paths = videos_below(folder, all_formats=all_formats, left_out=left_out)
+    paths = signals_below(folder) or videos_below(folder, all_formats=all_formats, left_out=left_out)
     videos = [PurePosixPath(path.relative_to(folder).as_posix()) for path in paths]
     if not videos:
         raise DatasetError(

@@ -6,9 +6,9 @@ from collections.abc import Collection, Mapping
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from pathlib import Path
-from typing import NamedTuple
+from typing import NamedTuple, Self
 
-from cocon.config.schema import FolderDataset
+from cocon.config.schema import Dataset, FolderDataset
 from cocon.datasets.chunks import extent_of
 from cocon.datasets.own.label_columns import label_columns
 from cocon.datasets.own.offsets import Offsets
@@ -36,6 +36,14 @@ class ObservedFiles(NamedTuple):
     files: Mapping[str, SignalFile]
     layout: Layout
 
+    @classmethod
+    def of(cls, files: Mapping[str, SignalFile]) -> Self:
+        """Find the layout of some files. Raises DatasetError if one does not fit the others."""
+        layout = usual_layout([file.outline.layout for file in files.values()])
+        for file in files.values():
+            layout.places_of(file.outline.layout, file.path, _OTHERS)
+        return cls(files, layout)
+
     @property
     def options(self) -> ReadOptions:
         """How all the files are read."""
@@ -47,12 +55,15 @@ class ObservedFiles(NamedTuple):
         return self.layout.arranged(file.read(), file.path, _OTHERS)
 
 
-def with_own_files(settings: FolderDataset) -> AbstractContextManager[None]:
+def with_own_files(settings: Dataset) -> AbstractContextManager[None]:
     """Return a context in which the files of a data set without videos count as its recordings."""
     view = settings.in_place_of_videos
     if not view:
         return as_recordings(())
-    files = files_in(settings.videos, settings.observed[view].rate, settings.table, _options(settings, view))
+    assert isinstance(settings, FolderDataset)
+    files = files_in(
+        settings.videos, settings.observed[view].rate, settings.table, read_options(settings, view)
+    )
     offsets = Offsets(settings.videos)
     return as_recordings(replace(file, offset=offsets.get(view, file.path)) for file in files)
 
@@ -60,7 +71,7 @@ def with_own_files(settings: FolderDataset) -> AbstractContextManager[None]:
 def observed_files(
     settings: FolderDataset, recordings: Mapping[str, Path], classes: Collection[str] = ()
 ) -> dict[str, ObservedFiles]:
-    """Return the files of each observed view of a data set. Call it within :func:`with_own_files`.
+    """Return the files of each tracker and sensor of a data set. Call it within :func:`with_own_files`.
 
     Args:
         settings: the data set.
@@ -77,8 +88,10 @@ def observed_files(
     by_view: FilesByView = {}
     # A prediction lacks the training views, so these must not be the ones that others are aligned to.
     for name, view in sorted(settings.observed.items(), key=lambda item: (item[1].training_only, item[0])):
+        if view.is_video:
+            continue
         if view.files:
-            options = _options(settings, name)
+            options = read_options(settings, name)
             files = files_beside(recordings, view.files, view.rate, settings.table, options=options)
             for recording, file in files.items():
                 files[recording] = replace(file, offset=offsets.get(name, recordings[recording], recording))
@@ -91,16 +104,9 @@ def observed_files(
             )
         if all(file.outline.is_blank for file in files.values()):
             raise DatasetError(f"every value is missing in the files of {folder}", "export them again")
-        by_view[name] = files if settings.legacy_signals else _without_labels(files, settings, classes)
-    _check_declared_columns(settings, by_view)
-
-    observed = {}
-    for name, files in sorted(align_views(by_view, recordings).items()):
-        layout = usual_layout([file.outline.layout for file in files.values()])
-        for file in files.values():
-            layout.places_of(file.outline.layout, file.path, _OTHERS)
-        observed[name] = ObservedFiles(files, layout)
-    return observed
+        by_view[name] = files if settings.legacy_signals else without_labels(files, settings, classes)
+    check_declared_columns(settings, by_view)
+    return {name: ObservedFiles.of(files) for name, files in sorted(align_views(by_view, recordings).items())}
 
 
 def files_beside(
@@ -159,9 +165,12 @@ def align_views(by_view: FilesByView, recordings: Mapping[str, Path]) -> FilesBy
     return aligned
 
 
-def _options(settings: FolderDataset, view: str) -> ReadOptions:
+def read_options(settings: Dataset, view: str) -> ReadOptions:
+    """Return how the files of a data set's tracker or sensor are read."""
     roles = settings.observed[view].read_as or {}
-    return ReadOptions(tuple(sorted(roles.items())), settings.legacy_signals)
+    return ReadOptions(
+        tuple(sorted(roles.items())), isinstance(settings, FolderDataset) and settings.legacy_signals
+    )
 
 
 def _main_files(settings: FolderDataset, recordings: Mapping[str, Path]) -> dict[str, SignalFile]:
@@ -176,7 +185,7 @@ def _main_files(settings: FolderDataset, recordings: Mapping[str, Path]) -> dict
     return files
 
 
-def _without_labels(
+def without_labels(
     files: dict[str, SignalFile], settings: FolderDataset, classes: Collection[str]
 ) -> dict[str, SignalFile]:
     """Leave out the channels that are labels, from which a classifier would only read off the answer."""
@@ -196,7 +205,8 @@ def _without_labels(
     }
 
 
-def _check_declared_columns(settings: FolderDataset, by_view: FilesByView) -> None:
+def check_declared_columns(settings: Dataset, by_view: FilesByView) -> None:
+    """Raise DatasetError if ``read_as`` names a column that none of the files has."""
     declared = {column for view in settings.observed.values() for column in view.read_as or ()}
     outlines = [file.outline for files in by_view.values() for file in files.values()]
     present = dict.fromkeys(column for outline in outlines for column in outline.details.columns)

@@ -9,6 +9,7 @@ from cocon.datasets.columns import Row, is_total
 from cocon.datasets.manifest import TEST, TRAIN, Video, role_of
 from cocon.datasets.time_columns import RangeColumns
 from cocon.files.videos import video_id, videos_below
+from cocon.signals.recordings import signals_below
 
 FEWEST_TESTED = 20
 """Test videos that an accuracy needs while most videos have no label; its interval is then 40 points wide."""
@@ -64,7 +65,7 @@ def with_unlabelled(
         return list(columns), list(rows)
     name_by_path = {
         os.path.abspath(path): path.relative_to(folder).as_posix()
-        for path in videos_below(folder, all_formats=settings.all_formats)
+        for path in signals_below(folder) or videos_below(folder, all_formats=settings.all_formats)
     }
     renamed = []
     for where, row in rows:

@@ -26,6 +26,7 @@ from cocon.machine.gpu_errors import sized_by
 from cocon.machine.host_to_device import PendingCopy
 from cocon.machine.threads import divided_threads, prefetched
 from cocon.models.network import ViewNetwork, clip_statistics
+from cocon.registry.views import view_named
 from cocon.shards import ShardSet
 from cocon.training.devices import autocast
 
@@ -214,7 +215,7 @@ def apply_to_windows(
         x_u8_BTCHW = _uploaded([window for _, window in batch], device)
         with torch.inference_mode():
             outputs = apply(to_network_input(x_u8_BTCHW, shards.view, clip))
-            if crops == 10 or mirrored:
+            if (crops == 10 or mirrored) and view_named(shards.view).is_picture:
                 x_BTCHW = mirror(unit_range(x_u8_BTCHW), shards.view)
                 outputs = (outputs + apply(normalise(x_BTCHW, shards.view, clip))) / 2
             return [video for video, _ in batch], PendingCopy(outputs.float())
@@ -232,7 +233,8 @@ def apply_to_windows(
 def _uploaded(windows: Sequence[np.ndarray], device: torch.device) -> Tensor:
     """Stack the windows and start copying them to the device."""
     shape = (len(windows), *windows[0].shape)
-    host = torch.empty(shape, dtype=torch.uint8, pin_memory=device.type == "cuda")
+    dtype = torch.uint8 if windows[0].dtype == np.uint8 else torch.float16  # frames, or a signal
+    host = torch.empty(shape, dtype=dtype, pin_memory=device.type == "cuda")
     np.stack(windows, out=host.numpy())
     return host.to(device, non_blocking=True)
 

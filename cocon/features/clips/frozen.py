@@ -1,4 +1,4 @@
-"""Features of the views that are not trained: the skeleton and pretrained models. Needs no torch."""
+"""Features of the views that are not trained: statistics and pretrained models. Needs no torch."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -6,7 +6,8 @@ from dataclasses import replace
 import numpy as np
 
 from cocon.config.schema import Clip
-from cocon.data.windows import eval_windows
+from cocon.data.signal_clips import SignalClips
+from cocon.data.windows import eval_windows, places_of
 from cocon.features.clips.selection import videos_to_encode
 from cocon.features.clips.table import Features
 from cocon.features.skeleton import describe
@@ -18,13 +19,15 @@ def frozen_windows(view: str, shards: ShardSet, video_id: str, clip: Clip, mirro
     """Return the features of every window of a video, float32 (W, D).
 
     Args:
-        view: the skeleton, or a pretrained model, whose vectors are averaged over a window.
-        shards: the shards of that model, or those of ``pose`` for the skeleton.
+        view: the skeleton, the statistics of a signal, or a pretrained model, whose vectors are averaged.
+        shards: the shards that the view is computed from.
         video_id: the video; it must not have been skipped.
         clip: the blocks and frames of a window.
         mirror: whether the skeleton's features are the same for a mirrored video.
     """
     info = shards.videos[video_id]
+    if isinstance(shards, SignalClips):
+        return shards.statistics(video_id, places_of(np.array(eval_windows(info.frames, clip)), info.frames))
     windows = map(np.unique, eval_windows(info.frames, clip))
     if view == SKELETON:
         aspect = info.width / info.height
@@ -46,8 +49,8 @@ def frozen_features(
     """Return the features of all videos that were not skipped, averaged over their windows.
 
     Args:
-        view: the skeleton, or a pretrained model.
-        shards: the shards of that model, or those of ``pose`` for the skeleton.
+        view: the skeleton, the statistics of a signal, or a pretrained model.
+        shards: the shards that the view is computed from.
         video_ids: the videos.
         clip: the blocks and frames of a window.
         pretraining: the name of the encoders that these features are evaluated with.

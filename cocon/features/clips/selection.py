@@ -23,12 +23,13 @@ def labelled_ids(videos: Sequence[Video]) -> list[str]:
 def usable_videos(shards: ShardSet, video_ids: Iterable[str]) -> list[str]:
     """Return the ids of the videos that the extraction did not skip, in the given order.
 
-    Videos that are in no shard are left out too, with a warning; coverage accounts for both.
+    Videos that are in no shard are left out too, with a warning unless the view is observed. Coverage
+    accounts for both.
     """
     infos = shards.videos
     ids = list(video_ids)
     missing = [video for video in ids if video not in infos]
-    if missing:
+    if missing and not view_named(shards.view).origin:
         log.warning(
             "%d videos of the manifest are in no shard of the view %s, for example '%s'",
             len(missing),

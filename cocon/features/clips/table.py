@@ -2,7 +2,7 @@
 
 import hashlib
 import json
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
@@ -99,9 +99,16 @@ class Features:
     def select(self, name: str, ids: Sequence[str]) -> np.ndarray:
         """Return the rows of these videos in the array called ``name``, (len(ids), D).
 
+        A video that lacks an observed view has a row of NaN.
+
         Raises:
             DatasetError: A feature is not a finite number.
         """
+        if view_named(self.view).origin and not all(video in self.rows for video in ids):
+            values = np.full((len(ids), getattr(self, name).shape[1]), np.nan, np.float32)
+            places = [place for place, video in enumerate(ids) if video in self.rows]
+            values[places] = self.select(name, [ids[place] for place in places])
+            return values
         values = np.asarray(getattr(self, name)[[self.rows[video] for video in ids]])
         check_finite(f"the {self.pretraining} features of the view {self.view}", ids, values, _DIVERGED)
         return values
@@ -231,5 +238,13 @@ def _check_sum(handle: IO[bytes]) -> None:
 
 
 def in_all(features: Mapping[str, Features], ids: Iterable[str]) -> list[str]:
-    """Return the ids that have features in every view, in the given order."""
-    return [video for video in ids if all(video in table.rows for table in features.values())]
+    """Return the ids that have features in all views that a video needs, see :func:`with_needed_views`."""
+    return with_needed_views({view: table.rows for view, table in features.items()}, ids)
+
+
+def with_needed_views(by_view: Mapping[str, Container[str]], ids: Iterable[str]) -> list[str]:
+    """Return the ids that all views of the video itself have; without these, that any observed one has."""
+    needed = [videos for view, videos in by_view.items() if not view_named(view).origin]
+    if needed or not by_view:
+        return [video for video in ids if all(video in videos for videos in needed)]
+    return [video for video in ids if any(video in videos for videos in by_view.values())]

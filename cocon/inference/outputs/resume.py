@@ -69,7 +69,10 @@ def _key(video: Video, job: Any) -> str:
         [name, file.path.absolute(), file.rate, file.options, file.offset, FileState.of(file.path)]
         for name, file in video.signals.items()
     )
-    return fingerprint([job, video.id, video.path.absolute(), video.span, FileState.of(video.path), *signals])
+    seconds = ([name, path.absolute(), FileState.of(path)] for name, path in video.second_videos.items())
+    return fingerprint(
+        [job, video.id, video.path.absolute(), video.span, FileState.of(video.path), *signals, *seconds]
+    )
 
 
 def _line(key: str, result: Result) -> str:

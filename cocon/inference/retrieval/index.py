@@ -13,7 +13,7 @@ from tqdm import tqdm
 from cocon.errors import CoConError, DatasetError
 from cocon.files import atomic_path, check_folder, file_lock
 from cocon.files.checked import read_npz, reading
-from cocon.inference.views.features import Windows
+from cocon.inference.views.windows import Windows
 from cocon.text.messages import has_bars
 
 log = logging.getLogger(__name__)

@@ -18,6 +18,7 @@ from cocon.registry.views import (
     ENSEMBLE_LOCAL,
     ENSEMBLE_PUBLISHED,
     ENSEMBLE_TRAINED,
+    by_origin,
     view_named,
 )
 from cocon.text.terminal import printable
@@ -63,7 +64,7 @@ def model_card(
         f"| {view} | {100 * weights.get(view, 0):.0f} % | {_origin(view, config, training)} |"
         for view in config.views
     )
-    for name in config.observed:
+    for name in sorted(config.observed.keys() - by_origin(config.views).keys()):
         how = (
             f"measures of its files, and two encoders, {training}"
             if name in config.needed
@@ -86,10 +87,11 @@ def model_card(
     if marks_events:
         purpose = f"It marks in recordings when these happen: {', '.join(map(_text, config.classes))}."
         use = 'cocon.load("model").timeline("new.mp4")  # or: cocon predict new/ --model model --timeline'
-    if marks_events and config.needed:
+    if config.classes and config.needed:
         folders = {name: f"new_{name}/" for name, view in config.observed.items() if view.role == "view"}
         views_argument = f", views={folders}" if folders else ""
-        use = f'cocon.load("model").annotate("new/", timeline=True{views_argument})'
+        timeline_argument = ", timeline=True" if marks_events else ""
+        use = f'cocon.load("model").annotate("new/"{timeline_argument}{views_argument})'
     shares = (
         "The shares are those of search and of whole clips."
         if marks_events
@@ -188,6 +190,8 @@ def _origin(view: str, config: ModelConfig, training: str) -> str:
     """Return where the features of a view come from; ``training`` says how the encoders were trained."""
     if view_named(view).is_encoded:
         return f"an encoder, {training}"
+    if view_named(view).is_observed:
+        return "statistics of the measures of its files"
     if view not in config.published:
         return "statistics of the keypoints of a published pose estimator"
     model = published_model(config.published[view])
@@ -205,7 +209,7 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
     local = tuple(view for view in config.views if view not in config.published)
     parts = {  # equal sets of views have the last name, as in the summary
         tuple(config.published): (ENSEMBLE_PUBLISHED, "pretrained models alone"),
-        local: (ENSEMBLE_LOCAL, "those encoders and the skeleton, without pretrained models"),
+        local: (ENSEMBLE_LOCAL, "those encoders and statistics, without pretrained models"),
         trained: (ENSEMBLE_TRAINED, f"encoders {training}"),
     }
     used_views = parts.get(config.views, ("", "all views joined"))[1]

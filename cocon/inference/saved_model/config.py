@@ -1,17 +1,18 @@
 """``model.json``: the settings of a model and the checksums of its other files."""
 
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, Final, Literal
 
 from pydantic import Field
 
 from cocon.config.schema import Clip, PositiveInt, Section
-from cocon.config.schema.datasets import ObservedName
+from cocon.config.schema.observed import ObservedName
 from cocon.errors import CheckpointError
 from cocon.export.folder import FolderFormat
 from cocon.files import fingerprint, write_json
 from cocon.registry.parts import missing_part
-from cocon.registry.views import view_named
+from cocon.registry.views import by_origin, view_named
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
 from cocon.video.subject import Subject
 
@@ -22,8 +23,9 @@ SIMILARITY = "similarity.npz"
 #: The classifier of cheaper views. A model has it only if they are nearly as accurate.
 FAST_CLASSIFIER = "classifier_fast.npz"
 FORMAT: Final = "cocon-model"
-#: The format version of models of recordings, which earlier releases would misread; others still have 1
-VERSION = 5
+#: The latest format version. A model gets the lowest one that can hold it, see :func:`version_of`.
+VERSION = 6
+_VERSION_OF_RECORDINGS = 5
 COPY_AGAIN = "copy the whole folder again, or delete it and run `cocon run` in its project"
 FOLDER = FolderFormat(
     NAME, FORMAT, VERSION, "a", "model", "`cocon run VIDEOS` writes one to results/<name>/model", COPY_AGAIN
@@ -31,7 +33,7 @@ FOLDER = FolderFormat(
 
 
 class ObservedConfig(Section):
-    """What a model knows of the files of a tracker or a sensor."""
+    """What a model knows of the files of an observed view."""
 
     role: Literal["recordings", "view", "training view"] = Field(
         description="recordings: there are no videos"
@@ -48,7 +50,7 @@ class ModelConfig(Section):
     pretraining: str = Field(description="random, stage1 or the preset of the loss")
     classes: tuple[str, ...] = Field(description="in the order of the probabilities; empty: no classifier")
     views: tuple[str, ...] = Field(
-        description="of the video that have features: trained, skeleton, published"
+        description="all that have features, but for the tracks and sensors of recordings"
     )
     extraction: dict[str, dict[str, Any]] = Field(description="`parameters` of the training shards, by view")
     clip: Clip
@@ -61,7 +63,7 @@ class ModelConfig(Section):
     accuracy: list[dict[str, Any]] = Field(description="rows of summary.json")
     timelines: dict[str, Any] = Field({}, description="of a model of recordings: its held-out figures")
     subject: Subject | None = Field(None, description="of a model of recordings: how its subject looked")
-    observed: dict[ObservedName, ObservedConfig] = Field({}, description="tracks and sensors, by name")
+    observed: dict[ObservedName, ObservedConfig] = Field({}, description="second videos, tracks and sensors")
     table: dict[str, Any] = Field(
         {}, description="`columns` and `unmarked` of the training, if they were set"
     )
@@ -78,6 +80,11 @@ class ModelConfig(Section):
         return [name for name, view in self.observed.items() if view.role != "training view"]
 
     @property
+    def signals_of_recordings(self) -> list[str]:
+        """Those of the needed views that have an :func:`observed_file`, and are not among ``views``."""
+        return [name for name in self.needed if name not in by_origin(self.views)]
+
+    @property
     def reads_signals(self) -> bool:
         """Whether its recordings are files of a tracker or a sensor, and no videos."""
         return any(view.role == "recordings" for view in self.observed.values())
@@ -90,6 +97,13 @@ class ModelConfig(Section):
             for view, parameters in self.extraction.items()
             if view_named(view).is_pretrained
         }
+
+
+def version_of(views: Iterable[str], *, of_recordings: bool) -> int:
+    """Return the format version of a model with these ``views``, so that no earlier release misreads it."""
+    if any(view_named(view).origin for view in views):
+        return VERSION
+    return _VERSION_OF_RECORDINGS if of_recordings else 1
 
 
 def encoder_file(view: str) -> str:
@@ -123,8 +137,8 @@ def read_config(folder: Path) -> ModelConfig:
     for view, parameters in config.extraction.items():
         if "short_side" in parameters and not view_named(view).is_picture:  # only pictures have that key
             raise missing_part(folder, "view", view)
-    needed = [SIMILARITY] if config.views else []
-    needed += [observed_file(name) for name in config.needed]
+    needed = [] if config.reads_signals else [SIMILARITY]
+    needed += [observed_file(name) for name in config.signals_of_recordings]
     needed += [encoder_file(view) for view in config.views if view_named(view).is_encoded]
     needed += [name for name in (CLASSIFIER, FAST_CLASSIFIER, EVENTS, FAST_EVENTS) if name in config.files]
     if config.classes and CLASSIFIER not in config.files and EVENTS not in config.files:

@@ -8,18 +8,18 @@ from pathlib import Path
 import numpy as np
 
 from cocon.config.schema import Clip
+from cocon.data.signal_clips import open_view
 from cocon.errors import CheckpointError, DatasetError
 from cocon.export.parameters import settings_of
 from cocon.features.clips.selection import stored_views
-from cocon.features.clips.table import Features, check_view, read_features, write_features
+from cocon.features.clips.table import Features, check_view, read_features, with_needed_views, write_features
 from cocon.files import fingerprint, sha256_of
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.observed import ObservedModel
-from cocon.shards import ShardSet
+from cocon.registry.views import by_origin, shards_of, view_named
 from cocon.shards.compare import common_parameters
 from cocon.shards.signals import SignalShard
-from cocon.timelines.features.sources import VIDEO, by_source
 from cocon.training.network_file import load_layers, load_network
 from cocon.versions import STAGES
 
@@ -29,10 +29,10 @@ class Ingredients:
 
     Attributes:
         infos: the metadata of the encoders.
-        checkpoints: the files of the video's encoders, by view.
-        observed: the measures and the encoders of tracks and sensors, by name.
+        checkpoints: the files of the encoders of ``views``, by view.
+        observed: the measures and the encoders of the tracks and sensors of recordings, by name.
         pretraining: the name of the pretraining that all encoders share.
-        views: the views of the video: first those with an encoder, then the frozen ones.
+        views: all other views: first those with an encoder, then the frozen ones.
         clip: what a window is.
         stored: the shards that these views need.
         extraction: the parameters of these, by view.
@@ -58,36 +58,36 @@ class Ingredients:
         self.pretraining = self.infos[0].pretraining
         self.clip = clip or self.infos[0].clip
         self.observed: dict[str, ObservedModel] = {}
-        for name, views in by_source(self.checkpoints).items():
-            if name != VIDEO:
+        for name, views in by_origin(self.checkpoints).items():
+            if name and shards_of(views[0]) == name:
                 layers = {view: load_layers(self.checkpoints.pop(view), view) for view in views}
                 self.observed[name] = ObservedModel(SignalShard(shards, name).measures, layers)
         self.views = [*self.checkpoints, *frozen]
         self.stored = {
-            view: ShardSet.of_folder(shards / view, shard_count)
-            for view in stored_views(self.views, self.clip)
+            view: open_view(shards, view, shard_count) for view in stored_views(self.views, self.clip)
         }
         self.extraction = {
             view: common_parameters(shard_set.shards) for view, shard_set in self.stored.items()
         }
         for view, parameters in self.extraction.items():
-            settings_of(view, parameters)  # refuses what this version cannot extract
+            if not view_named(view).is_observed:
+                settings_of(view, parameters)  # refuses what this version cannot extract
         self._extractor = FeatureExtractor(self.clip, self.extraction, self.checkpoints, mirror, machine)
         self._shards = shards
         self._shard_count = shard_count
         self._mirror = mirror
 
     def has(self, video: str) -> bool:
-        """Return whether a video has frames in all views."""
-        return all(
-            video in shard_set.videos and shard_set.videos[video].usable for shard_set in self.stored.values()
-        )
+        """Return whether a video has frames in all views that it needs."""
+        having = {view: [video] if shard_set.has(video) else [] for view, shard_set in self.stored.items()}
+        return bool(with_needed_views(having, [video]))
 
     def typical_frames(self, ids: Iterable[str]) -> int:
-        """Return the median number of frames of some videos; 1 if there are only tracks or sensors."""
+        """Return the median number of frames of some videos; 1 for recordings of tracks or sensors alone."""
         if not self.stored:
             return 1
-        return int(np.median([next(iter(self.stored.values())).videos[video].frames for video in ids]))
+        first = next(iter(self.stored.values()))
+        return int(np.median([first.videos[video].frames for video in ids if first.has(video)]))
 
     def features(self, view: str, ids: Sequence[str], file: Path | None = None) -> Features:
         """Return the features of ``ids``: from the file as far as it has them, else from the shards."""
@@ -109,7 +109,10 @@ class Ingredients:
 
     def kept_features(self, view: str, ids: Sequence[str], path: Path) -> Features:
         """Return the features of ``ids``, cached in ``path`` until their frames or settings change."""
-        frames = [[shard_set.videos[video].crc32 for video in ids] for shard_set in self.stored.values()]
+        frames = [
+            [shard_set.videos[video].crc32 for video in ids if shard_set.has(video)]
+            for shard_set in self.stored.values()
+        ]
         encoder = sha256_of(self.checkpoints[view]) if view in self.checkpoints else None
         key = [
             STAGES["features"],

@@ -87,15 +87,16 @@ class Model:
     @cached_property
     def similarity(self) -> Similarity:
         """The similarity that search uses; raises ConfigError for a model of tracks or sensors alone."""
-        if not self.config.views:
+        if self.config.reads_signals:
             raise ConfigError(f"search and embeddings need videos, and {self.config.dataset} had none")
         return self._read(SIMILARITY, Similarity.from_arrays)
 
     @cached_property
     def observed(self) -> dict[str, ObservedModel]:
-        """The tracks and sensors that it reads, by name."""
+        """The tracks and sensors that a model of recordings reads, by name."""
         return {
-            name: self._read(observed_file(name), ObservedModel.from_arrays) for name in self.config.needed
+            name: self._read(observed_file(name), ObservedModel.from_arrays)
+            for name in self.config.signals_of_recordings
         }
 
     @cached_property

@@ -17,7 +17,7 @@ from cocon.inference.saved_model.config import ModelConfig, encoder_file
 from cocon.inference.saved_model.onnx_files import INDEX, onnx_file, source_checksum, verified_onnx
 from cocon.inference.views.onnx_encoder import INPUT, OUTPUT, OnnxEncoder
 from cocon.machine.gpu_errors import first_line
-from cocon.registry.views import VIEWS, view_named
+from cocon.registry.views import view_named
 from cocon.timelines.features.network import StepNetwork
 from cocon.training.network_file import load_network
 
@@ -58,7 +58,7 @@ def converted(network: StepNetwork) -> bytes:
     """
     side = crop_size(network.block, network.view)
     file = io.BytesIO()
-    shape = 5, network.block.frames_per_block, side, side, VIEWS[network.view].channels
+    shape = 5, network.block.frames_per_block, side, side, view_named(network.view).channels
     x_BKHWC = np.random.default_rng(0).integers(256, size=shape, dtype=np.uint8)
     # Tracing can take a size or a value for a constant, so the result is tried on another batch.
     traced_BKHWC = torch.from_numpy(x_BKHWC[:2])

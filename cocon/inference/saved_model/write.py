@@ -12,8 +12,8 @@ from pydantic import Field
 from cocon.classifiers.clips.fitted import LinearEnsemble, Similarity
 from cocon.classifiers.clips.model import Examples, fit_weighted
 from cocon.config.schema import Clip, Linear, PositiveInt, Retrieval
-from cocon.config.schema.datasets import ObservedView
 from cocon.config.schema.evaluation import ClassifierSwitches, EnsembleViews
+from cocon.config.schema.observed import ObservedView
 from cocon.datasets.labelled_split import dataset_name
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import CheckpointError, DatasetError
@@ -29,16 +29,17 @@ from cocon.inference.saved_model.config import (
     FAST_CLASSIFIER,
     FOLDER,
     SIMILARITY,
-    VERSION,
     ModelConfig,
     ObservedConfig,
     encoder_file,
     observed_file,
+    version_of,
     write_config,
 )
 from cocon.inference.saved_model.ingredients import Ingredients
 from cocon.inference.saved_model.onnx_export import write_onnx
 from cocon.inference.views.extraction import Machine
+from cocon.registry.views import by_origin
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
 from cocon.timelines.evaluation.result import Evaluation, read_evaluation
 from cocon.timelines.motifs.result import Motifs, read_motifs
@@ -138,7 +139,7 @@ def write_model(
         for name, classifier in classifiers.items():
             np.savez(folder / name, allow_pickle=False, **classifier.arrays())
         config = ModelConfig(
-            version=VERSION if step_result or settings.observed else 1,
+            version=version_of(ingredients.views, of_recordings=bool(step_result or settings.observed)),
             dataset=dataset_name(manifest),
             pretraining=ingredients.pretraining,
             classes=(step_result or examples).classes,
@@ -162,7 +163,8 @@ def write_model(
             made_with={name: version for name, version in provenance().items() if version},
         )
         write_config(folder, config)
-        weights = (classifiers.get(CLASSIFIER) or similarity).weights if similarity else {}
+        weighted = classifiers.get(CLASSIFIER) or similarity
+        weights = weighted.weights if weighted else {}
         fast = list(classifiers[FAST_CLASSIFIER].weights) if FAST_CLASSIFIER in classifiers else []
         onnx_fault = ""
         if step_result and ingredients.checkpoints:
@@ -214,12 +216,15 @@ def _features(
 
 def _fitted(
     examples: Examples, features: Mapping[str, Features], settings: ModelSettings, clip: Clip
-) -> tuple[Similarity, dict[str, LinearEnsemble]]:
+) -> tuple[Similarity | None, dict[str, LinearEnsemble]]:
     """Fit and return the similarity, and the classifiers of clips by their file names."""
     fusion = examples.groups, settings.ensemble_views, settings.ensemble
     gallery = [video.id for video in examples.gallery]
     classes = len(examples.classes)
-    similarity = fit_similarity(features, gallery, examples.gallery_labels, *fusion, settings.retrieval)
+    similarity = None
+    # The example of a search is a video alone.
+    if of_video := {view: features[view] for view in by_origin(features).get("", ())}:
+        similarity = fit_similarity(of_video, gallery, examples.gallery_labels, *fusion, settings.retrieval)
     if not classes:
         return similarity, {}
     if settings.ensemble_views == "weighted":

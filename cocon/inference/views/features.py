@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import contextlib
 import logging
-from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Collection, Generator, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Self
@@ -13,18 +13,22 @@ from typing import TYPE_CHECKING, Self
 import numpy as np
 
 from cocon.config.schema import Clip
+from cocon.data.signal_clips import open_view
 from cocon.datasets.manifest import SKIPPED, Video
 from cocon.errors import CheckpointError, ConfigError
 from cocon.export.embeddings import video_status
 from cocon.features.clips.selection import stored_views
 from cocon.inference.views.extraction import Extractor, Machine, Parameters
 from cocon.inference.views.onnx_encoder import OnnxEncoder
+from cocon.inference.views.signal_clips import stored_signals
 from cocon.inference.views.times import frame_times, window_times
+from cocon.inference.views.windows import Windows, joined_windows
 from cocon.installation import how_to_install, is_installed
 from cocon.machine.host import available_cores, is_forked
-from cocon.registry.views import shards_of, view_named
+from cocon.registry.views import by_origin, shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.shards.codecs import without_numba
+from cocon.signals.measures import Measures
 from cocon.timelines.features.blocks import BlockEncoder
 from cocon.timelines.features.encode import step_features
 from cocon.video.subject import Subject
@@ -36,45 +40,6 @@ log = logging.getLogger(__name__)
 
 #: This many videos are extracted together. A stopped command loses at most two such batches.
 AT_ONCE = 16
-
-
-@dataclass(frozen=True)
-class Windows:
-    """The windows of one video.
-
-    Attributes:
-        id: the id of the video.
-        status: ok, repaired or skipped; a skipped video has no windows.
-        reason: what is wrong with it.
-        frames: begin and end of its stored frames, (F, 2), seconds from the beginning of the file.
-        times: begin and end of its windows, (W, 2), on the same clock.
-        features: float32 (W, D) by view.
-    """
-
-    id: str
-    status: str
-    reason: str
-    frames: np.ndarray = field(default_factory=partial(np.zeros, (0, 2)))
-    times: np.ndarray = field(default_factory=partial(np.zeros, (0, 2)))
-    features: Mapping[str, np.ndarray] = field(default_factory=dict)
-
-    @property
-    def usable(self) -> bool:
-        """Whether it has windows."""
-        return self.status != SKIPPED
-
-    @property
-    def span(self) -> np.ndarray:
-        """The start and the end of the whole video, (2,), in seconds."""
-        return np.array([self.frames[0, 0], self.frames[-1, 1]])
-
-    def mean(self, windows: slice = slice(None)) -> dict[str, np.ndarray]:
-        """Return the mean features of a slice of the windows, (1, D) by view.
-
-        The mean of all windows equals the result of ``cocon features``.
-        """
-        means = {view: x_WD[windows].mean(0, np.float64) for view, x_WD in self.features.items()}
-        return {view: mean_D[None].astype(np.float32) for view, mean_D in means.items()}
 
 
 class FeatureExtractor:
@@ -157,10 +122,43 @@ class FeatureExtractor:
         Raises:
             CoConError: the extraction failed as a whole, or differs from that of training.
         """
+        streams = {}
+        for origin, origin_views in by_origin(views).items():
+            having = [video for video in videos if video.has_file_of(origin)]
+            encode = self._of_signals if view_named(origin_views[0]).is_observed else self._of_frames
+            streams[origin] = encode(having, origin_views, clip or self.clip, at_once)
+        with contextlib.ExitStack() as running:
+            for stream in streams.values():
+                running.callback(stream.close)
+            for video in videos:
+                parts = {
+                    origin: next(stream) for origin, stream in streams.items() if video.has_file_of(origin)
+                }
+                yield joined_windows(video.id, parts)
+
+    def _of_frames(
+        self, videos: Sequence[Video], views: Sequence[str], clip: Clip, at_once: int
+    ) -> Generator[Windows, None, None]:
+        """Yield the windows of the videos themselves, or of one of their second videos."""
+        if origin := view_named(views[0]).origin:
+            videos = [replace(video, location=video.second_videos[origin]) for video in videos]
         parameters = self._parameters(views, self.clip)
         # Importing torch takes seconds, in which the first videos are extracted.
         for part, shards in self._extractor.batches(videos, parameters, at_once, partial(self.load, views)):
-            yield from self.windows(shards, [video.id for video in part], views, clip or self.clip)
+            yield from self.windows(shards, [video.id for video in part], views, clip)
+
+    def _of_signals(
+        self, videos: Sequence[Video], views: Sequence[str], clip: Clip, at_once: int
+    ) -> Generator[Windows, None, None]:
+        """Yield the windows of the videos in the views of one tracker or sensor."""
+        stored = shards_of(views[0])
+        measures = Measures.model_validate(self.extraction[stored])
+        self.load(views)
+        for first in range(0, len(videos), at_once):
+            part = videos[first : first + at_once]
+            with stored_signals(part, stored, measures) as (shards, faults):
+                for windows in self.windows({stored: shards}, [video.id for video in part], views, clip):
+                    yield replace(windows, reason=faults.get(windows.id, windows.reason))
 
     def extracted(
         self,
@@ -192,7 +190,7 @@ class FeatureExtractor:
             shard_count: the number of shards per view; None means all that are there.
         """
         stored = stored_views(views, self.clip)
-        shards = {view: ShardSet.of_folder(folder / view, shard_count) for view in stored}
+        shards = {view: open_view(folder, view, shard_count) for view in stored}
         self.load(views)
         return self.windows(shards, ids, views, self.clip)
 

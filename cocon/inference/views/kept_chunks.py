@@ -41,7 +41,7 @@ class KeptChunks:
         self._job = job
 
     def _path(self, chunk: Video) -> Path:
-        key = fingerprint([self._job, chunk.path.absolute(), chunk.span, FileState.of(chunk.path)])
+        key = fingerprint([self._job, chunk.path.absolute(), chunk.span, *map(FileState.of, chunk.files)])
         return self.folder / f"{key}.npz"
 
     def __contains__(self, chunk: Video) -> bool:

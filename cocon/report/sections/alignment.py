@@ -13,6 +13,8 @@ _CELL = 12.0
 
 def section(inputs: Inputs, missing: Missing) -> Values:
     """Encode the blocks of a few test videos with every view's network, on the CPU."""
+    if not inputs.has_videos:
+        return {}
     chosen = _choose_pairs(inputs)
     if not chosen:
         missing.append("No class has two test videos with frames, so there is nothing to align.")

@@ -2,7 +2,6 @@
 
 from cocon.evaluation.audit import MOST_SCENES
 from cocon.report.inputs import Inputs, Missing, Values
-from cocon.report.pictures import filmstrip
 
 _PICTURED = 6
 _LISTED = 500
@@ -27,5 +26,5 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     pictured_pairs = [pair for pairs in kinds.values() for pair in pairs[:_PICTURED]]
     for video in dict.fromkeys(video for pair in pictured_pairs for video in pair):
         with missing.on_failure(f"The video {video} cannot be shown"):
-            films[video] = filmstrip(inputs.shards, video)
+            films[video] = inputs.filmstrip(video)
     return {"kinds": kinds, "films": films, "pictured": _PICTURED, "listed": _LISTED, "sample": MOST_SCENES}

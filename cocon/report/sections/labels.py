@@ -1,7 +1,6 @@
 """What to do next about the labels: those that are likely wrong, and what more of them would give."""
 
 from cocon.report.inputs import Inputs, Missing, Values
-from cocon.report.pictures import filmstrip
 
 _PICTURED = 12
 _LISTED = 500
@@ -17,7 +16,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     films = {}
     for issue in audit.label_issues[:_PICTURED]:
         with missing.on_failure(f"The video {issue.video} cannot be shown"):
-            films[issue.video] = filmstrip(inputs.shards, issue.video)
+            films[issue.video] = inputs.filmstrip(issue.video)
     curve = audit.learning_curve
     half = next((point for point in reversed(curve) if 2 * point.videos <= curve[-1].videos), None)
     worthwhile = 1 - _SETTLED if half and half.on == "unlabelled" else _WORTHWHILE

@@ -28,7 +28,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     for view in (*inputs.ensembles[:1], *inputs.evaluated):
         with missing.on_failure(f"The retrieval of {inputs.pretraining}, {view}, has no neighbours to show"):
             views[view] = _view(inputs, view, place)
-    if views and not thumbnails:
+    if views and not thumbnails and inputs.has_videos:
         missing.append("There are no shards with frames, so the videos are named but not shown.")
     return {"views": views, "thumbnails": thumbnails} if views else {}
 

@@ -3,7 +3,7 @@
 import numpy as np
 
 from cocon.datasets.chunks import range_id
-from cocon.registry.views import PHOTOGRAPH
+from cocon.registry.views import PHOTOGRAPH, SIGNAL
 from cocon.report import pictures, signal_pictures
 from cocon.report.inputs import Inputs, Missing, Values
 from cocon.shards import ShardSet
@@ -28,7 +28,10 @@ def section(inputs: Inputs, missing: Missing) -> Values:
 def _view(inputs: Inputs, name: str, missing: Missing) -> Values:
     shard = inputs.signals[name]
     layout = shard.measures.layout
-    paths = {range_of(video.id)[0]: video.location for video in inputs.videos.values()}
+    of_clips = shard.view.endswith(SIGNAL)
+    paths = {
+        video.id if of_clips else range_of(video.id)[0]: video.location for video in inputs.videos.values()
+    }
     frames = inputs.shards.get(PHOTOGRAPH) if layout.dimensions == 2 and shard.measures.in_pixels else None
     drawn = []
     lost_RP = []
@@ -69,6 +72,8 @@ def _on_video(sketch: Sketch, frames: ShardSet, recording: str, footage: Footage
     """Return a frame of the video with the skeletons drawn in, and its time in seconds."""
     wanted = float(sketch.times_N[_telling_row(sketch)])
     video = range_id(recording, Span(max(0.0, wanted - 1), wanted + 1))
+    if video not in frames.videos:  # a clip that is a range of its file
+        video = recording
     times_F = frames.times(video)[:-1]
     frame = int(abs(times_F - wanted).argmin())
     stored = frames.videos[video]

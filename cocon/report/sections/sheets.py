@@ -4,7 +4,8 @@ from collections.abc import Iterable
 
 import numpy as np
 
-from cocon.registry.views import PHOTOGRAPH, VIEWS
+from cocon.data.windows import frames_at, places_of
+from cocon.registry.views import PHOTOGRAPH, VIEWS, view_named
 from cocon.report import pictures
 from cocon.report.flow_colour import colour_of_stored, wheel_picture
 from cocon.report.inputs import Inputs, Missing, Values
@@ -27,7 +28,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     if not sheets:
         missing.append("No video has frames in all of these views.")
         return {}
-    contents = {VIEWS[view].content for view in inputs.shards}
+    contents = {view_named(view).content for view in inputs.shards}
     return {"sheets": sheets, "contents": contents, "wheel": pictures.png_uri(wheel_picture(160))}
 
 
@@ -48,7 +49,7 @@ def _sheet(inputs: Inputs, video_id: str) -> Values:
     ``apart``: each person of the poses has a different colour.
     """
     rows = [shards.videos[video_id] for shards in inputs.shards.values()]
-    length = min(row.frames for row in rows)
+    length = min(row.frames for view, row in zip(inputs.shards, rows, strict=True) if view in VIEWS)
     frames = pictures.spaced(range(length), _FRAMES)
     sheet: Values = {"first": rows[0], "length": length, "frames": frames, "pictures": {}, "rims": {}}
     sheet["times"] = next(iter(inputs.shards.values())).times(video_id)[frames]
@@ -56,11 +57,13 @@ def _sheet(inputs: Inputs, video_id: str) -> Values:
     for (view, shards), row in zip(inputs.shards.items(), rows, strict=True):
         if view == PHOTOGRAPH:
             drawn = rgb
-        elif VIEWS[view].content == "vectors":
+        elif view_named(view).origin:
+            drawn = _fitted(shards.read(video_id, frames_at(places_of(np.array(frames), length), row.frames)))
+        elif view_named(view).content == "vectors":
             bound = float(shards.shards[0].parameters.get("bound", 20.0))
             painted_THW3, sheet["rims"][view] = colour_of_stored(shards.read(video_id, frames), bound)
             drawn = _fitted(painted_THW3)
-        elif VIEWS[view].content == "heatmaps":
+        elif view_named(view).content == "heatmaps":
             persons = shards.keypoints(video_id)
             numbers = pictures.numbers_of_persons(persons)
             sheet["apart"] = numbers is not None

@@ -2,6 +2,7 @@
 
 from collections import Counter
 
+from cocon.registry.views import view_named
 from cocon.report.inputs import Inputs, Missing, Values
 from cocon.shards import nobody
 
@@ -25,7 +26,9 @@ def section(inputs: Inputs, missing: Missing) -> Values:
             for view, share in shares.items()
             if share is not None
         ],
-        "unextracted": {view: count for view, count in absent.items() if count},
+        "unextracted": {
+            view: count for view, count in absent.items() if count and not view_named(view).origin
+        },
         "troubles": troubles[:_SHOWN],
         "hidden": len(troubles[_SHOWN:]),
     }

@@ -17,6 +17,7 @@ from cocon.config.schema.datasets import Dataset
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TRAIN, read_manifest
 from cocon.datasets.own.layout import layout_to_train
+from cocon.datasets.own.observed import with_own_files
 from cocon.datasets.preview import preview
 from cocon.errors import ConfigError
 from cocon.machine.host import available_cores
@@ -48,7 +49,10 @@ class RecordingsGuide(Guide):
     @staticmethod
     def keys_to_take_over(section: FolderDataset) -> dict[str, Any]:
         """Turn a project of clips into one of recordings with the first table that has times."""
-        return {"untrimmed": True} if not section.untrimmed and has_times(section) else {}
+        if section.untrimmed:
+            return {}
+        with with_own_files(section):
+            return {"untrimmed": True} if has_times(section) else {}
 
     def keys_of_options(self, section: Dataset, choices: Choices) -> dict[str, Any]:
         """Return the keys that ``--unmarked`` and the options of motifs, tracks and sensors change."""
@@ -56,10 +60,7 @@ class RecordingsGuide(Guide):
         keys: dict[str, Any] = {}
         if choices.unmarked not in (None, section.unmarked):
             keys["unmarked"] = choices.unmarked
-        if choices.views:
-            observed = choices.views.on_top_of(section.observed)
-            if observed != section.model_dump(mode="json", exclude_none=True)["observed"]:
-                keys["observed"] = observed
+        keys |= self.keys_of_views(section, choices.views)
         if choices.motifs not in (None, section.motifs):
             keys["motifs"] = choices.motifs
         if choices.motif_names not in (None, section.motif_names):

@@ -1,6 +1,5 @@
 """Describes how the files of a tracker or a sensor were read, and what may be wrong with that."""
 
-import math
 import statistics
 from collections import Counter, defaultdict
 from collections.abc import Iterator
@@ -14,19 +13,17 @@ from cocon.errors import DatasetError
 from cocon.shards.ranges import chunk_of
 from cocon.signals.alignment import offset_hint
 from cocon.signals.clock import SignalFile
-from cocon.signals.layout import Layout
 from cocon.signals.matching import files_but_videos, is_newer, unfiltered_stem
-from cocon.signals.options import read_as_option
 from cocon.signals.outline import outline_of
 from cocon.signals.read import SUFFIXES
 from cocon.signals.recordings import signal_at
+from cocon.signals.review import MOST_COLUMNS, describe_columns, describe_layout, doubts_about_columns
 from cocon.text.words import counted, listed
 from cocon.timelines.annotations import NONE
 from cocon.timelines.recordings.listing import Untrimmed
 from cocon.timelines.recordings.readings import annotations_of
 
-#: So many names of columns, and so many of files, are listed in one line.
-_MOST_COLUMNS = 60
+#: So many names of files are listed in one line.
 _MOST_FILES = 5
 #: A file that begins within so many seconds of its recording begins with it.
 _SAME_START = 0.05
@@ -41,26 +38,21 @@ def describe_view(view: str, settings: FolderDataset, listing: Untrimmed) -> lis
         listing: the recordings of that data set.
     """
     files, layout = listing.observed[view]
-    content = counted(
-        len(layout.columns), "channel" if layout.dimensions == 1 else f"{layout.dimensions}D point"
-    )
-    if len(animals := layout.individuals.keys() - {"single"}) > 1:
-        content += f" of {len(animals)} individuals"
     rate = statistics.median(file.usual_rate for file in files.values())
-    head = f"View {view}: {content} at {rate:.4g} Hz, in {counted(len(files), 'file')}"
+    head = f"View {view}: {describe_columns(layout)} at {rate:.4g} Hz, in {counted(len(files), 'file')}"
     if lacking := sorted({chunk_of(chunk.id)[0] for chunk in listing.chunks} - files.keys()):
         head += (
             f"; there is none for {counted(len(lacking), 'recording')} ({listed(lacking, 3, quoted=False)})"
         )
 
-    lines = list(_describe_layout(layout))
+    lines = list(describe_layout(layout))
     clocks = Counter(map(_describe_clock, files.values()))
     for clock, count in clocks.most_common():
         lines.append(f"clock: {clock}" + (f", in {counted(count, 'file')}" if len(clocks) > 1 else ""))
     if placed := [f"{name} {text}" for name, file in files.items() if (text := _describe_placement(file))]:
         lines.append(f"against the recording: {listed(placed, _MOST_FILES, quoted=False)}")
     if columns := dict.fromkeys(name for file in files.values() for name in file.outline.details.left_out):
-        lines.append(f"columns left out: {listed(columns, _MOST_COLUMNS)} (--read-as changes this)")
+        lines.append(f"columns left out: {listed(columns, MOST_COLUMNS)} (--read-as changes this)")
     if paths := _files_left_out(view, settings, listing):
         lines.append(f"files left out: {listed((path.name for path in paths), _MOST_FILES, quoted=False)}")
     return [head, *(f"  {line}" for line in lines)]
@@ -83,7 +75,7 @@ def doubts_about_view(view: str, settings: FolderDataset, listing: Untrimmed) ->
         siblings = [other.files[recording] for other in listing.observed.values() if recording in other.files]
         for doubt in (
             *file.doubts(),
-            *_doubts_about_columns(file),
+            *doubts_about_columns(file),
             *_doubts_about_alignment(view, file, siblings),
             *_doubts_about_forms(file, other_forms[unfiltered_stem(file.path)]),
         ):
@@ -94,20 +86,6 @@ def doubts_about_view(view: str, settings: FolderDataset, listing: Untrimmed) ->
     for column in Offsets(settings.videos).unread_columns(settings.observed):
         warnings.append(f"the layout's column '{column}' is not read; that of {view} is called {view}_offset")
     return warnings
-
-
-def _describe_layout(layout: Layout) -> Iterator[str]:
-    if layout.dimensions == 1:
-        names = sorted(layout.names, key=lambda name: name.zfill(6) if name.isdecimal() else name)
-        yield f"channels: {listed(names, _MOST_COLUMNS, quoted=False)}"
-        return
-    individuals_by_parts = defaultdict(list)
-    for individual, parts in layout.individuals.items():
-        individuals_by_parts[parts].append(individual)
-    for parts, individuals in individuals_by_parts.items():
-        title = {"": "points", "single": "other points"}.get("".join(individuals))
-        title = title or f"points of {listed(individuals, _MOST_COLUMNS)}"
-        yield f"{title}: {listed(sorted(parts), _MOST_COLUMNS, quoted=False)}"
 
 
 def _describe_clock(file: SignalFile) -> str:
@@ -140,26 +118,6 @@ def _files_left_out(view: str, settings: FolderDataset, listing: Untrimmed) -> l
     if settings.table:
         paths = [path for path in paths if not path.resolve().is_relative_to(settings.table.resolve())]
     return sorted(paths, key=lambda path: path.suffix.lower() not in SUFFIXES)
-
-
-def _doubts_about_columns(file: SignalFile) -> Iterator[str]:
-    details = file.outline.details
-    column = details.time_column
-    if column and column.alternative:
-        yield (
-            f"'{column.name}' does not say its unit, and is read as {column.unit}; if that is wrong, give "
-            f"the unit of its last digits, as in {read_as_option(column.name, column.alternative)}"
-        )
-    if column and file.rate and not math.isclose(file.rate, file.usual_rate, rel_tol=0.05):
-        rounded = float(f"{file.usual_rate:.2g}")  # Files of nearly one rate share their warning.
-        yield f"the times in '{column.name}' give {rounded:g} Hz, so the rate {file.rate:g} is not used"
-    for name, changes in details.labels.items():
-        is_channel = name in file.outline.layout.names and name not in details.left_out
-        if is_channel and len(changes) > 1 and name not in dict(file.options.roles):
-            yield (
-                f"the channel '{name}' has only a few whole numbers; if these are labels, add "
-                f"{read_as_option(name, 'ignore')}, and otherwise {read_as_option(name, 'channel')}"
-            )
 
 
 def _doubts_about_alignment(view: str, file: SignalFile, siblings: list[SignalFile]) -> Iterator[str]:

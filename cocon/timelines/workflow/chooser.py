@@ -7,7 +7,8 @@ from pathlib import Path
 from cocon.config import merged
 from cocon.config.compat.releases import is_chosen
 from cocon.config.schema import FolderDataset, Recipe
-from cocon.config.schema.datasets import ONLY_FOR_RECORDINGS, USUAL_MOTIFS, ObservedView
+from cocon.config.schema.datasets import USUAL_MOTIFS
+from cocon.config.schema.observed import ObservedView
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.listing import Listing
 from cocon.datasets.own.observed import with_own_files
@@ -71,27 +72,26 @@ class RecordingsChooser(Chooser):
             _choose_extra_views(new, listing)
 
     def _choose_signals(self, views: GivenViews, wants_motifs: bool) -> None:
-        """Take the folder's tracks or sensors as the recordings; raises ConfigError if they are clips."""
+        """Take the folder's tracks or sensors as the recordings, unless each file has a class."""
         new = self.new
-        reason = "The folder has no videos, so its tracks or channels are the recordings."
-        observed = views.on_top_of({name_of_view(new.folder): ObservedView()})
-        new.choose_for_dataset(reason, untrimmed=True, observed=observed)
-        hint = "give --table a file with the columns video,start,end,label"
-        if new.section.table:
-            with with_own_files(new.section):
+        keys = {"untrimmed": True, "observed": views.on_top_of({name_of_view(new.folder): ObservedView()})}
+        section = FolderDataset.model_validate(new.section.model_dump(exclude_unset=True) | keys)
+        if section.table:
+            with with_own_files(section):
                 # A table without any label may still name the groups.
-                if not has_times(new.section) and any(row.label for row in read_table(new.section).rows):
-                    raise ConfigError(ONLY_FOR_RECORDINGS, hint)
-        elif not wants_motifs and len({path.parent for path in signal_files(new.folder)}) > 1:
-            hint += f"; or, if the subfolders are no classes, add --motifs {USUAL_MOTIFS}"
-            raise ConfigError(ONLY_FOR_RECORDINGS, hint)
+                are_clips = not has_times(section) and any(row.label for row in read_table(section).rows)
+        else:
+            are_clips = not wants_motifs and len({path.parent for path in signal_files(new.folder)}) > 1
+        if not are_clips:
+            reason = "The folder has no videos, so its tracks or channels are the recordings."
+            new.choose_for_dataset(reason, **keys)
 
     def _choose_recordings(self, views: GivenViews, cause: str) -> None:
         """Take the videos as whole recordings, with these tracks and sensors; ``cause`` is a clause."""
         reason = f"The videos are stored whole, as recordings, since {cause}."
         self.new.choose_for_dataset(reason, untrimmed=True)
         if views:
-            reason = "You have given these tracks or sensors."
+            reason = "You have given these views."
             self.new.choose_for_dataset(reason, observed=views.on_top_of({}))
 
     def _usual_models(self) -> tuple[str, Sequence[str]]:

@@ -19,8 +19,8 @@ from cocon.inference.retrieval.hits import write_page
 from cocon.inference.retrieval.index import Hit, Index, kept_index
 from cocon.inference.retrieval.query import parse_query
 from cocon.inference.saved_model.load import Model
-from cocon.inference.views.features import Windows
 from cocon.inference.views.published import CLIP
+from cocon.inference.views.windows import Windows
 from cocon.shards import ShardSet
 from cocon.training.class_similarity import unit_rows
 from cocon.video import Span

@@ -1,0 +1,115 @@
+"""Says how the files of observed views were paired with the clips and aligned, and what may be wrong."""
+
+import math
+import statistics
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+
+from cocon.config.schema import Dataset
+from cocon.datasets.chunks import extent_of
+from cocon.datasets.listing import Listing
+from cocon.datasets.manifest import Video
+from cocon.datasets.paired import video_files
+from cocon.signals.matching import signal_files
+from cocon.signals.review import describe_columns, describe_layout, doubts_about_columns
+from cocon.text.words import counted, listed
+
+#: The lengths of so many pairs are compared.
+_MEASURED = 12
+#: Files that typically last more than this many times as long or as short as their clips get a warning.
+_MOST_STRETCH = 2.0
+_EXAMPLES = 3
+
+
+def describe_pairing(name: str, settings: Dataset, listing: Listing) -> Iterator[str]:
+    """Yield lines on one observed view of a data set of clips.
+
+    Args:
+        name: its name under ``observed``.
+        settings: the data set.
+        listing: its clips and their files.
+    """
+    folder = settings.observed[name].files
+    files = _files_by_clip(name, listing)
+    signals = listing.observed.get(name)
+    content = describe_columns(signals.layout) if signals else "videos"
+    yield f"View {name}: {content}, for {len(files):,} of {counted(len(listing.videos), 'clip')}"
+    if signals:
+        yield from (f"  {line}" for line in describe_layout(signals.layout))
+        if columns := {column for file in signals.files.values() for column in file.outline.details.left_out}:
+            yield f"  columns left out: {listed(sorted(columns))} (--read-as changes this)"
+    if lacking := [video.id for video in listing.videos if video.id not in files]:
+        fate = "count with their other views" if folder else "are left out"
+        yield f"  clips without a file, which {fate}: {listed(lacking, _EXAMPLES)}"
+    if not folder:
+        return
+
+    first = next(video for video in listing.videos if video.id in files)
+    yield f"  paired by name, as {first.path.name} with {files[first.id].name}"
+    yield f"  aligned {_alignment(name, settings, listing)}"
+    used = {path for view in settings.observed for path in _files_by_clip(view, listing).values()}
+    used.update(video.path for video in listing.videos)
+    present = signal_files(folder) if signals else video_files(name, folder)
+    if unused := {path.absolute() for path in present} - {path.absolute() for path in used}:
+        names = sorted(path.name for path in unused)
+        yield f"  files without a clip or without values: {listed(names, _EXAMPLES)}"
+
+
+def doubts_about_pairing(name: str, settings: Dataset, listing: Listing) -> Iterator[str]:
+    """Yield warnings about one observed view; the arguments are those of :func:`describe_pairing`."""
+    stretch = statistics.median(_length_ratios(name, settings, listing) or [1])
+    if not 1 / _MOST_STRETCH <= stretch <= _MOST_STRETCH:
+        yield (
+            f"the files of the view {name} last about {stretch:.2g} times as long as their clips; check "
+            "their rate, and that they begin and end with the clips"
+        )
+    paths_by_doubt = defaultdict(list)
+    for file in listing.observed[name].files.values() if name in listing.observed else ():
+        for doubt in (*file.doubts(), *doubts_about_columns(file)):
+            paths_by_doubt[doubt].append(str(file.path))
+    for doubt, paths in paths_by_doubt.items():
+        yield f"{listed(paths, 2, quoted=False)}: {doubt}"
+
+
+def _files_by_clip(name: str, listing: Listing) -> Mapping[str, Path]:
+    if name in listing.observed:
+        return {clip: file.path for clip, file in listing.observed[name].files.items()}
+    return {video.id: video.path for video in listing.second_videos_of(name, listing.videos)}
+
+
+def _alignment(name: str, settings: Dataset, listing: Listing) -> str:
+    if any(video.span for video in listing.videos):
+        return "by time: a range has the same seconds of both files"
+    text = "by stretching each file to the length of its clip"
+    if name in listing.observed:
+        files = listing.observed[name].files.values()
+        if not any(file.rate or file.outline.clock for file in files):
+            return f"{text}; they have neither times nor a rate"
+    if ratios := _length_ratios(name, settings, listing):
+        extremes = dict.fromkeys(f"{ratio:.2f}" for ratio in (min(ratios), max(ratios)))
+        text += f"; in a sample, they last {' to '.join(extremes)} times as long"
+    return text
+
+
+def _length_ratios(name: str, settings: Dataset, listing: Listing) -> list[float]:
+    """Return the duration of some files of a view, each divided by that of its clip's own file."""
+    files = _files_by_clip(name, listing)
+    videos = [video for video in listing.videos if video.id in files]
+    ratios = []
+    for video in videos[:: math.ceil(len(videos) / _MEASURED)]:
+        seconds = _seconds(name, video, listing)
+        clip_seconds = _seconds(settings.in_place_of_videos, video, listing)
+        if seconds and clip_seconds:
+            ratios.append(seconds / clip_seconds)
+    return ratios
+
+
+def _seconds(name: str, video: Video, listing: Listing) -> float:
+    """Return how long a clip's file of a view lasts, or 0 if that is unknown; "" names the video itself."""
+    if name in listing.observed:
+        file = listing.observed[name].files.get(video.id)
+        extent = file.extent if file else None
+    else:
+        extent = extent_of(listing.second_videos[name][video.path] if name else video.path)
+    return extent.end - extent.start if extent else 0.0

@@ -1,0 +1,52 @@
+"""Stores the tracks or the sensor of new clips in a temporary shard, to be read as in training."""
+
+import contextlib
+import tempfile
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+
+from cocon.data.signal_clips import SignalClips
+from cocon.datasets.manifest import Video
+from cocon.errors import DatasetError
+from cocon.registry.views import view_named
+from cocon.shards.signals import SHARD, write_signals
+from cocon.signals.clip_file import ClipFile
+from cocon.signals.measures import Measures
+from cocon.signals.signal import Signal
+
+
+@contextlib.contextmanager
+def stored_signals(
+    videos: Sequence[Video], view: str, measures: Measures
+) -> Iterator[tuple[SignalClips, dict[str, str]]]:
+    """Yield the shard of some clips, and by id why the file of a clip cannot be read.
+
+    Args:
+        videos: clips that have a file of this view.
+        view: the stored view, such as ``imu.signal``.
+        measures: what the model knows of its points or channels.
+    """
+    origin = view_named(view).origin
+    signals = {}
+    faults = {}
+    for video in videos:
+        try:
+            signals[video.id] = _read(video, origin, measures)
+        except DatasetError as error:
+            faults[video.id] = "; ".join(filter(None, [error.message, error.hint]))
+    paths = {video.id: video.signals[origin].path for video in videos if video.id in signals}
+    with tempfile.TemporaryDirectory(prefix="cocon-signals-") as folder:
+        write_signals(Path(folder, view, f"{SHARD}.h5"), view, measures, paths, signals.__getitem__)
+        yield SignalClips(Path(folder), view), faults
+
+
+def _read(video: Video, origin: str, measures: Measures) -> Signal:
+    file = video.signals[origin]
+    assert isinstance(file, ClipFile)
+    signal = replace(file, span=video.span).read()  # a timeline cuts a long video into chunks
+    if not np.isfinite(signal.values_NPD).any():
+        raise DatasetError(f"every value is missing in {file.path}")
+    return measures.layout.arranged(signal, file.path, "the model")
