@@ -93,6 +93,9 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # frozen models that are further views: xclip, dinov2, or any image encoder of transformers by its name on the model
     # hub or its folder [list, each text]
     published_models: []
+    # second videos, keypoint tracks or sensors, as --view sets them: {gyro: {files: gyro, rate: 50, training_only:
+    # false}} [for any name: files, rate, training_only, read_as, content]
+    observed: {}
     shards_of: ''  # data set of the same videos whose shards are used; empty: its own
     pretrain_on: ''  # data set whose encoders are evaluated; empty: this one
     encoders: null  # the folder pretrain of another project, whose encoders replace the pretraining [path or null]
@@ -118,8 +121,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     truth_flow_every: 6  # ground-truth flow is rendered once in so many frames [integer ≥ 1]
     compare_backends: false  # the report compares every installed backend with the ground truth, as score_<name> does
   ucf101:  # UCF101 in videos/<Class>/v_<Class>_gXX_cYY.avi and its official split lists.
-    # as in datasets.demo: splits, views, published_models, shards_of, pretrain_on, encoders, start_from, evaluate_on,
-    # pretrain_split, track_videos, card_accuracies
+    # as in datasets.demo: splits, views, published_models, observed, shards_of, pretrain_on, encoders, start_from,
+    # evaluate_on, pretrain_split, track_videos, card_accuracies
     recipe: r18_128
     shards: 1
     archives: null  # where get_<name> puts its archives, or finds yours; null: next to the videos [path or null]
@@ -143,7 +146,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     videos: data/kinetics400/videos  # folder with <id>_<start>_<end>.mp4 anywhere below [path]
     lists: data/kinetics400/lists  # folder with train.csv and val.csv (test.csv if it has labels) [path]
   folder:  # Your own videos: a folder and a CSV table with the columns video, label, split (or split_1, ...).
-    # as in datasets.demo: views, published_models, shards_of, pretrain_on, encoders, start_from, evaluate_on,
+    # as in datasets.demo: views, published_models, observed, shards_of, pretrain_on, encoders, start_from, evaluate_on,
     # track_videos, card_accuracies
     recipe: r18_128
     shards: 1
@@ -169,9 +172,6 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # what the unmarked time of annotated recordings is; auto: background, but unknown where the events of a recording
     # plainly begin late or stop early [auto, background or unknown]
     unmarked: auto
-    # keypoint tracks or sensors of untrimmed recordings, as --view sets them: {gyro: {files: gyro, rate: 50,
-    # training_only: false}} [for any name: files, rate, training_only, read_as]
-    observed: {}
     # further views for timelines, which need no training: rgb_whole and flow_whole (the whole picture beside a crop),
     # and NAME.sway (faint, slow deviations of a sensor at rest) [list, each text]
     extra_views: []
@@ -341,7 +341,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
     network:  # An encoder, a one-layer ConvGRU and a predictor.
       # resnet2d3d: 2D3D-ResNet (Han et al. 2019); r2plus1d_18: R(2+1)D-18 (Tran et al. 2018); s3d: S3D (Xie et al.
       # 2018); keypoint_mlp: Keypoint MLP (after Yang et al. 2019); convnet: 2D ConvNet (projection head of Chen et al.
-      # 2020); tcn: Temporal ConvNet (Pavllo et al. 2019) [resnet2d3d, r2plus1d_18, s3d, keypoint_mlp, convnet or tcn]
+      # 2020); stacked_convnet: 2D ConvNet on stacked frames (frame differences of Wang et al. 2016); tcn: Temporal
+      # ConvNet (Pavllo et al. 2019) [resnet2d3d, r2plus1d_18, s3d, keypoint_mlp, convnet, stacked_convnet or tcn]
       encoder: resnet2d3d
       # residual blocks per stage, of resnet2d3d only: 2 2 2 2 is ResNet-18, 3 4 6 3 ResNet-34 [list of 4, each integer
       # ≥ 1]
@@ -355,7 +356,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       keypoint_encoder: false  # pose has the encoder keypoint_mlp, unless views.pose names an encoder or layers
       views:  # encoder, layers and width of single views, where they differ
         rgb:  # What the network of one view has instead; D is common to all views, since L_sim compares them.
-          # null: that of all views [resnet2d3d, r2plus1d_18, s3d, keypoint_mlp, convnet or tcn or null]
+          # null: that of all views [resnet2d3d, r2plus1d_18, s3d, keypoint_mlp, convnet, stacked_convnet or tcn or
+          # null]
           encoder: null
           # residual blocks per stage, of resnet2d3d only; null: that of all views [list of 4, each integer ≥ 1 or null]
           layers: null
