@@ -49,6 +49,7 @@ class ClassifierInfo:
         extraction: the parameters of its training shards; empty if the file lacks them.
         followed: the same of the view that its crops follow, if there is one.
         geometric: whether its protocol joins views by their geometric mean.
+        mirror: whether it was trained on mirror images too.
     """
 
     task: Task
@@ -59,6 +60,7 @@ class ClassifierInfo:
     extraction: dict[str, Any] = field(default_factory=dict)
     followed: dict[str, Any] = field(default_factory=dict)
     geometric: bool = False
+    mirror: bool = True
 
 
 def save_classifier(path: Path, classifier: Classifier, info: ClassifierInfo) -> None:
@@ -85,7 +87,8 @@ def load_classifier(path: Path, view: str) -> tuple[Classifier, ClassifierInfo]:
             raise ValueError("its metadata are inconsistent")
 
     def build() -> Classifier:
-        return Classifier(build_network(view, network), len(info.classes), 0.0, head=info.head)
+        untrained = build_network(view, network)
+        return Classifier(untrained, len(info.classes), 0.0, head=info.head, mirror=info.mirror)
 
     return built_with(path, tensors, network.of(view), build).eval(), info
 
@@ -108,7 +111,7 @@ def window_probabilities(
 ) -> Iterator[np.ndarray]:
     """Yield the softmax (windows, classes) of each video; see :func:`class_probabilities`."""
     classifier.eval()
-    if isinstance(classifier, Classifier) and classifier.head == "probe":
+    if isinstance(classifier, Classifier) and classifier.head == "probe" and classifier.mirror:
         # As in the linear probe, a window is averaged with its mirror image before the softmax.
         return map(softmax, apply_to_windows(classifier, shards, video_ids, clip, mirrored=True, **options))
 

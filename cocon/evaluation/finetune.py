@@ -136,7 +136,12 @@ class ClassifierTrainer(Loop[LabelledClip]):
         generator = self.seeded("classifier", "labelled clips", self.epoch, number)
         x_u8_BTCHW = batch.frames.to(device, non_blocking=True)
         x_BNCKHW = augment_clips(
-            x_u8_BTCHW, self.clips.view, self.clips.clip, self.labelling.jitter, generator
+            x_u8_BTCHW,
+            self.clips.view,
+            self.clips.clip,
+            self.labelling.jitter,
+            generator,
+            self.classifier.mirror,
         )
         labels_B = torch.as_tensor(batch.label).to(device, non_blocking=True)
         with self.autocast():
@@ -231,6 +236,7 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
             settings.dropout,
             head=settings.head,
             frozen=settings.backbone_rate == 0,
+            mirror=job.settings.mirror,
         ).to(device)
         if settings.head == "probe":
             start_from_probe(classifier, clips, shards, settings, device)
@@ -270,6 +276,7 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
             common_parameters(shards.shards),
             followed,
             PROTOCOLS[job.protocol].geometric,
+            classifier.mirror,
         )
         save_classifier(job.output.with_suffix(".safetensors"), classifier, trained)
         scores = ClassScores.of(task, split, test, probabilities_NC)
@@ -295,6 +302,7 @@ def _description(
         **clip_settings(clip, [job.view], without={"predicted_blocks"}),
         **changed_normalisation([job.view]),
         **read_with({job.view: shards.shards}),
+        **({} if job.settings.mirror else {"mirror": False}),  # states of earlier releases lack the key
         "seed": job.seed,
         "encoder": sha256_of(job.checkpoint),
         "data": {

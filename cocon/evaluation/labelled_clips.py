@@ -103,7 +103,7 @@ def _resized_crop(
 
 
 def augment_clips(
-    x_u8_BTCHW: Tensor, view: str, clip: Clip, jitter: float, generator: torch.Generator
+    x_u8_BTCHW: Tensor, view: str, clip: Clip, jitter: float, generator: torch.Generator, mirror: bool = True
 ) -> Tensor:
     """Mirror half of the clips at random, and jitter the colours of some rgb clips, alike in all frames.
 
@@ -115,6 +115,7 @@ def augment_clips(
         clip: blocks and frames per block.
         jitter: probability that a clip changes its colours.
         generator: source of randomness, on the CPU.
+        mirror: whether any clip is mirrored.
 
     Returns:
         Network input, ``float32`` (B, N, C, K, H, W).
@@ -122,6 +123,7 @@ def augment_clips(
     if view_named(view).is_observed:  # it was augmented when it was read
         return to_network_input(x_u8_BTCHW, view, clip)
     drawn = _draws(len(x_u8_BTCHW), view_named(view).content == "photograph", jitter, generator)
+    drawn["flipped"] &= mirror
     draws = sent_together({name: values.float() for name, values in drawn.items()}, x_u8_BTCHW.device)
     augment = way_on(x_u8_BTCHW.device)
     if augment is not by_operations:  # this device has a faster implementation

@@ -41,7 +41,7 @@ def start_from_probe(
     if not classifier.frozen:
         # The probe must see the features that training will see, but an untrained encoder has no batch-norm
         # statistics yet.
-        update_bn(_random_batches(clips, settings), classifier, device)
+        update_bn(_random_batches(clips, settings, classifier.mirror), classifier, device)
     classifier.eval()
     videos = clips.video_ids
     windows = apply_to_windows(
@@ -52,7 +52,7 @@ def start_from_probe(
         device=device,
         batch_size=settings.batch_size,
         workers=settings.workers,
-        mirrored=True,
+        mirrored=classifier.mirror,
     )
     x_ND = np.array([x_WD.mean(0) for x_WD in windows])
     check_finite(f"the features of the view {shards.view}", videos, x_ND, "look at the pretraining's loss")
@@ -67,9 +67,11 @@ def start_from_probe(
     classifier.load_state_dict({name: torch.from_numpy(array) for name, array in head.items()}, strict=False)
 
 
-def _random_batches(clips: LabelledClips, settings: Finetune) -> Iterator[Tensor]:
+def _random_batches(clips: LabelledClips, settings: Finetune, mirror: bool) -> Iterator[Tensor]:
     """Yield a few batches of augmented clips, (B, N, C, K, H, W)."""
     for epoch in range(_BATCHES_FOR_STATISTICS):
         numbers = torch.randperm(len(clips))[: settings.batch_size].tolist()
         x_u8_BTCHW = torch.stack([clips[epoch, number].frames for number in numbers])
-        yield augment_clips(x_u8_BTCHW, clips.view, clips.clip, settings.jitter, torch.default_generator)
+        yield augment_clips(
+            x_u8_BTCHW, clips.view, clips.clip, settings.jitter, torch.default_generator, mirror
+        )

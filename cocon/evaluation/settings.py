@@ -57,6 +57,7 @@ class FinetuneSettings(_OnFrames):
     """Settings of ``cocon finetune``; only the protocol's section is used."""
 
     clip: Clip | None = Field(None, description="what a window is; as in pretraining when left out")
+    mirror: bool = Field(True, description="whether the mirror image of a clip has the same class")
     bootstrap: PositiveInt = _BOOTSTRAP
 
 

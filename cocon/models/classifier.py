@@ -30,6 +30,7 @@ class Classifier(nn.Module):
         dropout: probability of dropout before the linear layer.
         head: which features are read.
         frozen: encoder and aggregator are not trained, batch norm statistics included.
+        mirror: whether the mirror image of a clip has the same class, for training and testing.
     """
 
     def __init__(
@@ -40,10 +41,12 @@ class Classifier(nn.Module):
         *,
         head: Head = "context",
         frozen: bool = False,
+        mirror: bool = True,
     ) -> None:
         super().__init__()
         self.head = head
         self.frozen = frozen
+        self.mirror = mirror
         self.encoder = network.encoder
         self.aggregator = network.aggregator
         inputs = network.settings.features * (_STATISTICS if head == "probe" else 1)

@@ -154,13 +154,16 @@ def finetune(
     kind = recipe.evaluation.kind(protocol)
     section = recipe.evaluation.section(protocol)
     job = getattr(config.jobs, PROTOCOLS[kind].job)
+    # The published protocols always mirror.
+    starts_from_probe = isinstance(section, Finetune) and section.head == "probe"
+    mirror = mirror_settings(recipe, [view]) if starts_from_probe else {}
     training = _metrics(
         project,
         dataset,
         Cell(run, pretraining, view, protocol, split),
         _frames(project, dataset, run, pretraining, view, split),
-        _clips(config, dataset, view),
-        {"clip": changed_keys(recipe.clip), kind: running_settings(job, section)},
+        _clips(config, dataset, view) | mirror,
+        {"clip": changed_keys(recipe.clip), kind: running_settings(job, section), **mirror},
         state=f"{project.paths.run(dataset, run)}evaluation/.state",
         device=project.device_of(dataset),
         shard_count=config.shard_count(dataset),

@@ -145,11 +145,13 @@ def test_linear_sgd_leaves_the_encoder_as_it_is(striped: Path, trainers: list[Cl
         assert torch.equal(tensor, before.encoder.state_dict()[name]), name
 
 
+@pytest.mark.parametrize("mirror", [True, False])
 def test_the_head_starts_as_the_linear_probe(
-    striped: Path, shards: ShardSet, monkeypatch: pytest.MonkeyPatch
+    mirror: bool, striped: Path, shards: ShardSet, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(ClassifierTrainer, "fit", lambda self: [])
     job = _job(striped, protocol="finetune_probe")
+    job = replace(job, settings=job.settings.model_copy(update={"mirror": mirror}))
     task = finetune(job, CPU).task
     classifier, _ = load_classifier(job.output.with_suffix(".safetensors"), "mask")
     network, info = load_network(job.checkpoint)
@@ -158,7 +160,7 @@ def test_the_head_starts_as_the_linear_probe(
     split = labelled_split(read_manifest(job.manifest), "1")
     clip = info.clip.model_copy(update={"pooling": "temporal"})
     features = encode_videos(
-        network, shards, [*split.train, *split.test], clip, pretraining="random", device=CPU
+        network, shards, [*split.train, *split.test], clip, pretraining="random", device=CPU, mirror=mirror
     )
     probe = linear.evaluate(task, split, features, Linear())
     windows = window_probabilities(classifier, shards, probe.ids, clip, device=CPU, batch_size=4)

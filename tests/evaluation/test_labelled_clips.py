@@ -76,6 +76,8 @@ def test_a_clip_is_itself_or_mirrored(view: str, jitter: float, signs: list[int]
     same = [torch.allclose(b, a, atol=atol) for a, b in zip(plain, y, strict=True)]
     assert all(a != b for a, b in zip(flipped, same, strict=True))
     assert 10 < sum(flipped) < 30
+    unmirrored = augment_clips(x, view, CLIP, jitter, torch.Generator().manual_seed(1), mirror=False)
+    assert torch.allclose(unmirrored, plain, atol=atol)
 
 
 def test_jitter_changes_some_clips_and_all_their_frames_alike() -> None:

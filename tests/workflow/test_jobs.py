@@ -428,3 +428,17 @@ def test_a_training_computes_as_the_recipe_says(folder: Path, keys: Any) -> None
         FinetuneSettings.model_validate_json(tuned[tuned.index("--settings") + 1]).finetune,
     ):
         assert {key: getattr(found, key) for key in keys} == keys
+
+
+@pytest.mark.parametrize(
+    ("protocol", "flip", "mirror"),
+    [("finetune_probe", 0, False), ("finetune_probe", 0.5, True), ("finetune", 0, True)],
+)
+def test_only_fine_tuning_from_the_probe_mirrors_as_the_recipe_does(
+    folder: Path, protocol: str, flip: float, mirror: bool
+) -> None:
+    config = mine({"clip": {"pooling": "temporal"}, "pretraining": {"augmentation": {"pose_flip": flip}}})
+    job = evaluation.finetune(Project(config), "mine", "", "random", "rgb", protocol, "1")
+    settings = job.options[job.options.index("--settings") + 1]
+    assert FinetuneSettings.model_validate_json(settings).mirror == mirror
+    assert job.depends.get("mirror", True) == mirror
