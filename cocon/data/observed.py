@@ -28,8 +28,10 @@ def in_channels(x_TM: np.ndarray, channels: int) -> np.ndarray:
     channels, several share one.
     """
     per_channel = math.ceil(x_TM.shape[1] / channels)
-    x_TM = np.pad(np.nan_to_num(x_TM.astype(np.float32)), ((0, 0), (0, -x_TM.shape[1] % channels)))
-    return np.asarray(x_TM.reshape(len(x_TM), per_channel, channels).sum(1) / per_channel**0.5, np.float16)
+    padded_TM = np.zeros((len(x_TM), per_channel * channels), np.float32)
+    padded_TM[:, : x_TM.shape[1]] = np.nan_to_num(x_TM.astype(np.float32))
+    x_TC = padded_TM.reshape(len(x_TM), per_channel, channels).sum(1)
+    return np.asarray(x_TC / per_channel**0.5, np.float16)
 
 
 def targets_key(view: str) -> str:

@@ -6,7 +6,7 @@ import numpy as np
 
 from cocon.config.schema import Clip
 from cocon.data.cropping import crop_size
-from cocon.data.framing import box_of_clip, cut_frames, draw_keypoints, zoom_of
+from cocon.data.framing import Box, box_of_clip, cut_frames, draw_keypoints, zoom_of
 from cocon.registry.views import view_named
 from cocon.shards import ShardSet
 
@@ -31,37 +31,45 @@ class FrameCache:
         self._limit_bytes = limit_bytes
         self._used_bytes = 0
         self._videos = {view: shard_set.videos for view, shard_set in shards.items()}
-        self._frames: dict[tuple[str, str], np.ndarray] = {}
+        self._frames: dict[tuple[str, str, int], np.ndarray] = {}
 
     def frames_of(self, view: str, video_id: str) -> int:
         """Return the number of frames of a video."""
         return self._videos[view][video_id].frames
 
-    def read(self, view: str, video_id: str, indices: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    def read(
+        self, view: str, video_id: str, indices: np.ndarray, side: int = 0
+    ) -> tuple[np.ndarray, np.ndarray]:
         """Return decoded frames that include the requested ones.
 
         Args:
             view: name of the view.
             video_id: the video.
             indices: frame numbers, which may repeat.
+            side: the frames are scaled to a square of so many px; 0: they stay as stored.
 
         Returns:
             ``uint8`` frames (F, H, W, C), not to be written to, and for each of the ``indices`` its row.
         """
-        key = view, video_id
+        key = view, video_id, side
         if key in self._frames:
             return self._frames[key], indices
         info = self._videos[view][video_id]
-        video_bytes = info.frames * info.height * info.width * view_named(view).channels
+        pixels = side**2 or info.height * info.width
+        video_bytes = info.frames * pixels * view_named(view).channels
         torch_data = sys.modules.get("torch.utils.data")  # always imported in a loader's worker
         worker = torch_data and torch_data.get_worker_info()
         worker_count = worker.num_workers if worker else 1
         if self._used_bytes + video_bytes <= self._limit_bytes // worker_count:
             self._used_bytes += video_bytes
-            self._frames[key] = self.shards[view].read(video_id, np.arange(info.frames))
+            self._frames[key] = self._decode(view, video_id, np.arange(info.frames), side)
             return self._frames[key], indices
         needed, rows = np.unique(indices, return_inverse=True)
-        return self.shards[view].read(video_id, needed), rows
+        return self._decode(view, video_id, needed, side), rows
+
+    def _decode(self, view: str, video_id: str, indices: np.ndarray, side: int) -> np.ndarray:
+        frames_FHWC = self.shards[view].read(video_id, indices)
+        return cut_frames(frames_FHWC, view, Box(), side) if side else frames_FHWC
 
 
 class ClipReader:
@@ -108,6 +116,8 @@ class ClipReader:
             side = round(factor * crop_size(self.clip, view))
             if view_named(view).content == "heatmaps":
                 frames_by_view[view] = draw_keypoints(shards, video_id, needed, box, side), rows
+            elif not (self.clip.follows and view_named(view).is_cropped):  # all clips share these frames
+                frames_by_view[view] = self._cache.read(view, video_id, indices, side)
             else:
                 frames_FHWC, needed_rows = self._cache.read(view, video_id, needed)
                 zoom = zoom_of(shards, video_id) if self.clip.follows == "mask" else 1.0
