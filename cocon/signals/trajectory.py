@@ -30,6 +30,8 @@ _GAIN_OF_CHANNELS = 3.0
 _TURN = 0.2
 #: It also scales each coordinate by a factor of this deviation.
 _STRETCH = 0.1
+#: It moves each point by this deviation, in the encoder's units, since bodies are built differently.
+_DISPLACEMENT = 0.24
 _AXIS = re.compile(r"[xyz](?![a-z])", re.I)
 
 
@@ -95,6 +97,7 @@ def _body_coordinates(
             p_SPD[..., plane] = p_SPD[..., plane] @ np.array([[x, -y], [y, x]]) / np.hypot(x, y)
     if generator:
         p_SPD = p_SPD @ _random_turn(generator)[:dimensions, :dimensions]
+        p_SPD += is_seen_P[:, None] * generator.normal(0, _DISPLACEMENT, p_SPD.shape[1:])
     return p_SPD
 
 

@@ -1,3 +1,91 @@
 # How the recipes differ from those of 0.11.0. Written by tests/releases/surface.py.
-changed: {}
+changed:
+  observed:
+    extraction.brighten: false
+    extraction.as_displayed: true
+    extraction.skip_unchanged: true
+    extraction.scale_early: true
+    extraction.fps: 15.0
+    extraction.rgb.short_side: 96
+    extraction.rgb.codec: jpeg
+    extraction.rgb.jpeg_quality: 92
+    extraction.flow.short_side: 96
+    extraction.flow.compute_short_side: 120
+    extraction.flow.bound: 8.0
+    extraction.flow.reference_fps: 30.0
+    extraction.flow.tvl1.preset: fast
+    extraction.mask.short_side: 72
+    extraction.mask.selfie.movenet.follow: true
+    extraction.pose.short_side: 36
+    extraction.pose.sigma: 1.0
+    extraction.pose.movenet.follow: true
+    extraction.published.halve_short: true
+    clip.blocks: 8
+    clip.frames_per_block: 3
+    clip.stride: 4
+    clip.predicted_blocks: 3
+    clip.crop.rgb: 32
+    clip.crop.flow: 32
+    clip.crop.mask: 32
+    clip.crop.pose: 32
+    clip.framing: persons
+    clip.pooling: temporal
+    network.encoder: stacked_convnet
+    network.width: 32
+    network.features: 128
+    network.keypoint_encoder: true
+    network.views.rgb.width: 16
+    network.views.flow.width: 16
+    network.views.mask.width: 16
+    network.views.pose.width: 16
+    pretraining.warmup_steps: 40
+    pretraining.stage1.steps: 300
+    pretraining.stage1.batch_size: 24
+    pretraining.stage1.global_batch_size: null
+    pretraining.stage1.learning_rate: 0.01
+    pretraining.stage2.steps: 900
+    pretraining.stage2.min_epochs: 20
+    pretraining.stage2.batch_size: 24
+    pretraining.stage2.global_batch_size: null
+    pretraining.stage2.learning_rate: 0.01
+    pretraining.loss.temperature: 0.1
+    pretraining.loss.cooperation: 1.0
+    pretraining.loss.earned: 20.0
+    pretraining.loss.contrast_temperature: 0.1
+    pretraining.augmentation.rgb_flip: 0.0
+    pretraining.augmentation.resized_crop:
+    - rgb
+    - flow
+    - mask
+    pretraining.augmentation.crop_area:
+    - 0.6
+    - 1.0
+    pretraining.augmentation.grey: 0.0
+    pretraining.augmentation.brightness: 0.0
+    pretraining.augmentation.contrast: 0.0
+    pretraining.augmentation.saturation: 0.0
+    pretraining.augmentation.hue: 0.0
+    pretraining.augmentation.crop_candidates: 1
+    pretraining.augmentation.dropped_measures: 0.0
+    pretraining.optimiser: muon
+    pretraining.decoupled_weight_decay: true
+    pretraining.schedule: cosine
+    pretraining.validation_fraction: 0.0
+    evaluation.retrieval.standardise: true
+    evaluation.pretrainings:
+    - random
+    - cmc_sync
+    evaluation.protocols:
+    - linear
+    - retrieval
+    evaluation.relations.neighbours: 3
+    evaluation.relations.shared: 2
+    evaluation.ensemble.rgb: 1.0
+    evaluation.ensemble.flow: 1.0
+    evaluation.ensemble.mask: 1.0
+    evaluation.ensemble.pose: 1.0
+    evaluation.ensemble_views: weighted
+    evaluation.self_training: true
+    evaluation.cheapest_views: false
+    evaluation.skeleton: true
 removed: {}
