@@ -20,7 +20,9 @@ wildcard_constraints:
     dataset=values.any_of([*CONFIG.listed_datasets, *CONFIG.variants]),
     run=values.RUN,
     suffix=r"(_\w+)?",
-    view=values.any_of([*CONFIG.views, SKELETON, *values.observed_views(CONFIG), *values.published_views(CONFIG)]),
+    view=values.any_of(
+        [*CONFIG.views, SKELETON, *values.observed_views(CONFIG), *values.published_views(CONFIG)]
+    ),
     shard=r"\d{5}",
     pretraining=values.any_of(PRETRAININGS),
     protocol=values.any_of(values.protocols_with_input(CONFIG, FEATURES, FRAMES)),

@@ -18,8 +18,11 @@ SMALL = {
     "s3d": Network(encoder="s3d", width=8, features=8),
     "keypoint_mlp": Network(encoder="keypoint_mlp", width=1, features=8),
     "convnet": Network(encoder="convnet", width=4, features=8),
+    "stacked_convnet": Network(encoder="stacked_convnet", width=4, features=8),
     "tcn": Network(encoder="tcn", width=4, features=8),
 }
+#: these end in a linear layer, and have one location
+FLAT = ("keypoint_mlp", "convnet", "stacked_convnet", "tcn")
 every_encoder = pytest.mark.parametrize("name", ENCODERS)
 
 
@@ -35,9 +38,7 @@ def test_the_schema_knows_every_encoder() -> None:
 )
 def test_any_number_and_size_of_frames(name: str, frames: int, pixels: int) -> None:
     size = ENCODERS[name].locations(pixels)
-    assert size == math.ceil(
-        pixels / {"r2plus1d_18": 16, "keypoint_mlp": pixels, "convnet": pixels, "tcn": pixels}.get(name, 32)
-    )
+    assert size == (1 if name in FLAT else math.ceil(pixels / (16 if name == "r2plus1d_18" else 32)))
     assert build_encoder(1, SMALL[name])(torch.randn(2, 1, frames, pixels, pixels)).shape == (
         2,
         8,
@@ -120,7 +121,7 @@ def test_the_lower_bound_of_the_weights(name: str, shape: dict[str, int]) -> Non
     assert 0 < bound <= count
     for key in ("width", "features"):
         # The weights of an MLP grow with its features, those of a convolution with their square.
-        size = 10**9 if name in ("keypoint_mlp", "convnet", "tcn") and key == "features" else 10**6
+        size = 10**9 if name in FLAT and key == "features" else 10**6
         larger = network.model_copy(update={key: size})
         assert encoder_class(name).fewest_weights(larger) > 10**10
 
@@ -134,9 +135,7 @@ def test_runs_under_autocast(name: str) -> None:
     assert all(torch.isfinite(q.grad).all() for q in network.parameters() if q.grad is not None)
 
 
-@pytest.mark.parametrize(
-    "name", [name for name in ENCODERS if name not in ("keypoint_mlp", "convnet", "tcn")]
-)
+@pytest.mark.parametrize("name", [name for name in ENCODERS if name not in FLAT])
 def test_no_pointwise_convolution_is_torchs(name: str) -> None:
     """Its weight gradient with stride 2 writes outside its memory: see StridedPointwise."""
     encoder = build_encoder(3, SMALL[name])

@@ -24,7 +24,8 @@ _SHORTEST = 1e-6  # of the axis: below that, distances are rounding errors
 def section(inputs: Inputs, missing: Missing) -> Values:
     """Relate the classes of the test videos by every encoder whose features there are."""
     settings = inputs.settings.recipe.evaluation.relations
-    features = inputs.shown_features(inputs.views, missing)
+    views = [view for view in inputs.views if view in inputs.evaluated]  # training views have no features
+    features = inputs.shown_features(views, missing)
     related = {}
     if features:
         with missing.on_failure(f"The relations between classes by {inputs.pretraining} are not known"):

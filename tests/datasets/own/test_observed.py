@@ -140,14 +140,13 @@ def test_a_recording_of_the_table_that_has_no_file_is_named(listed) -> None:
 
 
 @pytest.mark.parametrize("table", ["", "video,label\ngroom/a.csv,groom\nrear/a.csv,rear\n"])
-@pytest.mark.parametrize("rate", [None, 10])
-def test_tracks_of_clips_get_a_sentence(tmp_path: Path, table: str, rate: float | None) -> None:
+def test_tracks_of_clips_without_a_clock_get_a_sentence(tmp_path: Path, table: str) -> None:
     for label in ("groom", "rear"):
         (tmp_path / "dlc" / label).mkdir(parents=True)
         (tmp_path / "dlc" / label / "a.csv").write_text(tracks())
     (tmp_path / "clips.csv").write_text(table)
-    given = {"table": tmp_path / "clips.csv" if table else None, "views": GivenViews.of(None, rate)}
-    with pytest.raises(CoConError, match="with a table of events, and not for clips"):
+    given = {"table": tmp_path / "clips.csv" if table else None, "views": GivenViews.of(None, None)}
+    with pytest.raises(CoConError, match="has no column of times, and no rate is given"):
         start_project(
             load_config(Path(__file__).parents[3] / "config.yaml"),
             "dlc",
