@@ -30,7 +30,7 @@ def preview(videos: Sequence[Video], picture: Path) -> Iterator[str]:
     regions: dict[Path, dict[Region, str]] = {}
     divided: dict[tuple[Path, ...], list[str]] = {}
     for video in videos:
-        files, region = Footage.of(video.path)
+        files, region, _ = Footage.of(video.path)
         if region:
             name = " ".join(video.cells.values()) if "xywh=" in video.id else video.id
             regions.setdefault(files[0], {}).setdefault(region, name.strip() or str(region))

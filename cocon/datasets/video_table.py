@@ -178,7 +178,7 @@ def _is_whole(video: Video) -> bool:
 
 def _check_regions(videos: Sequence[Video]) -> None:
     for video in videos:
-        files, region = Footage.of(video.path)
+        files, region, _ = Footage.of(video.path)
         misfit = ""
         with contextlib.suppress(VideoError):  # reported with the other missing and damaged files
             misfit = region.misfit(*_displayed_size(files[0])) if region else ""

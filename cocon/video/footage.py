@@ -2,6 +2,7 @@
 
 Such a path is that of the first file with a fragment: ``rec/a.mp4#then=b.mp4&xywh=0,0,240,180``, where
 ``xywh`` is as in the W3C's Media Fragments. It passes through tables and processes like any other path.
+``side/a.mp4#offset=-2.5`` is a second camera's file on the clock of the first.
 """
 
 from __future__ import annotations
@@ -15,7 +16,11 @@ from urllib.parse import unquote
 
 from cocon.video.span import Span
 
-_NAME = re.compile(r"(.+)#(?=.)(?:then=([^#&]+))?(?:&?xywh=(\d+,\d+,[1-9]\d*,[1-9]\d*))?", re.DOTALL)
+_NAME = re.compile(
+    r"(.+)#(?=.)(?:then=([^#&]+))?(?:&?xywh=(\d+,\d+,[1-9]\d*,[1-9]\d*))?"
+    r"(?:&?offset=(-?\d+(?:\.\d+)?))?",
+    re.DOTALL,
+)
 _RESERVED = re.compile(r"[%#&,/\\]")
 
 
@@ -42,10 +47,12 @@ class Footage(NamedTuple):
     Attributes:
         files: the files in order. Each begins when the picture of the previous one ends.
         region: the part of the picture, or None for all of it.
+        offset: the second at which the first file begins. It is added to all times.
     """
 
     files: tuple[Path, ...]
     region: Region | None = None
+    offset: float = 0.0
 
     @classmethod
     def of(cls, path: Path | str) -> Footage:
@@ -54,17 +61,17 @@ class Footage(NamedTuple):
         match = _NAME.fullmatch(path.name)
         if not match or os.path.lexists(path):
             return cls((path,))
-        first_name, later_names, xywh = match.groups()
+        first_name, later_names, xywh, offset = match.groups()
         names = [first_name]
         if later_names:
             names += [unquote(name) for name in later_names.split(",")]
         region = Region(*map(int, xywh.split(","))) if xywh else None
-        return cls(tuple(path.parent / name for name in names), region)
+        return cls(tuple(path.parent / name for name in names), region, float(offset or 0))
 
     @property
     def is_file(self) -> bool:
-        """Whether it is the whole picture of a single file."""
-        return len(self.files) == 1 and not self.region
+        """Whether it is the whole picture of a single file, on its own clock."""
+        return len(self.files) == 1 and not self.region and not self.offset
 
     @property
     def path(self) -> Path:
@@ -75,12 +82,14 @@ class Footage(NamedTuple):
             keys.append("then=" + ",".join(_escaped_relative_path(first.parent, other) for other in others))
         if self.region:
             keys.append("xywh=" + ",".join(map(str, self.region)))
+        if self.offset:
+            keys.append(f"offset={self.offset:.3f}")
         return first.with_name(f"{first.name}#{'&'.join(keys)}") if keys else first
 
     @property
     def uncropped(self) -> Path:
         """The path of the whole picture of the same files."""
-        return Footage(self.files).path
+        return self._replace(region=None).path
 
 
 def decoding_key(video_id: str, path: Path, span: Span | None = None) -> Hashable:
@@ -91,8 +100,8 @@ def decoding_key(video_id: str, path: Path, span: Span | None = None) -> Hashabl
         path: its path, with any fragment.
         span: its range, or None for the whole recording.
     """
-    files, region = Footage.of(path)
-    return (files, span) if region else video_id
+    footage = Footage.of(path)
+    return (footage._replace(region=None), span) if footage.region else video_id
 
 
 def _escaped_relative_path(folder: Path, file: Path) -> str:

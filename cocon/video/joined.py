@@ -39,7 +39,7 @@ class JoinedFrames:
         self._frames_from = frames_from
         with frames_from(files[0], 0.0) as first:
             self.rate: float = first.rate
-            self.delay: float = first.delay
+            self.delay: float = starts[0] + first.delay
             self.aspect: float = first.aspect
         self.size: tuple[int, int] | None = None
         self.seconds = starts[-1]

@@ -135,9 +135,9 @@ def frames_from(path: Path, start: float | None = None) -> Iterator[Frames]:
         VideoError: the file cannot be read, is not a video, or has no picture.
     """
     check_file(path)
-    files = Footage.of(path).files
+    files, _, offset = Footage.of(path)
     info = _seek_info(files[0]) if start else _SeekInfo()
-    if len(files) > 1:
+    if len(files) > 1 or offset:
         with contextlib.closing(JoinedFrames(files, file_starts(path), start, frames_from)) as joined:
             joined.size = info.size
             yield joined
@@ -258,7 +258,7 @@ def file_starts(path: Path) -> tuple[float, ...]:
     Raises:
         VideoError: one of them cannot be read, so that the times of those after it are unknown.
     """
-    return (0.0, *itertools.accumulate(of_each_file(duration, path)))
+    return tuple(itertools.accumulate(of_each_file(duration, path), initial=Footage.of(path).offset))
 
 
 def picture_start(path: Path) -> float:

@@ -56,6 +56,16 @@ def test_half_a_file_leaves_a_gap_and_later_times_stay(files: tuple[Path, ...], 
     assert ("frames left out" if span else "'0.mov': ") in video.reason
 
 
+@pytest.mark.parametrize(("offset", "first"), [(0.6, 10), (-1, 50)])
+def test_an_offset_moves_all_times(tmp_path: Path, offset: float, first: int) -> None:
+    path = Footage((exact(tmp_path / "side.mov", FRAMES),), offset=offset).path
+    with open_video(path, Span(1, 1.2)) as video:
+        instants = list(video.instants())
+    assert np.array_equal([instant.frame for instant in instants], FRAMES[first : first + 5])
+    assert (instants[0].time, video.end, duration(path)) == pytest.approx((1, 1.2, 3 + offset))
+    assert FileState.of(path).contradicts(FileState.of(tmp_path / "side.mov"))
+
+
 def test_what_cannot_be_read_is_named(files: tuple[Path, ...]) -> None:
     with pytest.raises(VideoError, match="30x20 px at 20,0 reaches beyond the picture of 48x32 px"):
         next(decode(Footage(files, Region(20, 0, 30, 20)).path))

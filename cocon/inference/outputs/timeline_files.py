@@ -90,7 +90,7 @@ def write_elan(path: Path, result: Result) -> None:
     """Write an ELAN file with a tier per class, in which the timeline can be corrected for training."""
     from cocon.timelines.annotations import elan
 
-    (file,), region = Footage.of(result.path)
+    (file,), region, _ = Footage.of(result.path)
     subject = result.video if region else ""
     elan.write_elan(path, file, _annotation_segments([result]), _classes(result), result.warnings, subject)
 
