@@ -55,6 +55,9 @@ _SNIFFED_BYTES = 4096
 _FIRST_ROWS = 20
 #: Split lists are separated by spaces, but a spreadsheet saves them with other separators and quotes.
 _LIST_DELIMITERS = whitespace + ',;"'
+#: Lines of lists without a header: ``clip.mp4 0``, or a folder of frames, perhaps their number, and a class.
+_FILE_AND_LABEL = re.compile(r"(.+?\.[A-Za-z]\w{1,3}) +([^\s,;|.][^\t,;|.]*)")
+_FOLDER_AND_LABEL = re.compile(r"([^\s,;|]+)(?: +\d+)? +(\d+(?: +\d+)*)")
 #: Matches errors such as ``#N/A`` and ``#DIV/0!`` in any language, and the ``####`` of a narrow column.
 _SPREADSHEET_ERROR = re.compile(r"#([A-ZА-Я]/[A-ZА-Я]!?|NV|[¡¿]?[^\W\d_a-z]+(/0)?[!?]|###+)")
 
@@ -292,7 +295,7 @@ def open_table(path: Path, names: Names) -> Iterator[Table]:
 
     CSV may be in UTF-8, UTF-16 or UTF-32 and separated by commas, semicolons, tabs or ``|``. The header is
     the row with the most known column names. Invalid UTF-8 is preserved (surrogateescape), because file
-    names may contain it.
+    names may contain it. If ``video`` and ``label`` are known, it may also be a list such as ``clip.mp4 0``.
 
     Args:
         path: the file.
@@ -410,6 +413,9 @@ def _best_table(path: Path, names: Names, forms: _Readers) -> Table:
             f"{path} has several tables: {' and '.join([description, *sorted(tied)])}",
             "delete all but one of them",
         )
+    is_text = len(forms) == len(_CSV_DIALECTS) and not forms[0][0]
+    if is_text and not best.score[0] and {"video", "label"} <= names.keys() and _is_list(path):
+        return Table(path, names, 0, ["video", "label"], _list_rows(path), "each a video and its label")
     rows = dropwhile(lambda row: row[0] <= best.line, read())
     table = Table(path, names, best.line, best.columns, rows, description)
     for header, other, _ in candidates:
@@ -417,6 +423,28 @@ def _best_table(path: Path, names: Names, forms: _Readers) -> Table:
         if is_other_sheet and header.has_several_known_names:
             table.notes.append(f"the table {other} is not read")
     return table
+
+
+def _list_entry(text: str) -> re.Match[str] | None:
+    return _FILE_AND_LABEL.fullmatch(text) or _FOLDER_AND_LABEL.fullmatch(text)
+
+
+def _is_list(path: Path) -> bool:
+    """Return whether a text begins as the lists of SlowFast, V-JEPA and MMAction2, which have no header."""
+    lines = list(islice(filter(None, map(str.strip, read_lines(path))), 2))
+    return bool(lines) and all(map(_list_entry, lines))
+
+
+def _list_rows(path: Path) -> Rows:
+    """Yield the video and the label in each line of such a list."""
+    for line, text in enumerate(map(str.strip, read_lines(path)), start=1):
+        if entry := _list_entry(text):
+            yield line, list(entry.groups())
+        elif text:
+            raise DatasetError(
+                f"{path}, line {line}: '{text[:100]}' is not a video, a blank and a label",
+                "write it like the first line",
+            )
 
 
 def _find_header(rows: Rows, names: Names) -> _Header:

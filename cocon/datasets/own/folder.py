@@ -206,7 +206,7 @@ def _guess_header(cells: Sequence[str]) -> list[str]:
             names.append("split")
         else:
             names.append("label" if cell else "")
-    if sorted(filter(None, names)) != ["label", "split", "video"]:
+    if sorted(filter(None, names)) not in (["label", "video"], ["label", "split", "video"]):
         raise DatasetError(
             f"the first line of the table is a row: {','.join(cells)}",
             "write the names of the columns above it: video,label,split",

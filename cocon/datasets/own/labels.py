@@ -9,6 +9,7 @@ from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
 
 _SEPARATOR = re.compile(r"[;|,+&/\n]")
+_SEVERAL_NUMBERS = re.compile(r"\d+( +\d+)+")
 _BRACKETS_AND_SPACES = " \t\r[](){}'\""
 
 
@@ -40,7 +41,8 @@ def doubtful_labels(labels: set[str]) -> Iterator[str]:
     """Yield warnings about classes that may stand for no label, or for several."""
     if empty := sorted(labels & (EMPTY | {"NA", "N/A", "n/a", "null", "NULL"})):
         yield f"the label '{empty[0]}' is a class; if it stands for no label, empty its cells"
-    if combined := list(combined_labels(labels)):
+    numbers = sorted(filter(_SEVERAL_NUMBERS.fullmatch, labels))
+    if combined := [*combined_labels(labels), *numbers]:
         yield f"cells with several labels are classes of their own: {', '.join(map(repr, combined[:3]))}"
 
 
