@@ -18,7 +18,9 @@ from packaging.requirements import Requirement
 
 from cocon.cli import main
 from cocon.files import write_csv
+from cocon.registry.views import ENSEMBLES
 from cocon.renderer.clip import write_video
+from tests import observed_clips
 from tests.releases.archives import unpacked
 from tests.tables import read_csv
 from tests.timelines.workflow.test_events import film
@@ -30,6 +32,7 @@ from tests.workflow import test_observed
 SOURCES = ("cocon", "view_extractors", "config", "workflow", "profiles")
 FILES = ("pyproject.toml", "README.md", "LICENSE", "Snakefile", "config.yaml")
 PIP = (sys.executable, "-m", "pip", "--quiet", "--disable-pip-version-check")
+BESIDE = "--view side=camera2/ --view imu=imu/ --rate imu=50"
 #: on top of the recipe `small`, so that it takes seconds
 SETTINGS = {
     "views": ["rgb"],
@@ -180,6 +183,35 @@ def programs(wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def read_rows(table: str) -> list[dict[str, str]]:
     return list(csv.DictReader(Path(table).read_text(encoding="utf-8-sig").splitlines()))
+
+
+@pytest.mark.e2e
+@pytest.mark.parametrize(
+    ("folder", "options", "needed", "views"),
+    [
+        ("videos", BESIDE, BESIDE, {"rgb", "side.video", "imu.signal", "imu.statistics"}),
+        ("imu", "--rate 50", "", {"imu.signal", "imu.statistics"}),
+        ("videos", "--training-view skel=skeleton/", "", {"rgb"}),
+    ],
+    ids=["camera_and_sensor", "no_video", "training_view"],
+)
+def test_clips_with_observed_views(
+    folder: str, options: str, needed: str, views: set[str], installed: Path, tmp_path: Path
+) -> None:
+    observed_clips.record(tmp_path)
+    (tmp_path / "tiny.yaml").write_text(yaml.safe_dump(observed_clips.SETTINGS))
+    run = f"run {folder}/ --table table.csv {options} --published-models none --configfile tiny.yaml"
+    ended(installed / "cocon", *run.split(), folder=tmp_path)
+
+    results = tmp_path / "results" / folder
+    evaluated = {row["view"] for row in read_csv(results / "summary.csv")}
+    assert evaluated - set(ENSEMBLES) == views
+    assert "cannot be shown" not in (results / "report.html").read_text()
+
+    predict = f"predict {folder}/ --model results/{folder}/model {needed} --output labels.csv"
+    ended(installed / "cocon", *predict.split(), folder=tmp_path)
+    labels = {Path(row["video"]).name: row["label"] for row in read_csv(tmp_path / "labels.csv")}
+    assert labels == {name: name.partition("_")[0] for name in os.listdir(tmp_path / folder)}
 
 
 def mark_excerpts(starts: list[int], count: int) -> None:

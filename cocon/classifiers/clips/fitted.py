@@ -33,11 +33,14 @@ class LinearEnsemble:
         joint: if true, features are scaled to length 1, and one softmax is taken of the summed logits.
             Otherwise the result is the weighted mean of one softmax per view.
         held_out: the cross-validated probabilities (C,) of the training videos, by id. They are not stored.
+        separate: the layers for videos that lack an observed view. Those of each camera, tracker or sensor
+            were fitted without the others, because a joint fit relies on all of them. May be empty.
     """
 
     probes: Mapping[str, Probe]
     joint: bool
     held_out: Mapping[str, np.ndarray] = field(default_factory=dict)
+    separate: Mapping[str, Probe] = field(default_factory=dict)
 
     @property
     def weights(self) -> dict[str, float]:
@@ -49,9 +52,17 @@ class LinearEnsemble:
 
         An observed view may be left out, or have rows of NaN. The other views then share its weight.
         """
+        p_NC, is_incomplete_N = self._apply(self.probes, x)
+        if self.separate and is_incomplete_N.any():
+            separate_NC, _ = self._apply(self.separate, x)
+            p_NC[is_incomplete_N] = separate_NC[is_incomplete_N]
+        return p_NC
+
+    def _apply(self, probes: Mapping[str, Probe], x: ByView) -> tuple[np.ndarray, np.ndarray]:
+        """Return the probabilities by these layers, (N, C), and which videos lack a view, (N,)."""
         parts = []
         lacking_N1 = np.zeros((len(next(iter(x.values()))), 1))
-        for view, (share, scaler, weight_DC, bias_C) in self.probes.items():
+        for view, (share, scaler, weight_DC, bias_C) in probes.items():
             if view not in x:
                 lacking_N1 += share
                 continue
@@ -64,7 +75,8 @@ class LinearEnsemble:
             lacking_N1[lacks_N] += share
             parts.append(part_NC)
         total_NC = np.sum(parts, axis=0) / (1 - lacking_N1).clip(1e-6)
-        return np.asarray(softmax(total_NC) if self.joint else total_NC, np.float32)
+        p_NC = np.asarray(softmax(total_NC) if self.joint else total_NC, np.float32)
+        return p_NC, lacking_N1[:, 0] > 0
 
     def arrays(self) -> dict[str, np.ndarray]:
         """Return the named arrays that :meth:`from_arrays` restores the classifier from."""
@@ -72,6 +84,9 @@ class LinearEnsemble:
         for view, probe in self.probes.items():
             arrays |= _scaler_arrays(view, probe.share, probe.scaler)
             arrays |= {f"{view}.weight": np.ascontiguousarray(probe.weight_DC), f"{view}.bias": probe.bias_C}
+        for view, probe in self.separate.items():
+            arrays[f"{view}.separate_weight"] = np.ascontiguousarray(probe.weight_DC)
+            arrays[f"{view}.separate_bias"] = probe.bias_C
         return arrays
 
     @classmethod
@@ -81,7 +96,12 @@ class LinearEnsemble:
             view: Probe(share, scaler, arrays[f"{view}.weight"], arrays[f"{view}.bias"])
             for view, (share, scaler) in _scalers_in(arrays).items()
         }
-        return cls(probes, bool(arrays["joint"][0]))
+        separate = {
+            view: Probe(share, scaler, arrays[f"{view}.separate_weight"], arrays[f"{view}.separate_bias"])
+            for view, (share, scaler) in _scalers_in(arrays).items()
+            if f"{view}.separate_weight" in arrays
+        }
+        return cls(probes, bool(arrays["joint"][0]), separate=separate)
 
 
 @dataclass(frozen=True)

@@ -20,6 +20,7 @@ from cocon.classifiers.clips.weighting import HeldOut, Shares, usable_groups
 from cocon.config.schema.evaluation import ClassifierSwitches
 from cocon.datasets.labelled_split import Split
 from cocon.features.clips.table import Features, in_all
+from cocon.registry.views import by_origin
 
 #: The candidates for calibration. Scores of ridge regression lie between about 0 and 1.
 _INVERSE_TEMPERATURES = np.geomspace(0.5, 60, 97)
@@ -107,6 +108,25 @@ class TrainingSet:
             shares: the weights of the views to use; by default :attr:`shares`.
         """
         shares = shares or self.shares
+        probes, held_out_LC = self._fit(classes, shares)
+        held_out = dict(zip(self.ids, held_out_LC, strict=True))
+        return LinearEnsemble(probes, joint=True, held_out=held_out, separate=self._separate(classes, shares))
+
+    def _separate(self, classes: int, shares: Mapping[str, float]) -> dict[str, Probe]:
+        """Fit the views of each camera, tracker or sensor alone. Their logits add up to a weighted mean."""
+        origins = by_origin(shares)
+        if len(origins) == 1:
+            return {}
+        separate = {}
+        for views in origins.values():
+            total = sum(shares[view] for view in views)
+            probes, _ = self._fit(classes, {view: shares[view] / total for view in views})
+            for view, (_, scaler, weight_DC, bias_C) in probes.items():
+                separate[view] = Probe(shares[view], scaler, total * weight_DC, total * bias_C)
+        return separate
+
+    def _fit(self, classes: int, shares: Mapping[str, float]) -> tuple[dict[str, Probe], np.ndarray]:
+        """Return the layers of one regression on these views, and its held-out probabilities, (L, C)."""
         labels_L = self._labels_L
         labelled_count = len(self.ids)
         targets_NC = np.zeros((labelled_count + len(self.unlabelled), classes))
@@ -128,8 +148,7 @@ class TrainingSet:
             view: Probe(share, self._scalers[view], scale * share**0.5 * weight_DC, share * bias_C)
             for (view, share), weight_DC in zip(shares.items(), weights, strict=True)
         }
-        held_out_LC = softmax(scale * scores_LC).astype(np.float32)
-        return LinearEnsemble(probes, joint=True, held_out=dict(zip(self.ids, held_out_LC, strict=True)))
+        return probes, softmax(scale * scores_LC).astype(np.float32)
 
 
 def training_weights(

@@ -1,0 +1,62 @@
+"""Before any job, the plan says how the files of observed views were paired with the clips."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+from cocon.config.schema import FolderDataset
+from cocon.datasets.paired_review import describe_pairing, doubts_about_pairing
+from cocon.datasets.registry import listing_of
+from cocon.errors import DatasetError
+from tests.observed_clips import record
+
+
+@pytest.fixture(scope="module")
+def recorded(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("recorded")
+    record(folder)
+    return folder
+
+
+@pytest.fixture
+def folder(recorded: Path, tmp_path: Path) -> Path:
+    return shutil.copytree(recorded, tmp_path / "copy")
+
+
+def dataset(folder: Path, **observed: dict) -> FolderDataset:
+    keys = {"videos": folder / "videos", "table": folder / "table.csv", "observed": observed}
+    return FolderDataset(kind="folder", recipe="observed", shards=1, **keys)
+
+
+def test_files_without_a_partner_are_named(folder: Path) -> None:
+    shutil.copy(folder / "camera2/left_s2_depth.mp4", folder / "camera2/left_s9_depth.mp4")
+    settings = dataset(folder, side={"files": folder / "camera2"})
+    count, lacking, paired, aligned, unused = describe_pairing("side", settings, listing_of(settings))
+    assert count == "View side: videos, for 10 of 12 clips"
+    assert "'left_s1_color', 'right_s5_color'" in lacking
+    assert paired.endswith("left_s2_color.mp4 with left_s2_depth.mp4")
+    assert aligned.endswith("1.30 to 1.36 times as long")
+    assert unused.endswith("'left_s9_depth.mp4'")
+
+
+@pytest.mark.parametrize(("rate", "is_doubted"), [(50, False), (500, True), (5, True)])
+def test_a_wrong_rate_gets_a_warning(folder: Path, rate: float, is_doubted: bool) -> None:
+    settings = dataset(folder, imu={"files": folder / "imu", "rate": rate})
+    doubts = doubts_about_pairing("imu", settings, listing_of(settings))
+    assert any("times as long as their clips" in doubt for doubt in doubts) == is_doubted
+
+
+def test_a_second_camera_among_the_videos_adds_no_clips(folder: Path) -> None:
+    shutil.copytree(folder / "camera2", folder / "videos", dirs_exist_ok=True)
+    settings = dataset(folder, depth={"files": folder / "videos"}).model_copy(update={"use_unlabelled": True})
+    listing = listing_of(settings)
+    assert len(listing.videos) == 12
+    assert listing.second_videos["depth"][folder / "videos/left_s2_color.mp4"].name == "left_s2_depth.mp4"
+
+
+def test_a_view_of_only_test_clips_is_refused(folder: Path) -> None:
+    for path in folder.glob("camera2/*_s[1-4]_*"):
+        path.unlink()
+    with pytest.raises(DatasetError, match="belongs to a training clip"):
+        listing_of(dataset(folder, side={"files": folder / "camera2"}))
