@@ -21,7 +21,7 @@ from cocon.data.reader import FrameCache as FrameCache
 from cocon.data.signal_clips import SignalClips
 from cocon.data.windows import clip_frames as clip_frames
 from cocon.data.windows import eval_windows as eval_windows
-from cocon.data.windows import frames_at, places_of
+from cocon.data.windows import frames_at, nearest_frames, places_of
 from cocon.data.windows import stride_of as stride_of
 from cocon.errors import ShardError
 from cocon.registry.views import by_origin, view_named
@@ -157,7 +157,7 @@ class ClipDataset(Dataset[Clips]):
         video_number, part = divmod(number, self.per_video)
         video_id = self.video_ids[video_number]
         times_F = self._times(video_id) if self.observed else np.zeros(0)
-        length = len(times_F) or self._length(video_id)
+        length = len(times_F) or self._leading(video_id).videos[video_id].frames
         is_random = self.augmentation is not None
         generator = np.random.default_rng([self.seed, epoch, number]) if is_random else None
         middle_of_part = (2 * part + 1, 2 * self.per_video)
@@ -176,11 +176,10 @@ class ClipDataset(Dataset[Clips]):
         present = {view: [*map(source.has, video_ids)] for source in self.observed for view in source.views}
         return present | {view: [*map(self.shards[view].has, video_ids)] for view in self._substitutes}
 
-    def _length(self, video_id: str) -> int:
-        """Return the number of frames of a video in the first view that has it."""
+    def _leading(self, video_id: str) -> ShardSet:
+        """Return the shards of the first view that has a video. Its frames decide those of the others."""
         candidates = list(self._first_shards.values())
-        shards = next((shards for shards in candidates if shards.has(video_id)), candidates[0])
-        return shards.videos[video_id].frames
+        return next((shards for shards in candidates if shards.has(video_id)), candidates[0])
 
     def _views_of(
         self, origin: str, video_id: str, places_T: np.ndarray, generator: np.random.Generator | None
@@ -191,13 +190,17 @@ class ClipDataset(Dataset[Clips]):
             video_id = substitute(video_id, self._substitutes[shards.view])
         if isinstance(shards, SignalClips):
             return {shards.view: torch.from_numpy(shards.blocks(video_id, places_T, self.clip, generator))}
-        indices = frames_at(places_T, shards.videos[video_id].frames)
+        if origin and shards.is_range(video_id):  # The cameras of a recording share a clock.
+            times_F = self._times(video_id)
+            indices = nearest_frames(times_F[frames_at(places_T, len(times_F))], shards.times(video_id))
+        else:
+            indices = frames_at(places_T, shards.videos[video_id].frames)
         return self._pictures(self._readers[origin], video_id, indices, generator)
 
     def _times(self, video_id: str) -> np.ndarray:
         """Return the times in seconds of a video's stored frames or, without shards, of its time steps."""
         if self.shards:
-            return next(iter(self.shards.values())).times(video_id)[:-1]
+            return self._leading(video_id).times(video_id)[:-1]
         _, start, end = range_of(video_id)
         return np.arange(start, end, self.observed[0].step)
 

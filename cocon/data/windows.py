@@ -65,7 +65,7 @@ def eval_windows(length: int, clip: Clip) -> list[np.ndarray]:
 def places_of(indices: np.ndarray, length: int) -> np.ndarray:
     """Return the middles of some frames as shares of a video of ``length`` frames, between 0 and 1.
 
-    Observed views have their own rates and lengths. The same place counts as the same moment in all.
+    The observed views of a clip have their own rates and lengths. The same place counts as the same moment.
     """
     return (indices + 0.5) / length
 
@@ -73,3 +73,8 @@ def places_of(indices: np.ndarray, length: int) -> np.ndarray:
 def frames_at(places: np.ndarray, length: int) -> np.ndarray:
     """Return the frames at the :func:`places_of` another view, in a video of ``length`` frames."""
     return (places * length).astype(np.int64)
+
+
+def nearest_frames(seconds_T: np.ndarray, times: np.ndarray) -> np.ndarray:
+    """Return the frames nearest to some seconds, given when each frame begins and the last one ends."""
+    return np.searchsorted((times[:-2] + times[1:-1]) / 2, seconds_T)

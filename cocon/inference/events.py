@@ -15,9 +15,10 @@ from cocon.errors import DatasetError
 from cocon.export.embeddings import video_status
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, reasons_of, resumed_chunks
-from cocon.inference.views.observed import MeasuredRecording, ObservedModel
+from cocon.inference.views.observed import MeasuredRecording, ObservedModel, about_absence
+from cocon.inference.views.second_video import second_features
 from cocon.inference.views.windows import Windows
-from cocon.registry.views import shards_of
+from cocon.registry.views import SECOND_VIDEO, shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.shards.codecs import without_numba
 from cocon.text.terminal import printable
@@ -140,6 +141,10 @@ class EventSegmenter:
     def _video_features(self) -> list[str]:
         return by_source(self.classifier.projections).get(VIDEO, [])
 
+    @property
+    def _second_videos(self) -> list[str]:
+        return [view for view in self.classifier.projections if view.endswith(SECOND_VIDEO)]
+
     def scores(self, videos: Sequence[Video]) -> Iterator[tuple[StepScores | None, str]]:
         """Yield the scores of each video, or None, and why some of it could not be read.
 
@@ -181,7 +186,7 @@ class EventSegmenter:
         projections = self.classifier.projections
         reasons = []
         outlines_and_zooms = []
-        models = {name: self.observed[name] for name in by_source(projections) if name != VIDEO}
+        models = {name: self.observed[name] for name in by_source(projections) if name in self.observed}
         observed = MeasuredRecording(models, video.signals)
         with SpooledRecording(self.classifier) as recording:
             for arrays, reason in encoded:
@@ -195,6 +200,7 @@ class EventSegmenter:
                 warnings = (
                     *self._warnings(scores, recording, outlines_and_zooms),
                     *observed.warnings(self.classifier.losses),
+                    *self._about_second_videos(video, recording),
                 )
                 scores = replace(scores, warnings=warnings)
         return scores, reasons_of(chunks, reasons)
@@ -238,6 +244,15 @@ class EventSegmenter:
         start, end = scores.span
         yield from about_frames(self.classifier, self.classes, recording.frame_interval(), end - start)
 
+    def _about_second_videos(self, video: Video, recording: SpooledRecording) -> Iterator[str]:
+        for view in self._second_videos:
+            name = view_named(view).origin
+            absent_T = None
+            if video.has_file_of(name):
+                absent_T = np.concatenate([np.isnan(chunk.components[view][:, 0]) for chunk in recording])
+            step = max(self.classifier.step, recording.frame_interval())
+            yield from about_absence(name, absent_T, step, self.classifier.losses)
+
     def _scores(self, recording: SpooledRecording) -> StepScores | None:
         sections = list(recording.scores())
         if not sections:
@@ -257,6 +272,22 @@ class EventSegmenter:
 
     def _encoded(self, chunks: Sequence[Video], at_once: int) -> Iterator[EncodedChunk]:
         """Extract and encode chunks, ``at_once`` at a time, and yield their projected features."""
+        cameras = {
+            view: second_features(view, chunks, at_once, self.features, self.classifier)
+            for view in self._second_videos
+        }
+        for chunk, (arrays, reason) in zip(chunks, self._encoded_video(chunks, at_once), strict=True):
+            for view, camera in cameras.items():
+                second = next(camera)
+                if arrays:
+                    times_T = arrays["times"][:-1]
+                    arrays[view] = second.at(chunk.id, times_T)
+                    presences = [arrays[_PRESENCE], second.presence_at(chunk.id, times_T)]
+                    arrays[_PRESENCE] = in_any_view(presences, len(times_T))
+            yield EncodedChunk(arrays, reason)
+
+    def _encoded_video(self, chunks: Sequence[Video], at_once: int) -> Iterator[EncodedChunk]:
+        """Yield the chunks in the views of the recordings' own videos."""
         projections = self.classifier.projections
         step = self.classifier.step
         sources = {name: source_of(name, self.features.clip) for name in self._video_features}

@@ -2,7 +2,7 @@
 
 import logging
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import replace
 from functools import cache
@@ -24,6 +24,8 @@ from cocon.signals.options import ReadOptions
 from cocon.signals.recordings import as_recordings
 from cocon.text.terminal import printable
 from cocon.text.words import listed
+from cocon.timelines.classifier.files import EVENTS
+from cocon.timelines.recordings.second_videos import doubt_about_second_video, find_second_videos
 
 log = logging.getLogger(__name__)
 
@@ -50,21 +52,45 @@ def with_signals(
     cameras = {name: folder for name, folder in given.views.items() if name + SECOND_VIDEO in config.views}
     for name, folder in cameras.items():
         videos = without_second_videos(videos, name, folder)
+    of_recordings = EVENTS in config.files
     for name, folder in cameras.items():
-        videos = _with_second_videos(videos, name, folder)
+        if of_recordings:
+            files = _second_videos_of_recordings(videos, name, folder)
+        else:
+            files = second_videos_of([video.path for video in videos], name, folder)
+        videos = _with_second_videos(videos, name, files)
     if config.signals_of_recordings:
         videos = _with_signals_of_recordings(videos, model, given, table)
     for name in sorted(config.needed, key=lambda name: name in beside):
         if name + SIGNAL in config.extraction and (name in given.views or name not in beside):
             videos = _with_signal_of_clips(videos, name, model, given)
     for name in beside:
-        if name not in config.signals_of_recordings:
+        if not of_recordings:  # The timeline of a recording says what it lacks.
             _check_partners(videos, name, given)
     return list(videos)
 
 
-def _with_second_videos(videos: Sequence[Video], name: str, folder: Path) -> list[Video]:
-    files = second_videos_of([video.path for video in videos], name, folder)
+def _second_videos_of_recordings(videos: Sequence[Video], view: str, folder: Path) -> dict[Path, Path]:
+    read_offsets = cache(Offsets)
+    paths = {_recording_name(video): video.path for video in videos}
+    offsets = {_recording_name(video): _offset(view, video, read_offsets) for video in videos}
+    files = find_second_videos(view, folder, paths, offsets)
+    if not files:
+        raise _nothing_belongs(folder, videos[0], "recording")
+    for name, path in paths.items():
+        if path in files and (doubt := doubt_about_second_video(view, files[path], path, offsets[name])):
+            log.warning("%s", printable(doubt))
+    return files
+
+
+def _nothing_belongs(folder: Path, video: Video, noun: str) -> DatasetError:
+    return DatasetError(
+        f"no file of {folder} belongs to a {noun} such as {video.id}",
+        f"give each file the name of its {noun}",
+    )
+
+
+def _with_second_videos(videos: Sequence[Video], name: str, files: Mapping[Path, Path]) -> list[Video]:
     return [
         replace(video, second_videos={**video.second_videos, name: files[video.path]})
         if video.path in files
@@ -90,10 +116,7 @@ def _check_partners(videos: Sequence[Video], name: str, given: GivenViews) -> No
     if name not in given.views:
         log.warning("the view %s is not given, so the model is less accurate: --view %s=FOLDER", name, name)
     elif len(lacking) == len(videos):
-        raise DatasetError(
-            f"no file of {given.views[name]} belongs to a video such as {videos[0].id}",
-            "give each file the name of its video",
-        )
+        raise _nothing_belongs(given.views[name], videos[0], "video")
     elif lacking:
         log.warning(
             "the view %s has no file for %s: the other views decide", name, printable(listed(lacking, 3))
@@ -130,10 +153,7 @@ def _with_signals_of_recordings(
         for view in sorted(given.views.keys() & set(beside)):
             by_view[view] = files_of(view)
             if not by_view[view]:
-                raise DatasetError(
-                    f"no file of {given.views[view]} belongs to a recording such as {videos[0].id}",
-                    "give each file the name of its recording",
-                )
+                raise _nothing_belongs(given.views[view], videos[0], "recording")
             for file in by_view[view].values():
                 model.observed[view].measures.layout.places_of(file.outline.layout, file.path, "the model")
         by_view = align_views(by_view, paths)

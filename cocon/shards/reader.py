@@ -38,7 +38,7 @@ from cocon.shards.format import (
     VideoInfo,
     frame_seconds,
 )
-from cocon.shards.ranges import Part, VideoTable
+from cocon.shards.ranges import Part, VideoTable, range_of
 from cocon.shards.tables import open_column, read_column, read_rows, read_times
 
 log = logging.getLogger(__name__)
@@ -297,8 +297,18 @@ class ShardSet:
         return VideoTable(rows, partial(_stored_times, self._shard_by_video))
 
     def has(self, video_id: str) -> bool:
-        """Return whether a video or range has frames here."""
-        return video_id in self.videos and self.videos[video_id].usable
+        """Return whether a video or range has frames here. A second video must show all of a range."""
+        if video_id not in self.videos or not self.videos[video_id].usable:
+            return False
+        if not (self.is_range(video_id) and view_named(self.view).origin):
+            return True
+        _, start, end = range_of(video_id)
+        times = self.times(video_id)
+        return bool(max(times[0] - start, end - times[-1]) <= np.diff(times).max())
+
+    def is_range(self, video_id: str) -> bool:
+        """Return whether an id means a part of a stored recording, and no video that is stored by itself."""
+        return video_id in self.videos and video_id not in self._shard_by_video
 
     def check_videos(self, videos: Iterable[Listed]) -> None:
         """Refuse shards that were extracted for another list of videos, or from other files.

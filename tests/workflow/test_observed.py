@@ -153,38 +153,41 @@ def test_the_benchmark_has_a_forest_that_works(
     assert benchmark.speed(trained / "results/tracks", trained / "tracks")["played"] == pytest.approx(180)
 
 
-def test_sensors_beside_videos_of_which_one_lacks_them(
+def test_sensors_and_a_camera_beside_videos_of_which_one_lacks_them(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The video shows the jumps, and only the sensor the hum."""
+    """The video shows the jumps, only the sensor the hum, and only the second camera the turns."""
     monkeypatch.chdir(tmp_path)
     rows, times_N = ["video,start,end,label"], np.arange(1200) / 50
-    for folder in ("rec", "acc", "emg"):
+    for folder in ("rec", "acc", "emg", "side"):
         Path(folder).mkdir()
     for day in range(4):
         film(f"rec/day{day}.mp4", 24, {2 + day: "jump", 19: "jump"}, day)
         rows += [f"day{day}.mp4,{start},{start + 3},jump" for start in (2 + day, 19)]
         if day < 3:
             rows.append(f"day{day}.mp4,{13 - 2 * day},{16 - 2 * day},hum")
+            rows.append(f"day{day}.mp4,{7 + 4 * day},{10 + 4 * day},turn")
+            film(f"side/day{day}_cam2.mp4", 30 - 2 * day, {11 + day: "jump"}, day)
             x_N2 = np.random.default_rng(day).normal(size=(1200, 2))
             np.savetxt(f"emg/day{day}.txt", x_N2[::5])  # a row per frame
             np.savetxt(
                 f"acc/day{day}.txt", x_N2 * (1 + 9 * (np.abs(times_N - 14.5 + 2 * day) < 1.5))[:, None]
             )
     Path("events.csv").write_text("\n".join(rows))
+    Path("rec/layout.csv").write_text("video,side_offset\nday0,-4\nday1,-1\nday2,2")
+    views = {"acc": "acc", "side": "side"}
     with cocon.VideoClassifier("run", settings=yaml.safe_load(SETTINGS), n_jobs=1) as model:
-        model.fit(
-            "rec", table="events.csv", views={"acc": "acc"}, training_views={"emg": "emg"}, rate={"acc": 50}
-        )
-        both, alone = model.annotate(["rec/day0.mp4", "rec/day3.mp4"], timeline=True, views={"acc": "acc"})
+        model.fit("rec", table="events.csv", views=views, training_views={"emg": "emg"}, rate={"acc": 50})
+        both, alone = model.annotate(["rec/day0.mp4", "rec/day3.mp4"], timeline=True, views=views)
     np.testing.assert_allclose(found(both.segments, "hum"), [[13, 16]], atol=0.9)
     np.testing.assert_allclose(found(alone.segments, "jump"), [[5, 8], [19, 22]], atol=0.9)
-    assert [any("it has no view acc: " in text for text in each.warnings) for each in (both, alone)] == [
-        False,
-        True,
-    ]
+    np.testing.assert_allclose(found(both.segments, "turn"), [[7, 10]], atol=0.9)
+    for view in views:
+        assert f"view {view}" not in " ".join(both.warnings)
+        assert f"it has no view {view}: " in " ".join(alone.warnings)
     results = Path("run/results/videos")
     assert "cmc/rgb-emg.dynamic" in (results / "pretrain/cmc/log.jsonl").read_text()
+    assert (results / "model/side.video.onnx").exists()
     assert not list(results.glob("model/emg*"))
     assert [path.stem for path in results.glob("instants/*.sway.npz")] == ["acc.sway"]
     assert (

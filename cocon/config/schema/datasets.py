@@ -142,6 +142,11 @@ class _Dataset(Section):
         """The name of the observed view whose files are the clips or recordings, or "" if videos are."""
         return next((name for name, view in self.observed.items() if view.files is None), "")
 
+    @property
+    def second_cameras(self) -> dict[str, Path]:
+        """The folder of each observed view that consists of videos, by its name."""
+        return {name: view.files for name, view in self.observed.items() if view.files and view.is_video}
+
     def views_of(self, name: str) -> list[str]:
         """Return the views that are computed from the files which ``observed`` has under this name."""
         if self.observed[name].is_video:

@@ -88,15 +88,13 @@ class MeasuredRecording:
     def warnings(self, losses: Mapping[str, str]) -> Iterator[str]:
         """Yield reasons to doubt the timeline. ``losses`` says, by view, what the lack of that view costs."""
         for name, (measures, _) in self._models.items():
-            cost = f": {losses[name]}" if name in losses else ""
             if name not in self._parts:
-                yield f"it has no view {name}{cost}"
+                yield from about_absence(name, None, measures.step, losses)
                 continue
             file = self._files[name]
             static_TC = self._parts[name].static
             absent_T = np.isnan(static_TC[:, 0])
-            if absent_T.mean() > _SELDOM:
-                yield f"its view {name} shows nothing for {absent_T.sum() * measures.step:.0f} s{cost}"
+            yield from about_absence(name, absent_T, measures.step, losses)
             if self._missing[name] and not absent_T.all():
                 yield f"in its view {name}, {self._missing[name]}: events may be missed"
             yield from (f"in its view {name}, {doubt}" for doubt in file.doubts())
@@ -110,3 +108,21 @@ class MeasuredRecording:
                 yield f"its view {name} has {rates}: check the unit of its times"
             if not absent_T.all() and np.abs(static_TC[~absent_T][::5]).mean(dtype=float) > _UNLIKE:
                 yield f"it is unlike the training recordings (in {name}): check the units of its file"
+
+
+def about_absence(
+    name: str, absent_T: np.ndarray | None, step: float, losses: Mapping[str, str]
+) -> Iterator[str]:
+    """Yield a warning if a recording lacks an observed view, or much of it.
+
+    Args:
+        name: the name of the view.
+        absent_T: whether each time step lacks it; None if the recording has no such file.
+        step: seconds between the time steps.
+        losses: what the lack of a view costs, by its name.
+    """
+    cost = f": {losses[name]}" if name in losses else ""
+    if absent_T is None:
+        yield f"it has no view {name}{cost}"
+    elif absent_T.mean() > _SELDOM:
+        yield f"its view {name} shows nothing for {absent_T.sum() * step:.0f} s{cost}"

@@ -4,11 +4,12 @@ from collections.abc import Iterable
 
 import numpy as np
 
-from cocon.data.windows import frames_at, places_of
+from cocon.data.windows import frames_at, nearest_frames, places_of
 from cocon.registry.views import PHOTOGRAPH, VIEWS, view_named
 from cocon.report import pictures
 from cocon.report.flow_colour import colour_of_stored, wheel_picture
 from cocon.report.inputs import Inputs, Missing, Values
+from cocon.shards import ShardSet
 
 _SHEETS = 6
 _FRAMES = 8
@@ -57,6 +58,8 @@ def _sheet(inputs: Inputs, video_id: str) -> Values:
     for (view, shards), row in zip(inputs.shards.items(), rows, strict=True):
         if view == PHOTOGRAPH:
             drawn = rgb
+        elif view_named(view).origin and inputs.lead:  # only recordings have another lead than an accuracy
+            drawn = _fitted(_at_times(shards, video_id, sheet["times"]))
         elif view_named(view).origin:
             drawn = _fitted(shards.read(video_id, frames_at(places_of(np.array(frames), length), row.frames)))
         elif view_named(view).content == "vectors":
@@ -76,6 +79,14 @@ def _sheet(inputs: Inputs, video_id: str) -> Values:
             drawn = _fitted(map(pictures.grey_to_rgb, shards.read(video_id, frames)))
         sheet["pictures"][view] = [pictures.jpeg_uri(picture) for picture in drawn]
     return sheet
+
+
+def _at_times(shards: ShardSet, video_id: str, seconds_T: np.ndarray) -> np.ndarray:
+    """Return what a second camera shows at some seconds of a recording; black while it does not run."""
+    times = shards.times(video_id)
+    frames_THWC = shards.read(video_id, nearest_frames(seconds_T, times))
+    frames_THWC[(seconds_T < times[0] - np.diff(times).max()) | (seconds_T > times[-1])] = 0
+    return frames_THWC
 
 
 def _fitted(frames: Iterable[np.ndarray]) -> list[np.ndarray]:

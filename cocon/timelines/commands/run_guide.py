@@ -206,6 +206,7 @@ def _extraction_cost(config: Config, name: str) -> float:
     """Return the CPU seconds that all views of a data set take for one second of video."""
     recipe = config.recipe_of(name)
     views = [*config.views_of(name), *config.published_views_of(name)]
+    views += map(config.datasets[name].stored_view, config.datasets[name].second_cameras)
     usual_cost = cost_of(views, **followed(recipe.clip.framing))
     # Each time step needs a frame, so very short steps mean more frames than usual.
     frame_seconds = min(_USUAL_FRAME_SECONDS, recipe.evaluation.time_step)

@@ -18,6 +18,7 @@ from cocon.files import atomic_path
 from cocon.files.checked import check_finite, read_npz, reading
 from cocon.registry.protocols import STEP
 from cocon.shards.ranges import chunk_of
+from cocon.timelines.features.presence import ABSENT
 from cocon.timelines.features.thumbnails import thumbnail_rows
 from cocon.timelines.features.tracks import Chunk, Track, tracks_of
 
@@ -151,10 +152,24 @@ class StepFeatures:
     def at(self, video: str, times_N: np.ndarray) -> np.ndarray:
         """Return a video's components at the time steps of another view, (N, K), with NaN where absent."""
         z_TK = self.components.get(video, np.zeros((0, self.projection.axes_DK.shape[1]), np.float16))
-        if len(z_TK) == len(times_N):
-            return z_TK
-        rows_N = np.searchsorted(self.times.get(video, np.zeros(1)), times_N + self.step / 2)
-        return np.asarray(np.pad(z_TK, ((1, 1), (0, 0)), constant_values=np.nan)[rows_N])
+        return self._aligned(z_TK, video, times_N, np.nan)
+
+    def presence_at(self, video: str, times_N: np.ndarray) -> np.ndarray | None:
+        """Return a video's presence at the time steps of another view, (N,); None if this one cannot tell."""
+        if video not in self.presence:
+            return None
+        return self._aligned(self.presence[video][:, None], video, times_N, ABSENT)[:, 0]
+
+    def _aligned(self, x_TK: np.ndarray, video: str, times_N: np.ndarray, outside: float) -> np.ndarray:
+        """Return the rows of a video at other times, and ``outside`` before its first and after its last."""
+        times = self.times.get(video, np.zeros(1))
+        if len(x_TK) == len(times_N) and np.allclose(times[:-1], times_N, rtol=0, atol=self.step):
+            return x_TK
+        rows_N = np.searchsorted(times, times_N + self.step / 2)
+        if len(x_TK) > 1:  # The first frame of a slow camera may come several steps after a chunk begins.
+            earliest = times[0] - np.median(np.diff(times)) + self.step / 2
+            rows_N = np.maximum(rows_N, times_N > earliest)
+        return np.asarray(np.pad(x_TK, ((1, 1), (0, 0)), constant_values=outside)[rows_N])
 
     def write(self, path: Path) -> None:
         """Write an ``.npz`` file, atomically."""
@@ -215,7 +230,7 @@ def recordings_in(features: Mapping[str, StepFeatures]) -> dict[str, list[Track]
         times = next(view.times[video] for view in features.values() if video in view.times)
         components = {name: view.at(video, times[:-1]) for name, view in features.items()}
         aligned_views = [view for view in features.values() if len(view.times.get(video, ())) == len(times)]
-        presences = [view.presence.get(video) for view in aligned_views]
+        presences = [view.presence_at(video, times[:-1]) for view in features.values()]
         thumbnails = (view.thumbnails.get(video) for view in aligned_views)
         chunks[chunk_of(video)[0]].append(Chunk.of_views(times, components, presences, thumbnails))
     return {recording: tracks_of(recording_chunks, step) for recording, recording_chunks in chunks.items()}

@@ -5,7 +5,7 @@ from itertools import pairwise
 
 import numpy as np
 
-from cocon.registry.views import VIEWS, view_named
+from cocon.registry.views import view_named
 from cocon.shards import ShardSet
 from cocon.timelines.features.frames import step_frames
 
@@ -38,7 +38,7 @@ def presence_of(shards: ShardSet, video_id: str, step: float) -> np.ndarray | No
     first_settled = min(settling_steps, len(moving_T) - 1)
     moving_T[:settling_steps] = moving_T[first_settled : first_settled + settling_steps + 1].all()
     presence_T = np.where(moving_T, MOVING, ABSENT)
-    if VIEWS[shards.view].content == "heatmaps":
+    if view_named(shards.view).content == "heatmaps":
         has_person_T = np.array([len(points_PJ3) > 0 for points_PJ3 in shards.keypoints(video_id, frames_T)])
         presence_T = np.maximum(presence_T, SEEN * has_person_T)
     return presence_T.astype(np.int8)

@@ -1,6 +1,6 @@
 """Handles views that are absent for a part of a recording.
 
-Views are present or absent together with their source: the video, a file of tracks or a file of a sensor. A
+Views are present or absent together with their source: the video, or the file of an observed view. A
 row of NaN in the components of a view means that it is absent at that time step.
 """
 
@@ -8,17 +8,17 @@ from collections.abc import Iterable, Mapping
 
 import numpy as np
 
-from cocon.registry.views import shards_of, view_named
+from cocon.registry.views import view_named
 
-#: The source of all views that are computed from pixels.
+#: The source of all views that are computed from the recording's own video.
 VIDEO = "video"
 
 
 def by_source(views: Iterable[str]) -> dict[str, list[str]]:
-    """Group views by their source, which is :data:`VIDEO` or the name of the tracks or the sensor."""
+    """Group views by their source, which is :data:`VIDEO` or the name of an observed view."""
     sources: dict[str, list[str]] = {}
     for view in views:
-        source = shards_of(view) if view_named(view).is_observed else VIDEO
+        source = view_named(view).origin or VIDEO
         sources.setdefault(source, []).append(view)
     return sources
 

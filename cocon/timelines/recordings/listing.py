@@ -2,7 +2,7 @@
 
 import logging
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from operator import attrgetter
 from pathlib import Path
@@ -16,9 +16,11 @@ from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, splits_of
 from cocon.datasets.own.folder import with_dealt_roles
 from cocon.datasets.own.observed import observed_files, with_own_files
+from cocon.datasets.own.offsets import Offsets
 from cocon.datasets.own.ranges import by_file, overlapping
 from cocon.datasets.splits import pretraining_videos
 from cocon.errors import CoConError, DatasetError
+from cocon.shards.ranges import range_of
 from cocon.signals.clock import SignalFile
 from cocon.text.words import counted
 from cocon.timelines.annotations import NONE
@@ -28,6 +30,7 @@ from cocon.timelines.recordings.budget import within_budget
 from cocon.timelines.recordings.events import Event, write_events
 from cocon.timelines.recordings.recording import Recording, length, recordings_of
 from cocon.timelines.recordings.rows import Rows, read_table
+from cocon.timelines.recordings.second_videos import find_second_videos, second_chunks
 from cocon.video import Span
 
 log = logging.getLogger(__name__)
@@ -66,6 +69,16 @@ class Untrimmed(Listing):
     def signal_files(self) -> list[SignalFile]:
         """The files of all tracks and sensors."""
         return [file for view in self.observed.values() for file in view.files.values()]
+
+    def second_videos_of(self, name: str, videos: Iterable[Video]) -> list[Video]:
+        """Return what the second camera of this name shows of some chunks or ranges."""
+        return second_chunks(videos, self.second_videos[name])
+
+    def recordings_with(self, view: str) -> set[str]:
+        """Return the ids of the recordings that have an observed view."""
+        if view in self.observed:
+            return set(self.observed[view].files)
+        return {range_of(chunk.id)[0] for chunk in self.second_videos_of(view, self.chunks)}
 
     def pretrained_on(self, split: str) -> set[str]:
         """Return the ids of the recordings that the pretraining of a split sees."""
@@ -143,11 +156,6 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
             if recording.extent and chunk.id in pretrained:
                 for stretch in stretches_of(name, chunk, recording.extent):
                     stretches.append(replace(stretch, group=name, splits=roles[name]))
-    for view, (files, _) in observed.items():
-        if not any(stretch.group in files and TRAIN in stretch.splits.values() for stretch in stretches):
-            raise DatasetError(
-                f"no training recording has the view '{view}'", "add its files, or leave it out"
-            )
     kept = [(name, chunk) for name in recordings for chunk in chunks[name] if chunk.id in stored]
     seconds = (
         sum(length(recording.extent) for recording in recordings.values()),
@@ -157,11 +165,12 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
     summary = describe(settings, recordings, parts, events, seconds[1])
     groups = {row.id: row.group for row in table.rows if row.group != row.id}
     by_id = attrgetter("id")
-    return Untrimmed(
+    listing = Untrimmed(
         videos=sorted([*ranges, *listed], key=by_id),
         stored=sorted(listed, key=by_id),
         pretrained=sorted([*stretches, *listed], key=by_id),
         observed=observed,
+        second_videos=_second_videos(settings, paths),
         ranges=ranges,
         chunks=listed,
         stretches=stretches,
@@ -171,6 +180,23 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
         second_opinions=table.second_opinions,
         groups=groups,
     )
+    trained = {stretch.group for stretch in stretches if TRAIN in stretch.splits.values()}
+    for view in settings.observed:
+        if not trained & listing.recordings_with(view):
+            raise DatasetError(
+                f"no training recording has the view '{view}'",
+                "add its files under the names of their recordings, or leave it out",
+            )
+    return listing
+
+
+def _second_videos(settings: FolderDataset, recordings: Mapping[str, Path]) -> dict[str, dict[Path, Path]]:
+    by_view = {}
+    for view, folder in settings.second_cameras.items():
+        table = Offsets(settings.videos)
+        offsets = {name: table.get(view, path, name) for name, path in recordings.items()}
+        by_view[view] = find_second_videos(view, folder, recordings, offsets)
+    return by_view
 
 
 def annotated_time(

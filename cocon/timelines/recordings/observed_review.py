@@ -1,4 +1,4 @@
-"""Describes how the files of a tracker or a sensor were read, and what may be wrong with that."""
+"""Describes how the files of an observed view were read, and what may be wrong with that."""
 
 import statistics
 from collections import Counter, defaultdict
@@ -6,9 +6,11 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from cocon.config.schema import FolderDataset
+from cocon.datasets.chunks import extent_of
 from cocon.datasets.own.layout import LAYOUTS
 from cocon.datasets.own.observed import with_own_files
 from cocon.datasets.own.offsets import Offsets
+from cocon.datasets.paired import video_files
 from cocon.errors import DatasetError
 from cocon.shards.ranges import chunk_of
 from cocon.signals.alignment import offset_hint
@@ -22,6 +24,8 @@ from cocon.text.words import counted, listed
 from cocon.timelines.annotations import NONE
 from cocon.timelines.recordings.listing import Untrimmed
 from cocon.timelines.recordings.readings import annotations_of
+from cocon.timelines.recordings.second_videos import doubt_about_second_video
+from cocon.video import Footage
 
 #: So many names of files are listed in one line.
 _MOST_FILES = 5
@@ -33,17 +37,16 @@ def describe_view(view: str, settings: FolderDataset, listing: Untrimmed) -> lis
     """Return lines that name a view's animals, its points or channels, its clock, and what is left out.
 
     Args:
-        view: the name of the tracks or the sensor.
+        view: its name under ``observed``.
         settings: its data set.
         listing: the recordings of that data set.
     """
+    if view in listing.second_videos:
+        return list(_describe_camera(view, settings.second_cameras[view], listing))
     files, layout = listing.observed[view]
     rate = statistics.median(file.usual_rate for file in files.values())
     head = f"View {view}: {describe_columns(layout)} at {rate:.4g} Hz, in {counted(len(files), 'file')}"
-    if lacking := sorted({chunk_of(chunk.id)[0] for chunk in listing.chunks} - files.keys()):
-        head += (
-            f"; there is none for {counted(len(lacking), 'recording')} ({listed(lacking, 3, quoted=False)})"
-        )
+    head += _describe_lacking(view, listing)
 
     lines = list(describe_layout(layout))
     clocks = Counter(map(_describe_clock, files.values()))
@@ -62,10 +65,68 @@ def doubts_about_view(view: str, settings: FolderDataset, listing: Untrimmed) ->
     """Return a warning for each thing that may be misread in a view, with the files that it concerns.
 
     Args:
-        view: the name of the tracks or the sensor.
+        view: its name under ``observed``.
         settings: its data set.
         listing: the recordings of that data set.
     """
+    offsets = Offsets(settings.videos)
+    if view in listing.second_videos:
+        warnings = _doubts_about_camera(view, offsets, listing)
+    else:
+        warnings = _doubts_about_signals(view, settings, listing)
+    for column in offsets.unread_columns(settings.observed):
+        warnings.append(f"the layout's column '{column}' is not read; that of {view} is called {view}_offset")
+    return warnings
+
+
+def _describe_camera(view: str, folder: Path, listing: Untrimmed) -> Iterator[str]:
+    files = listing.second_videos[view]
+    filmed = sorted(listing.recordings_with(view))
+    yield f"View {view}: {counted(len(filmed), 'video')}{_describe_lacking(view, listing)}"
+    example = " with ".join(Footage.of(path).files[0].name for path in next(iter(files.items())))
+    yield f"  paired by name, as {example}, and aligned by time"
+    recordings = _paths_of_recordings(listing)
+    placed = []
+    for name in filmed:
+        file = files[recordings[name]]
+        shown = extent_of(file)
+        whole = extent_of(recordings[name])
+        if shown and whole and (text := _describe_ends(Footage.of(file).offset, shown.end - whole.end)):
+            placed.append(f"{name} {text}")
+    if placed:
+        yield f"  against the recording: {listed(placed, _MOST_FILES, quoted=False)}"
+    paths = [
+        *recordings.values(),
+        *(path for each in listing.second_videos.values() for path in each.values()),
+    ]
+    read = {file.absolute() for path in paths for file in Footage.of(path).files}
+    if others := [file.name for file in video_files(view, folder) if file.absolute() not in read]:
+        yield f"  files left out: {listed(others, _MOST_FILES, quoted=False)}"
+
+
+def _doubts_about_camera(view: str, offsets: Offsets, listing: Untrimmed) -> list[str]:
+    files = listing.second_videos[view]
+    doubts = (
+        doubt_about_second_video(view, files[path], path, offsets.get(view, path, name))
+        for name, path in _paths_of_recordings(listing).items()
+        if path in files
+    )
+    return list(filter(None, doubts))
+
+
+def _paths_of_recordings(listing: Untrimmed) -> dict[str, Path]:
+    return {chunk_of(chunk.id)[0]: chunk.path for chunk in listing.chunks}
+
+
+def _describe_lacking(view: str, listing: Untrimmed) -> str:
+    if lacking := sorted(_paths_of_recordings(listing).keys() - listing.recordings_with(view)):
+        return (
+            f"; there is none for {counted(len(lacking), 'recording')} ({listed(lacking, 3, quoted=False)})"
+        )
+    return ""
+
+
+def _doubts_about_signals(view: str, settings: FolderDataset, listing: Untrimmed) -> list[str]:
     other_forms = defaultdict(list)
     for path in _files_left_out(view, settings, listing):
         if path.suffix.lower() in SUFFIXES:
@@ -83,8 +144,6 @@ def doubts_about_view(view: str, settings: FolderDataset, listing: Untrimmed) ->
     warnings = [f"{listed(paths, 2, quoted=False)}: {doubt}" for doubt, paths in paths_by_doubt.items()]
     if view == settings.in_place_of_videos and any(file.extent.start for file in listing.signal_files):
         warnings += _events_before_samples(view, settings)
-    for column in Offsets(settings.videos).unread_columns(settings.observed):
-        warnings.append(f"the layout's column '{column}' is not read; that of {view} is called {view}_offset")
     return warnings
 
 
@@ -98,10 +157,14 @@ def _describe_clock(file: SignalFile) -> str:
 
 def _describe_placement(file: SignalFile) -> str:
     """Return how much earlier or later than its recording a file begins and ends; "" if it does not."""
-    differences = {
-        "begins": file.extent.start if file.offset is None else file.offset,
-        "ends": 0.0 if file.until is None else file.extent.end - file.until,
-    }
+    return _describe_ends(
+        begins=file.extent.start if file.offset is None else file.offset,
+        ends=0.0 if file.until is None else file.extent.end - file.until,
+    )
+
+
+def _describe_ends(begins: float, ends: float) -> str:
+    differences = {"begins": begins, "ends": ends}
     return " and ".join(
         f"{verb} {round(abs(seconds), 2):g} s {'later' if seconds > 0 else 'earlier'}"
         for verb, seconds in differences.items()

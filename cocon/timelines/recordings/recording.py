@@ -10,6 +10,7 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.chunks import extent_of, within
 from cocon.datasets.manifest import TRAIN, Video
 from cocon.datasets.own.layout import layout_to_train, other_files
+from cocon.datasets.paired import without_second_videos
 from cocon.errors import DatasetError
 from cocon.files.videos import videos_below
 from cocon.signals.matching import is_overlay
@@ -59,6 +60,10 @@ def recordings_of(settings: FolderDataset, rows: Sequence[Video]) -> dict[str, R
             raise DatasetError(
                 f"2 videos have the id '{name}': {files[name]}, {path}", "rename or remove one of them"
             )
+    videos = [Video(name, path, "", name, {}) for name, path in files.items()]
+    for name, folder in settings.second_cameras.items():
+        videos = without_second_videos(videos, name, folder)
+    files = {video.id: video.path for video in videos}
     rows_of: dict[str, list[Video]] = defaultdict(list)
     for row in rows:
         files.setdefault(row.id, row.path)

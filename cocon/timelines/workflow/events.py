@@ -208,7 +208,7 @@ def events(project: Project, dataset: str) -> Job:
 def _seen_training_views(project: Project, dataset: str) -> list[str]:
     """Return the training views whose files include a group that the accuracy is measured on.
 
-    A training view is a tracker or a sensor that only pretraining reads. New recordings will lack it, so the
+    A training view is an observed view that only pretraining reads. New recordings will lack it, so the
     accuracy may be too good if the encoders have learned from it on held-out groups, and the report says so.
     """
     names = [name for name, view in project.config.observed_of(dataset).items() if view.training_only]
@@ -221,7 +221,7 @@ def _seen_training_views(project: Project, dataset: str) -> list[str]:
     held_out_groups = {row.group for row in held_out_rows}
     held_out = {row.recording for row in listed.events if row.group in held_out_groups}
     pretrained = listed.pretrained_on(section.pretrained_on(section.first_split))
-    return [name for name in names if held_out & pretrained & listed.observed[name].files.keys()]
+    return [name for name in names if held_out & pretrained & listed.recordings_with(name)]
 
 
 def evaluated(project: Project, dataset: str) -> list[str]:
