@@ -24,6 +24,7 @@ from cocon.inference.metrics import classification_metrics, true_labels
 from cocon.inference.observed import own_files, with_signals
 from cocon.inference.outputs.results import Results, log_warnings
 from cocon.inference.predict import predictor
+from cocon.inference.readings import reading_for
 from cocon.inference.retrieval import search as searching
 from cocon.inference.retrieval.hits import Hits
 from cocon.inference.saved_model.config import read_config, write_config
@@ -435,8 +436,10 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
 
     def _listed(self, videos: Videos, views: Folders | None, rate: Rates | None) -> list[Video]:
         """Return the videos, each with its files of tracks and sensors."""
-        listed = listed_videos(videos, self._model.config.reads_signals)
-        return with_signals(listed, self._model, GivenViews.of(views, rate))
+        given = GivenViews.of(views, rate)
+        with reading_for(self._model.config, given).applied():
+            listed = listed_videos(videos, self._model.config.reads_signals)
+        return with_signals(listed, self._model, given)
 
     def _machine(self, interpreters: Mapping[str, Path]) -> Machine:
         """Return the device, threads and interpreters to use; the estimator's own take precedence."""
@@ -581,7 +584,8 @@ def _results(
     check_decoding(threshold, min_duration)
     if not timeline and (threshold is not None or min_duration is not None):
         raise ConfigError("threshold and min_duration are options of a timeline", "add timeline=True")
-    results = predictor(model, timeline, fast)(unique_videos(videos))
+    with own_files(videos):
+        results = list(predictor(model, timeline, fast)(unique_videos(videos)))
     by_video = {result.video: result.renamed(labels).decoded(threshold, min_duration) for result in results}
     log_warnings(by_video.values())
     return Results([by_video[video.id] for video in videos], timeline)

@@ -94,7 +94,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # hub or its folder [list, each text]
     published_models: []
     # second videos, keypoint tracks or sensors, as --view sets them: {gyro: {files: gyro, rate: 50, training_only:
-    # false}} [for any name: files, rate, training_only, read_as, content]
+    # false}} [for any name: files, rate, training_only, read_as, content, grey_levels]
     observed: {}
     shards_of: ''  # data set of the same videos whose shards are used; empty: its own
     pretrain_on: ''  # data set whose encoders are evaluated; empty: this one
@@ -154,6 +154,10 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # which videos are pretrained on; with each, every split gets encoders from its own training videos; all splits
     # share one pretraining with common (the videos that train in every split), with all, or with the name of a split
     pretrain_split: each
+    frame_rate: null  # frames per second of folders of pictures; null: 25 [number > 0, ≤ 1e+06 or null]
+    series: null  # a word in the names of the pictures to read; null: the colour frames [text or null]
+    # [black, white] of 16-bit grey; null: measured once; each: per video [list of 2, each integer or each or null]
+    grey_levels: null
     kind: folder  # your own videos and their table
     videos: /path/to/videos  # folder that the paths of the table start from [path]
     # CSV or Excel with the columns video, label, split (or split_1, ...), group; null: the folders are the classes

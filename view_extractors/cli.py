@@ -28,6 +28,7 @@ from cocon.shards import shard_of
 from cocon.text.messages import Parser, of_command
 from cocon.text.terminal import aligned, say
 from cocon.versions import __version__
+from cocon.video.reading import Reading
 from view_extractors.base import Output, Resources
 from view_extractors.pipeline import estimate
 from view_extractors.pipeline.progress import ConsoleProgress
@@ -156,6 +157,7 @@ def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
         help="settings of a view given with --also",
     )
     _add_fps(parser)
+    _add_reading(parser)
     parser.add_argument("--brighten", action="store_true", help="amplify dark frames, for all views")
     parser.add_argument(
         "--as-displayed",
@@ -182,6 +184,23 @@ def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
         metavar="JSON",
         help="afterwards, time the backends as `estimate` does, and write their speeds and the machine here",
     )
+
+
+def _add_reading(parser: argparse.ArgumentParser) -> None:
+    add = parser.add_argument
+    add("--frame-rate", type=float, metavar="F", help="frames per second of folders of pictures (default 25)")
+    add("--series", metavar="WORD", help="of a folder, read the pictures with this word in their names")
+    about = "one scale for all videos in grey of more than 8 bit, as 16-bit values"
+    add("--grey-levels", type=int, nargs=2, metavar=("BLACK", "WHITE"), help=about)
+
+
+def _reading(options: argparse.Namespace) -> Reading:
+    if options.frame_rate is not None and not 0 < options.frame_rate < math.inf:
+        raise CoConError("--frame-rate must be above 0")
+    levels = tuple(options.grey_levels or ()) or None
+    if levels and levels[0] >= levels[1]:
+        raise CoConError("--grey-levels needs a lower value for black than for white")
+    return Reading(options.frame_rate, options.series, levels)
 
 
 def _add_fps(parser: argparse.ArgumentParser) -> None:
@@ -222,7 +241,7 @@ def _extract(options: argparse.Namespace) -> None:
     rows = from_manifest(options.manifest) if options.manifest else {}
     videos = from_names(options.videos) | {key: row.path for key, row in rows.items()}
     outputs = _outputs(options)
-    with contextlib.closing(ConsoleProgress()) as progress:
+    with _reading(options).applied(), contextlib.closing(ConsoleProgress()) as progress:
         extract(
             {key: path for key, path in videos.items() if shard_of(key, options.shards) == options.shard},
             outputs,

@@ -24,6 +24,7 @@ from cocon.registry.plugins import load_plugins
 from cocon.shards.codecs import pack_lightly
 from cocon.text.messages import set_up
 from cocon.video import Span
+from cocon.video.reading import Reading
 from cocon.video.subject import Subject
 from view_extractors.base import Output, Resources
 from view_extractors.mask.motion import MotionMask
@@ -88,7 +89,9 @@ def main() -> None:
     networks: dict[Any, Any] = {}
     while True:
         try:
-            _extract(json.loads(requests.get()), networks, _Reporter(send))
+            request = json.loads(requests.get())
+            with Reading.of(request).applied():
+                _extract(request, networks, _Reporter(send))
         except Exception as error:
             if (explained := explain(error)) is None:
                 raise

@@ -252,8 +252,12 @@ def add_views(parser: argparse.ArgumentParser, *, training: bool = False) -> Non
     if training:
         about = "the same, but it only helps to pretrain the other views: no prediction needs it"
         add("--training-view", metavar="NAME=FOLDER", help=about)
-    about = "rows per second of files without times; default: "
-    add("--rate", metavar="[NAME=]HZ", help=about + ("the video's frames" if training else "as in training"))
+    about = "pictures per second of folders of frames, or rows of files without times; default: "
+    add(
+        "--rate",
+        metavar="[NAME=]HZ",
+        help=about + ("25, or the video's frames" if training else "as in training"),
+    )
     about = "overrules what a column of these files is taken for: ignore, channel, keypoint, individual, "
     about += "sensor, frame, or times in h, min, s, ms, us or ns; may be repeated"
     add("--read-as", metavar="COLUMN=ROLE", help=about)

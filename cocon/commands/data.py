@@ -91,6 +91,7 @@ def _get(args: argparse.Namespace) -> None:
 
 def _check(args: argparse.Namespace) -> None:
     from cocon.datasets.check import check
+    from cocon.datasets.frame_folders import reading_of
 
     config = configuration(args)
     if getattr(config.datasets[args.dataset], "in_place_of_videos", ""):
@@ -99,11 +100,12 @@ def _check(args: argparse.Namespace) -> None:
             f"`cocon run eval_{args.dataset} -n` checks its table and the columns of its files",
         )
     recipe = config.recipe_of(args.dataset)
-    check(
-        config.datasets[args.dataset],
-        args.output or config.results / args.dataset / "checked.csv",
-        min_frames=recipe.clip.frames,
-        fps=recipe.extraction.fps,
-        decode=args.decode,
-        processes=args.processes,
-    )
+    with reading_of(config.datasets[args.dataset]).applied():
+        check(
+            config.datasets[args.dataset],
+            args.output or config.results / args.dataset / "checked.csv",
+            min_frames=recipe.clip.frames,
+            fps=recipe.extraction.fps,
+            decode=args.decode,
+            processes=args.processes,
+        )

@@ -5,6 +5,7 @@ import logging
 
 from cocon.config.load import parse_settings
 from cocon.config.schema import AnyDataset
+from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.manifest import glance, write_manifest
 from cocon.datasets.registry import listing_of
 from cocon.datasets.splits import limited_to
@@ -60,7 +61,8 @@ def run(args: argparse.Namespace) -> None:
         if args.second_video not in listing.second_videos:
             raise DatasetError(f"the settings have no videos under observed.{args.second_video}")
         videos = listing.second_videos_of(args.second_video, videos)
-    files = states_of(videos) if tracked(settings) and args.expect else None
+    reading = reading_of(settings, args.second_video or "")
+    files = states_of(videos, reading) if tracked(settings) and args.expect else None
     identity = table_of(videos, files, labels=True) if args.shard is None else members_of(videos, files)
     if args.expect not in (None, as_text(identity)):
         raise DatasetError(
@@ -81,7 +83,8 @@ def run(args: argparse.Namespace) -> None:
     # nothing compares their state. The few files of a shard are: those already missing do not count as
     # failures of its extraction.
     checks_files = settings.track_videos or args.shard is not None
-    facts = {video.id: glance(video.path) for video in videos} if checks_files else {}
+    with reading.applied():
+        facts = {video.id: glance(video.path) for video in videos} if checks_files else {}
     write_manifest(args.output, videos, facts)
     labels = {video.label for video in videos if video.label}
     log.info("%s: %s videos, %d classes", args.output, f"{len(videos):,}", len(labels))

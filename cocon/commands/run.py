@@ -70,7 +70,7 @@ examples:
   cocon run tracks/ --table events.csv --rate 30    keypoint tracks or a sensor, without videos
   cocon run eval_hmdb51 --cores 8"""
 #: the options that set keys of other names
-_FLAGS = {"columns": "--column", "observed": "--view", "motif_names": "--motif-names"}
+_FLAGS = {"columns": "--column", "observed": "--view", "frame_rate": "--rate", "motif_names": "--motif-names"}
 _OPTIONS = "`snakemake --help` lists the options"
 #: options with which Snakemake runs no job and prints something else
 _RUNS_NOTHING = (

@@ -14,6 +14,7 @@ from cocon.config.editing import set_value
 from cocon.config.load import load_config
 from cocon.config.reading import read_file
 from cocon.config.schema import Config, FolderDataset
+from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.own.unlabelled import takes_any_table
 from cocon.datasets.registry import listing_of
 from cocon.errors import ConfigError
@@ -177,8 +178,9 @@ def _targets(name: str, config: Config, choices: Choices) -> list[str]:
     section = _chosen_section(name, config, choices)
     listing = listing_of(section)
     guide = guide_for(config, name, section)
-    guide.check_table(section, listing, choices)
-    guide.describe_table(section, listing)
+    with reading_of(section).applied():
+        guide.check_table(section, listing, choices)
+        guide.describe_table(section, listing)
     targets = targets_of(name, section, listing)
     lacks_labels = guide.lacks_labels(section, listing)
     # export_<name> would start a training that a recipe of random encoders does not ask for.

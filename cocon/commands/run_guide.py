@@ -90,16 +90,7 @@ class Guide:
             refuse_motifs(self.name)
         if choices.motif_names:
             raise ConfigError(f"--motif-names is for recordings, and {self.name} is a data set of clips")
-        return self.keys_of_views(section, choices.views)
-
-    @staticmethod
-    def keys_of_views(section: Dataset, views: GivenViews) -> dict[str, Any]:
-        """Return the key ``observed`` if ``--view`` and its companions change it."""
-        if not views:
-            return {}
-        observed = views.on_top_of(section.observed)
-        is_changed = observed != section.model_dump(mode="json", exclude_none=True)["observed"]
-        return {"observed": observed} if is_changed else {}
+        return choices.views.keys_on_top_of(section)
 
     def renew_settings(self, settings: Path, section: FolderDataset) -> None:
         """Write into the file of the settings what ``--new-defaults`` chooses anew; for clips, nothing."""

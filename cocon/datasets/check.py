@@ -44,6 +44,7 @@ from cocon.files import (
 from cocon.shards.format import FileState
 from cocon.text.terminal import printable, say
 from cocon.video import Footage, Span, VideoError, open_video
+from cocon.video.reading import Reading, current_reading
 
 _MAX_SPLIT_COLUMNS = 3
 _MAX_NAMED_GROUPS = 4
@@ -176,18 +177,21 @@ def _find_copied_tests(
     trained = {video.id: video for video in videos if TRAIN in video.splits.values()}
     if not tested:
         return []
-    results = in_processes(partial(_signature, cache_folder), list((tested | trained).values()), processes)
+    results = in_processes(
+        partial(_signature, cache_folder, current_reading()), list((tested | trained).values()), processes
+    )
     signatures = {name: frames for name, frames in results if len(frames)}
     queries = {name: signatures[name] for name in tested if name in signatures}
     gallery = {name: signatures[name] for name in trained if name in signatures}
     return [(tested[test_id], trained[train_id]) for test_id, train_id, _ in find_copies(queries, gallery)]
 
 
-def _signature(cache_folder: Path, video: Video) -> tuple[str, np.ndarray]:
-    file = cache_folder / f"{fingerprint(_cache_key(video))}.npy"
-    if not file.exists():
-        with atomic_path(file) as temporary:
-            np.save(temporary, signature(small_frames(video.path, video.span)))
+def _signature(cache_folder: Path, reading: Reading, video: Video) -> tuple[str, np.ndarray]:
+    with reading.applied():
+        file = cache_folder / f"{fingerprint(_cache_key(video))}.npy"
+        if not file.exists():
+            with atomic_path(file) as temporary:
+                np.save(temporary, signature(small_frames(video.path, video.span)))
     return video.id, np.load(file)
 
 
@@ -207,7 +211,9 @@ def facts_of_all(videos: Sequence[Video], memory: Path, processes: int) -> dict[
         keys = {video.id: _cache_key(video) for video in videos}
         facts_by_id = {video_id: cached[key] for video_id, key in keys.items() if key in cached}
         pending = [video for video in videos if video.id not in facts_by_id]
-        results = chain(list(facts_by_id.items()), in_processes(_read, pending, processes))
+        results = chain(
+            list(facts_by_id.items()), in_processes(partial(_read, current_reading()), pending, processes)
+        )
         for video_id, facts in progress_of(results, len(videos), len(videos), READING):
             facts_by_id[video_id] = facts
             if keys[video_id] and keys[video_id] not in cached:
@@ -217,14 +223,16 @@ def facts_of_all(videos: Sequence[Video], memory: Path, processes: int) -> dict[
     return facts_by_id
 
 
-def _read(video: Video) -> tuple[str, Facts]:
-    return video.id, facts_of(video.path, video.span)
+def _read(reading: Reading, video: Video) -> tuple[str, Facts]:
+    with reading.applied():
+        return video.id, facts_of(video.path, video.span)
 
 
 def _cache_key(video: Video) -> str:
     """Return a key for a video's path, range and file state, or an empty string if it has no file."""
     state = FileState.of(video.path)
-    return f"{_VERSION}|{video.path}{video.span or ''}|{state.size}|{state.modified}" if state.known else ""
+    name = f"{video.path}{video.span or ''}{current_reading().parameters() or ''}"
+    return f"{_VERSION}|{name}|{state.size}|{state.modified}" if state.known else ""
 
 
 def _load_cached_facts(cache_file: Path) -> dict[str, Facts]:

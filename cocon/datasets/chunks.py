@@ -11,6 +11,7 @@ from cocon.datasets.manifest import Video
 from cocon.shards.format import FileState
 from cocon.signals.recordings import signal_at
 from cocon.video import Span, VideoError, duration, picture_delay, picture_start
+from cocon.video.reading import current_reading
 
 #: The seconds of a chunk, a multiple of what a pretrained model sees at once. Stored ids depend on it.
 CHUNK = 48
@@ -20,12 +21,14 @@ STRETCH = 4.8
 
 def extent_of(path: Path) -> Span | None:
     """Return when a file's picture begins and ends, s, or None if it cannot be read."""
-    return file.extent if (file := signal_at(path)) else _extent(path.absolute(), FileState.of(path))
+    if file := signal_at(path):
+        return file.extent
+    return _extent(path.absolute(), FileState.of(path), current_reading())
 
 
 @lru_cache(maxsize=1 << 16)
-def _extent(path: Path, state: FileState) -> Span | None:
-    """Read the extent of a video; ``state`` only makes the cache notice a changed file."""
+def _extent(path: Path, *state: object) -> Span | None:
+    """Read the extent of a video; ``state`` only makes the cache notice a changed file or rate."""
     with contextlib.suppress(VideoError):  # reported with the other missing and damaged files
         end = duration(path)
         # Only a decoded frame tells for sure, and only a file that is cut needs to know.

@@ -2,12 +2,13 @@
 
 import os
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Self, cast, get_args
 
-from cocon.config.schema.datasets import VIDEOS_COME_FIRST
+from cocon.config.schema.datasets import VIDEOS_COME_FIRST, Dataset, OwnDataset
 from cocon.config.schema.observed import ObservedView, check_name_of_view
+from cocon.datasets.frame_folders import holds_frame_folders
 from cocon.errors import ConfigError
 from cocon.signals.options import ColumnRole
 
@@ -15,6 +16,12 @@ Folders = Mapping[str, str | os.PathLike[str]]
 Rates = float | Mapping[str, float]
 #: The key of the rate that applies to all views without a rate of their own.
 ANY_VIEW = ""
+#: The key of the rate of the videos themselves, if they are folders of frames.
+_VIDEO = "video"
+_NEEDS_NO_RATE = (
+    "a rate is given, but only videos and no tracks or sensors",
+    "video files have their own rate; name the folder of the others as well: --view tracks=FOLDER",
+)
 
 
 def _absolute(folders: Folders | None) -> dict[str, Path]:
@@ -82,6 +89,32 @@ class GivenViews:
         """Return the rate of a view in Hz, or ``otherwise`` if none was given."""
         return self.rates.get(name, self.rates.get(ANY_VIEW, otherwise))
 
+    def split_frame_rate(self, has_signals: bool) -> tuple[float | None, Self]:
+        """Return the rate that is given for the videos, and the rest. Signals come first for a plain rate."""
+        keys = [_VIDEO] if has_signals else [_VIDEO, ANY_VIEW]
+        frame_rate = next((self.rates[key] for key in keys if key in self.rates), None)
+        others = {name: rate for name, rate in self.rates.items() if name not in keys}
+        return frame_rate, replace(self, rates=others)
+
+    def keys_on_top_of(self, section: Dataset) -> dict[str, Any]:
+        """Return the keys of a data set that these options change.
+
+        Raises:
+            ConfigError: a name is taken, or a rate applies to nothing.
+        """
+        folders = {**self.views, **self.training_views}
+        observed = section.observed | {name: ObservedView(files=folder) for name, folder in folders.items()}
+        frame_rate, rest = self.split_frame_rate(not all(view.is_video for view in observed.values()))
+        keys: dict[str, Any] = {"observed": rest.on_top_of(section.observed)} if rest else {}
+        if frame_rate:
+            seconds = [view.files for view in observed.values() if view.files]
+            places = [section.videos, *seconds] if isinstance(section, OwnDataset) else []
+            if not any(map(holds_frame_folders, places)):
+                raise ConfigError(*_NEEDS_NO_RATE)
+            keys["frame_rate"] = frame_rate
+        present = section.model_dump(mode="json", exclude_none=True)
+        return {key: value for key, value in keys.items() if value != present.get(key)}
+
     def roles_on_top_of(self, earlier: Mapping[str, ColumnRole]) -> dict[str, ColumnRole]:
         """Merge the given roles of columns into earlier ones. The role ``auto`` removes an earlier one."""
         roles = {**earlier, **self.roles}
@@ -90,10 +123,7 @@ class GivenViews:
     def check_rates(self, names: Collection[str]) -> None:
         """Raise ConfigError if a rate or a role was given that applies to none of the named views."""
         if self.rates and not names:
-            raise ConfigError(
-                "a rate is given, but only videos and no tracks or sensors",
-                "name their folder as well: --view tracks=FOLDER",
-            )
+            raise ConfigError(*_NEEDS_NO_RATE)
         if self.roles and not names:
             raise ConfigError("--read-as is for tracks and sensors", "for a table of events, use --column")
         if unknown := self.rates.keys() - {ANY_VIEW, *names}:
@@ -127,7 +157,9 @@ class GivenViews:
         # A plain rate is meant for what this command names, and not for the views of earlier ones.
         for name, section in sections.items():
             is_named = not section["files"] or name in {*self.views, *self.training_views, *self.rates}
-            if is_named or not (self.views or self.training_views):
+            if section.get("content") == "videos":
+                section["rate"] = self.rates.get(name, section.get("rate"))
+            elif is_named or not (self.views or self.training_views):
                 section["rate"] = self.rate_of(name, section.get("rate"))
             if section.get("content") != "videos":
                 section["read_as"] = self.roles_on_top_of(section.get("read_as") or {}) or None

@@ -23,6 +23,7 @@ from cocon.text.words import look_alike
 if TYPE_CHECKING:
     from cocon.signals.clock import SignalFile
     from cocon.video import Span
+    from cocon.video.reading import Reading
 
 TRAIN = "train"
 TEST = "test"
@@ -64,6 +65,7 @@ class Video:
         cells: the user's own columns, such as animal and treatment, from a table of videos to predict.
         signals: the tracks and sensors of a video to predict, by the name of their view.
         second_videos: its files of other cameras, likewise.
+        readings: how these are read, and under "" the video itself.
 
     Equality compares only the id, path, label, group, splits and span.
     """
@@ -80,6 +82,7 @@ class Video:
     cells: Mapping[str, str] = field(default_factory=dict)
     signals: Mapping[str, SignalFile] = field(default_factory=dict)
     second_videos: Mapping[str, Path] = field(default_factory=dict)
+    readings: Mapping[str, Reading] = field(default_factory=dict)
 
     @property
     def path(self) -> Path:

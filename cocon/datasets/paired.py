@@ -5,6 +5,7 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from pathlib import Path
 
 from cocon.config.schema import Dataset, FolderDataset
+from cocon.datasets.frame_folders import has_second_series
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TRAIN, Video
 from cocon.datasets.own.observed import (
@@ -16,13 +17,14 @@ from cocon.datasets.own.observed import (
     without_labels,
 )
 from cocon.errors import DatasetError
-from cocon.files.videos import videos_below
+from cocon.files.videos import is_picture_folder, videos_below
 from cocon.signals.clip_file import ClipFile
 from cocon.signals.clock import SignalFile
 from cocon.signals.matching import signal_files
 from cocon.signals.options import ReadOptions
 from cocon.signals.pairing import is_named_after, pair_files
 from cocon.signals.recordings import signal_at
+from cocon.video.reading import current_reading
 
 
 def list_with_observed_views(settings: Dataset, list_clips: Callable[[Dataset], list[Video]]) -> Listing:
@@ -56,7 +58,8 @@ def list_with_observed_views(settings: Dataset, list_clips: Callable[[Dataset], 
         if not is_trained:
             raise DatasetError(
                 f"no file of {view.files or name} belongs to a training clip such as {training[0].path.name}",
-                f"give each file of the view '{name}' the name of its clip",
+                f"give each file of the view '{name}' the name of its clip; pictures in a clip's own folder "
+                f"need '{name}' in their names",
             )
     check_declared_columns(settings, signals)
     observed = {name: ObservedFiles.of(files) for name, files in signals.items()}
@@ -79,7 +82,7 @@ def without_second_videos(videos: Sequence[Video], name: str, folder: Path) -> l
 
 
 def second_videos_of(paths: Collection[Path], name: str, folder: Path) -> dict[Path, Path]:
-    """Return the second video of each video that has one.
+    """Return the second video of each video that has one. It may be another series in the same folder.
 
     Args:
         paths: the files of the videos.
@@ -89,14 +92,20 @@ def second_videos_of(paths: Collection[Path], name: str, folder: Path) -> dict[P
     Raises:
         DatasetError: the folder is missing, or a pairing is ambiguous.
     """
-    return _paired(paths, video_files(name, folder), name, folder)
+    files = video_files(name, folder)
+    in_folder = set(map(os.path.abspath, files))
+    shared = [path for path in paths if os.path.abspath(path) in in_folder]
+    second_series = {path: path for path in shared if has_second_series(path, name, current_reading())}
+    if files == [folder] and len(set(paths)) == 1 and not shared:
+        return dict.fromkeys(paths, folder)
+    return second_series or _paired(paths, files, name, folder)
 
 
 def video_files(name: str, folder: Path) -> list[Path]:
     """Return the videos in the folder of a view. Raises DatasetError if it is missing."""
     if not folder.exists():
         raise DatasetError(f"there is no folder {folder} for the view '{name}'", "correct its path")
-    return [folder] if folder.is_file() else list(videos_below(folder))
+    return [folder] if folder.is_file() or is_picture_folder(folder) else list(videos_below(folder))
 
 
 def clip_files(

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from cocon.config.schema import Dataset
 from cocon.datasets.chunks import extent_of
+from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video
 from cocon.datasets.paired import video_files
@@ -98,7 +99,8 @@ def _length_ratios(name: str, settings: Dataset, listing: Listing) -> list[float
     videos = [video for video in listing.videos if video.id in files]
     ratios = []
     for video in videos[:: math.ceil(len(videos) / _MEASURED)]:
-        seconds = _seconds(name, video, listing)
+        with reading_of(settings, name).applied():
+            seconds = _seconds(name, video, listing)
         clip_seconds = _seconds(settings.in_place_of_videos, video, listing)
         if seconds and clip_seconds:
             ratios.append(seconds / clip_seconds)

@@ -8,6 +8,7 @@ from operator import attrgetter
 from pkgutil import resolve_name
 from typing import Any
 
+from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import VALIDATION, Video, no_collection
 from cocon.datasets.published import Source
@@ -39,7 +40,8 @@ def source(kind: str) -> Source:
 
 def listing_of(settings: Any) -> Listing:
     """Return all lists of a data set, whatever its form. A faulty list raises DatasetError."""
-    listing: Listing = resolve_name(form_named(settings.form).listing)(settings)
+    with reading_of(settings).applied():
+        listing: Listing = resolve_name(form_named(settings.form).listing)(settings)
     return listing
 
 

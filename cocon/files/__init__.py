@@ -293,7 +293,7 @@ def fingerprint(value: Any) -> str:
 def sha256_of(path: Path) -> str:
     """Return the hexadecimal sha256 of a file. For an image sequence, hash the digests of its images."""
     if os.path.isdir(path):
-        from cocon.video.sequence import numbered_pictures
+        from cocon.video.series import numbered_pictures
 
         if pictures := numbered_pictures(Path(path)):
             return hashlib.sha256("".join(map(sha256_of, pictures)).encode()).hexdigest()

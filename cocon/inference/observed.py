@@ -2,8 +2,8 @@
 
 import logging
 import os
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import AbstractContextManager
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
@@ -14,6 +14,7 @@ from cocon.datasets.own.observed import FilesByView, align_views, files_beside
 from cocon.datasets.own.offsets import Offsets, offset_in
 from cocon.datasets.paired import clip_files, second_videos_of, without_second_videos
 from cocon.errors import ConfigError, DatasetError
+from cocon.inference.readings import reading_for, split_frame_rate, with_readings
 from cocon.inference.saved_model.load import Model
 from cocon.registry.views import SECOND_VIDEO, SIGNAL
 from cocon.shards.ranges import range_of
@@ -26,6 +27,7 @@ from cocon.text.terminal import printable
 from cocon.text.words import listed
 from cocon.timelines.classifier.files import EVENTS
 from cocon.timelines.recordings.second_videos import doubt_about_second_video, find_second_videos
+from cocon.video.reading import current_reading
 
 log = logging.getLogger(__name__)
 
@@ -44,6 +46,15 @@ def with_signals(
     Raises:
         CoConError: the model has no such view, or a file fits neither it nor its recording.
     """
+    _, observed = split_frame_rate(model.config, given)
+    with reading_for(model.config, given).applied():
+        videos = _with_observed_views(videos, model, observed, table)
+    return with_readings(videos, model.config, given)
+
+
+def _with_observed_views(
+    videos: Sequence[Video], model: Model, given: GivenViews, table: Path | None
+) -> list[Video]:
     config = model.config
     beside = [name for name, view in config.observed.items() if view.role == "view"]
     _check_given(given, model, beside)
@@ -165,11 +176,13 @@ def _with_signals_of_recordings(
     return completed
 
 
-def own_files(videos: Sequence[Video]) -> AbstractContextManager[None]:
-    """Return a context in which those videos that are files of tracks or channels count as recordings."""
-    return as_recordings(
-        file for video in videos for file in video.signals.values() if file.path == video.path
-    )
+@contextmanager
+def own_files(videos: Sequence[Video]) -> Iterator[None]:
+    """Apply the reading of the videos, and let those that are tracks or channels count as recordings."""
+    reading = next((video.readings[""] for video in videos if video.readings), current_reading())
+    files = (file for video in videos for file in video.signals.values() if file.path == video.path)
+    with reading.applied(), as_recordings(files):
+        yield
 
 
 def _check_given(given: GivenViews, model: Model, beside: list[str]) -> None:

@@ -33,7 +33,7 @@ class ClipFile(SignalFile):
         samples = self.outline.samples
         seconds = self.main.extent.end if self.main else samples / _ASSUMED_RATE
         if self.video:
-            with contextlib.suppress(VideoError):  # its extraction reports it
+            with contextlib.suppress(VideoError), self.reading.applied():  # its extraction reports it
                 seconds = duration(self.video)
         return np.linspace(0, seconds, samples + 1)
 

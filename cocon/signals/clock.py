@@ -1,6 +1,6 @@
 """Puts the samples of a file on the clock of their recording."""
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
 
@@ -13,6 +13,7 @@ from cocon.signals.outline import Outline, outline_of, samples_of
 from cocon.signals.signal import Signal
 from cocon.signals.swaps import FREQUENT_SWAPS, repair_swaps
 from cocon.video import Footage, Span, frame_times, open_video
+from cocon.video.reading import Reading, current_reading
 
 #: A file with times or a rate ends with its recording if the two differ by at most so many seconds.
 _END_TOLERANCE = 2.0
@@ -41,6 +42,7 @@ class SignalFile:
         options: how it is read.
         offset: the second of the recording at which its first sample lies; None if its own times say that.
         until: the second at which the recording ends, if the file has to be cut or extended to it.
+        reading: how the video is read.
     """
 
     path: Path
@@ -49,6 +51,7 @@ class SignalFile:
     options: ReadOptions = DEFAULT_OPTIONS
     offset: float | None = None
     until: float | None = None
+    reading: Reading = field(default_factory=current_reading, kw_only=True, repr=False)
 
     @cached_property
     def outline(self) -> Outline:
@@ -116,7 +119,8 @@ class SignalFile:
         if not self.video:
             return None
         samples = self.outline.samples
-        times_F = frame_times(self.video)
+        with self.reading.applied():
+            times_F = frame_times(self.video)
         frame_seconds = float(np.median(np.diff(times_F)))
         surplus = samples + 1 - len(times_F)
         ends_with_animal = surplus < 0 and self.outline.details.omits_empty_frames

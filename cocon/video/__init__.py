@@ -13,7 +13,7 @@ from cocon.compat.names import in_module
 from cocon.video.decoder import Instant, VideoReader, decode, open_video
 from cocon.video.footage import Footage, Region
 from cocon.video.opening import VideoError, VideoMissingError, check_file
-from cocon.video.sequence import numbered_pictures
+from cocon.video.series import numbered_pictures
 from cocon.video.source import (
     browser_offset,
     duration,

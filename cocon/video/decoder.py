@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import itertools
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -16,10 +15,12 @@ import numpy as np
 from cocon.video.footage import Footage, Region
 from cocon.video.gaps import with_gaps_filled
 from cocon.video.halving import halved, resized
+from cocon.video.levels import levels_of_video
 from cocon.video.motion import Frame, Repeats, motion_pairs, neighbour_pairs
-from cocon.video.opening import VideoError, per_file
-from cocon.video.pictures import Converter, Turn, grey_levels, turn_of
-from cocon.video.source import Frames, duration, frames_from, picture_delay
+from cocon.video.opening import VideoError
+from cocon.video.pictures import Converter, Turn, turn_of
+from cocon.video.reading import current_reading
+from cocon.video.source import Frames, frames_from
 from cocon.video.span import Span
 from cocon.video.whole import USUAL_FPS as USUAL_FPS
 
@@ -29,8 +30,6 @@ _MAX_IRREGULAR_RATIO = 0.05
 _ROUNDING = 0.002
 #: A file may end so many seconds before a range does, since tables round and the sound may be longer.
 _END_TOLERANCE = 0.5
-#: The grey levels of a video are measured on this many frames, spread over its length.
-_PROBES = 16
 
 #: A frame is dark if its mean and its highlights are below these levels. It is amplified up to them.
 _DARK_MEAN = 56
@@ -135,8 +134,11 @@ class Instant(NamedTuple):
     def brightened(self) -> Instant:
         """Return an amplified copy if the frame is dark, both on average and in its brightest 5 %.
 
-        The pair gets the same gain, because optical flow assumes constant brightness.
+        The pair gets the same gain, because optical flow assumes constant brightness. Videos that share
+        their grey levels are never amplified.
         """
+        if current_reading().levels:
+            return self
         step = max(1, min(self.frame.shape[:2]) // _BRIGHTNESS_SAMPLES)
         values = np.sort(self.frame[::step, ::step], axis=None, kind="stable")
         highlights = values[-len(values) // 20 :]
@@ -203,7 +205,7 @@ class VideoReader:
         self._times = Times(self.rate)
         self._region = Footage.of(path).region
         self._convert = Converter(
-            source.aspect, as_displayed or bool(self._region), lambda: _grey_levels(path)
+            source.aspect, as_displayed or bool(self._region), lambda: levels_of_video(path)
         )
 
     def __iter__(self) -> Iterator[np.ndarray]:
@@ -415,15 +417,3 @@ def _flow_scale(seconds: float, reference_fps: float) -> float:
     It is rounded, so that it is exactly 1 for a video at the reference rate.
     """
     return float(f"{1 / (seconds * reference_fps or 1):.4g}")
-
-
-@per_file
-def _grey_levels(path: Path) -> tuple[float, float]:
-    """Return one black and white level for a whole video, since changing levels would look like motion."""
-
-    def probes() -> Iterator[Any]:
-        for start in np.linspace(picture_delay(path), duration(path), _PROBES, endpoint=False).tolist():
-            with frames_from(path, start) as frames:
-                yield from itertools.islice((frame for frame, time in frames if time >= start), 1)
-
-    return grey_levels(probes())

@@ -17,7 +17,8 @@ from cocon.errors import CoConError
 from cocon.video.declared import HEAD_BYTES, Declared
 from cocon.video.footage import Footage
 from cocon.video.matroska import Without
-from cocon.video.sequence import numbered_pictures
+from cocon.video.reading import current_reading
+from cocon.video.series import numbered_pictures
 from cocon.video.whole import MAX_PIXELS, WholeFrames, error_text, prepare
 
 #: The endings of FFmpeg's format names for still images and text.
@@ -49,7 +50,7 @@ def per_file(function: Callable[[Path], T]) -> Callable[[Path], T]:
         size = check_file(path)
         states = [os.stat(file) for file in Footage.of(path).files]
         identities = [(state.st_mtime_ns, state.st_ino) for state in states]
-        return cached(Path(path).absolute(), size, *identities)
+        return cached(Path(path).absolute(), size, current_reading(), *identities)
 
     return remembered
 

@@ -12,6 +12,8 @@ import numpy as np
 from av.sidedata.sidedata import SideDataContainer, Type
 from av.video.reformatter import VideoReformatter
 
+from cocon.video.reading import current_reading
+
 #: Transfer characteristics and colour primaries, as ITU-T H.273 numbers them.
 _PQ = 16
 _HLG = 18
@@ -29,7 +31,7 @@ _TO_BT709 = np.array(
 #: A pixel aspect ratio below the first limit counts as square. Above the second, the header is wrong.
 _NEARLY_SQUARE = 1.02
 _WIDEST = 4.0
-_MAX_16_BIT = 65535
+MAX_16_BIT = 65535
 
 
 class Converter:
@@ -48,6 +50,7 @@ class Converter:
         self._aspect = aspect if _NEARLY_SQUARE < max(aspect, 1 / aspect) <= _WIDEST else 1.0
         self._as_displayed = as_displayed
         self._levels = functools.cache(levels)
+        self._common_levels = current_reading().levels
         self._reformatter = VideoReformatter()
         self._last: av.VideoFrame | None = None
         self.unlike_display = {"pixels that are not square"} if self._aspect != 1 else set()
@@ -67,19 +70,24 @@ class Converter:
             if self._as_displayed:
                 signal = reformat(format="rgb48le").to_ndarray()
                 return tone_mapped(signal, frame.color_trc, frame.color_primaries)
-        elif _is_deep_grey(frame.format) and self._levels() != (0, _MAX_16_BIT):
+        elif self._common_levels and is_deep_grey(frame.format):
+            return _scaled_grey(reformat(format="gray16le").to_ndarray(), *self._common_levels)
+        elif is_deep_grey(frame.format) and self._levels() != (0, MAX_16_BIT):
             self.unlike_display.add("grey of more than 8 bit and little contrast")
             if self._as_displayed:
-                low, high = self._levels()
-                grey = reformat(format="gray16le").to_ndarray().astype(np.float32)
-                grey = (grey - low) * (255 / (high - low))
-                return np.asarray(np.rint(grey.clip(0, 255)), np.uint8)[..., None].repeat(3, axis=2)
+                return _scaled_grey(reformat(format="gray16le").to_ndarray(), *self._levels())
         # Keeping the last frame alive stops the allocator from returning its memory to the system every time.
         self._last = reformat(format="rgb24")
         return self._last.to_ndarray()
 
 
-def _is_deep_grey(layout: Any) -> bool:
+def _scaled_grey(grey_HW: np.ndarray, black: float, white: float) -> np.ndarray:
+    scaled_HW = (grey_HW.astype(np.float32) - black) * (255 / (white - black))
+    return np.asarray(np.rint(scaled_HW.clip(0, 255)), np.uint8)[..., None].repeat(3, axis=2)
+
+
+def is_deep_grey(layout: Any) -> bool:
+    """Return whether a pixel format of PyAV is grey of more than 8 bit."""
     return bool(layout.name.startswith("gray") and layout.bits_per_pixel > 8)
 
 
@@ -92,9 +100,9 @@ def grey_levels(frames: Iterable[Any]) -> tuple[float, float]:
     if ranges.size:
         low = float(ranges.min())
         high = float(ranges.max())
-        if high - low < _MAX_16_BIT / 2:
+        if high - low < MAX_16_BIT / 2:
             return low, max(high, low + 64)
-    return 0, _MAX_16_BIT
+    return 0, MAX_16_BIT
 
 
 @functools.cache
@@ -103,7 +111,7 @@ def _linear_light_table(transfer: int) -> np.ndarray:
 
     For PQ it is display light in units of white, and for HLG it is scene light.
     """
-    level = np.arange(_MAX_16_BIT + 1) / _MAX_16_BIT
+    level = np.arange(MAX_16_BIT + 1) / MAX_16_BIT
     if transfer == _HLG:
         light = np.where(
             level <= 0.5, level**2 / 3, (np.exp((level - 0.55991073) / 0.17883277) + 0.28466892) / 12

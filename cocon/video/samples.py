@@ -13,6 +13,7 @@ import numpy as np
 from cocon.video.decoder import USUAL_FPS, Instant, VideoReader, open_video
 from cocon.video.footage import Footage
 from cocon.video.opening import VideoError, check_file
+from cocon.video.reading import current_reading
 from cocon.video.source import duration, frames_from
 
 #: A seek costs about as much as decoding this many frames.
@@ -50,12 +51,16 @@ def spread_frames(
 def _uncropped_sample(path: Path, count: int) -> list[Instant]:
     """Return uncropped frames, cached for the next region, or none if they need too much memory."""
     return _cached_sample(
-        path.absolute(), count, check_file(path), *map(os.path.getmtime, Footage.of(path).files)
+        path.absolute(),
+        count,
+        current_reading(),
+        check_file(path),
+        *map(os.path.getmtime, Footage.of(path).files),
     )
 
 
 @functools.lru_cache(maxsize=1)
-def _cached_sample(path: Path, count: int, *state: float) -> list[Instant]:
+def _cached_sample(path: Path, count: int, *state: object) -> list[Instant]:
     """Sample a video. ``state`` is only a key of the cache, which changes when the files do."""
     fits = count * frame_near(path, 0).nbytes <= _MAX_CACHED_BYTES
     return _sample(path, count, lambda instant: instant, as_displayed=True) if fits else []

@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-import os
-import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import av
 
+from cocon.video.reading import current_reading
+from cocon.video.series import count_strays, numbered_pictures
 from cocon.video.whole import USUAL_FPS, error_text, prepare
 
-PICTURE_SUFFIXES = (".jpg", ".jpeg", ".png", ".bmp", ".tif", ".tiff", ".webp", ".pgm", ".ppm")
 #: The codec by the first two bytes of a file, since the suffix is often wrong.
 _CODECS = {
     b"\x89P": "png",
@@ -23,35 +22,11 @@ _CODECS = {
     b"P5": "pgm",
     b"P6": "ppm",
 }
-_NUMBER = re.compile("[0-9]+")
 
 
-def _sequences(folder: Path) -> list[list[str]]:
-    """Group a folder's numbered pictures by name pattern, longest first; none if it has subfolders."""
-    try:
-        entries = [entry for entry in os.scandir(folder) if not entry.name.startswith(".")]
-        if any(entry.is_dir() for entry in entries):
-            return []
-    except OSError:
-        return []
-    by_pattern: dict[str, list[str]] = {}
-    for entry in entries:
-        stem, suffix = os.path.splitext(entry.name)
-        if suffix.lower() in PICTURE_SUFFIXES and _NUMBER.search(stem) and entry.is_file():
-            by_pattern.setdefault(_NUMBER.sub("0", stem.lower()), []).append(entry.name)
-    # Folders of raw frames often hold as many flow_x and flow_y pictures as frames.
-    patterns = sorted(by_pattern, key=lambda pattern: ("flow" in pattern, -len(by_pattern[pattern]), pattern))
-    return [by_pattern[pattern] for pattern in patterns]
-
-
-def numbered_pictures(folder: Path) -> list[Path]:
-    """Return an image sequence's files in numeric order (2 before 10), or [] for any other folder.
-
-    Such a folder has no subfolders, and two or more pictures whose names differ only in numbers.
-    """
-    names = next((names for names in _sequences(folder) if len(names) > 1), [])
-    names.sort(key=lambda name: ([int(number) for number in _NUMBER.findall(name)], name))
-    return [Path(folder, name) for name in names]
+def picture_rate() -> float:
+    """Return the frames per second of a folder, by the reading that is applied."""
+    return current_reading().rate or USUAL_FPS
 
 
 class PictureFrames:
@@ -60,13 +35,13 @@ class PictureFrames:
     See :class:`cocon.video.source.FileFrames` for the attributes.
     """
 
-    rate = USUAL_FPS
     aspect = 1.0
     delay = 0.0
 
     def __init__(self, folder: Path, start: float = 0.0) -> None:
         self._paths = numbered_pictures(folder)
-        self._others = sum(map(len, _sequences(folder))) - len(self._paths)
+        self._others = count_strays(folder)
+        self.rate = picture_rate()
         self._first = int(start * self.rate)
         self._fault = ""
         self.expected = len(self._paths)

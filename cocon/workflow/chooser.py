@@ -91,8 +91,6 @@ class Chooser:
             observed = given.views.on_top_of({name_of_view(new.folder): ObservedView()})
             reason = "The folder has no videos, so its tracks or channels are the clips."
             new.choose_for_dataset(reason, observed=observed)
-        elif observed := given.views.on_top_of({}):
-            new.choose_for_dataset("You have given these views.", observed=observed)
         if given.motifs:
             refuse_motifs(new.name)
         if given.is_own_table:

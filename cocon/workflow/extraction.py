@@ -29,6 +29,7 @@ from cocon.workflow.backend_choice import uses_conda
 from cocon.workflow.jobs import Job, as_json, changed_keys, chosen_keys, cli_options
 from cocon.workflow.lists import as_text, identity_of_table, said_by_shard
 from cocon.workflow.project import Project, split_of_suffix
+from cocon.workflow.readings import reading_options, reading_settings
 
 _SOURCE = {"videos", "lists", "archives", "from_archives"}
 _RENDERED = {"train_subjects", "test_subjects", "validation_subjects", "takes", "frames", "size", "seed"}
@@ -207,12 +208,15 @@ def _of_all_shards(project: Project, dataset: str, view: str) -> tuple[list[str]
         views = [view] if is_alone else ["mask", "pose"]
         depends = {"version": {name: extraction_version(name, backend_of(recipe, name)) for name in views}}
     depends["extraction"] = recipe.extraction.in_use(map(command, views))
+    origin = view_named(view).origin
+    depends["extraction"] |= reading_settings(project, dataset, origin)
     options = {
         **decoding_options(recipe),
+        **reading_options(project, dataset, origin),
         "max_failed_fraction": config.max_failed_fraction(dataset),
         "device": device_of(project, dataset, views[-1]),
         "settings": settings_of_extraction(config, dataset, views[-1]),
-        "second_video": view_named(view).origin or None,
+        "second_video": origin or None,
     }
     return views, depends, options
 

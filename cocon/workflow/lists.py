@@ -19,6 +19,7 @@ from cocon.config.schema import Config, Dataset, Pretraining
 from cocon.config.schema.extraction import DECODING, Extraction
 from cocon.data.training_videos import check_batches
 from cocon.datasets.findings import check_videos
+from cocon.datasets.frame_folders import describe_frame_folder, example_folder, reading_of
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
 from cocon.datasets.registry import listing_of
@@ -41,6 +42,7 @@ from cocon.shards.format import FileState
 from cocon.text.messages import report
 from cocon.text.terminal import printable
 from cocon.video import Footage
+from cocon.video.reading import READING, Reading
 from cocon.workflow.rounds import as_pretrained
 
 log = logging.getLogger(__name__)
@@ -90,10 +92,12 @@ class VideoLists:
         if dataset in self.config.variants:
             return self.listing(self.config.original_of(dataset))
         settings = self.config.datasets[dataset]
-        with _named(dataset):
+        with _named(dataset), reading_of(settings).applied():
             listing = listing_of(settings)
             if not settings.rendered and self.look:
                 check_videos(dataset, settings, listing.videos, self.config.max_failed_fraction(dataset))
+            if settings.own and self.look:
+                _review_frame_folders(settings, listing)
             if settings.observed and settings.form == CLIPS and self.look:
                 _review_observed_views(settings, listing)
         # They stay until the end: the garbage collector need not scan them while jobs are planned.
@@ -132,7 +136,8 @@ class VideoLists:
         listed = (
             [*listing.videos, *listing.pretrained] if listing.has_own_pretraining_list else listing.videos
         )
-        return states_of(listed) if tracked(self.config.datasets[dataset]) else None
+        settings = self.config.datasets[dataset]
+        return states_of(listed, reading_of(settings)) if tracked(settings) else None
 
     def restore_times(self, dataset: str) -> None:
         """Give copied videos the modification times that the manifest has for them.
@@ -187,7 +192,9 @@ class VideoLists:
     def second_videos(self, dataset: str, origin: str, videos: Iterable[Video]) -> Identity:
         """Return the identity of the files that some videos have in the observed view ``origin``."""
         seconds = self.listing(dataset).second_videos_of(origin, videos)
-        return members_of(seconds, states_of(seconds) if tracked(self.config.datasets[dataset]) else None)
+        settings = self.config.datasets[dataset]
+        states = states_of(seconds, reading_of(settings, origin)) if tracked(settings) else None
+        return members_of(seconds, states)
 
     def _splits(self, dataset: str) -> tuple[str, ...]:
         """Return the splits that a data set is evaluated on."""
@@ -306,6 +313,12 @@ class VideoLists:
                 check_batches(table, split, pretraining, self.config.seed, processes)
 
 
+def _review_frame_folders(settings: Dataset, listing: Listing) -> None:
+    if folder := example_folder([video.location for video in listing.stored]):
+        for sentence in describe_frame_folder(folder, settings):
+            log.warning("%s", printable(sentence))
+
+
 def _review_observed_views(settings: Dataset, listing: Listing) -> None:
     from cocon.datasets.paired_review import describe_pairing, doubts_about_pairing  # it loads all readers
 
@@ -337,9 +350,10 @@ def tracked(settings: Dataset) -> bool:
     return settings.track_videos and not settings.rendered
 
 
-def states_of(videos: Iterable[Video]) -> dict[str, FileState]:
+def states_of(videos: Iterable[Video], reading: Reading) -> dict[str, FileState]:
     """Return the size and time of each video's file, by its id."""
-    return {video.id: FileState.of(video.path) for video in videos}
+    with reading.applied():
+        return {video.id: FileState.of(video.path) for video in videos}
 
 
 def members_of(videos: Iterable[Video], files: Mapping[str, FileState] | None) -> Identity:
@@ -418,7 +432,15 @@ def said_by_shard(path: Path | str) -> dict[str, Any]:
     files = {name: info.source for name, info in shard.videos.items()}
     videos = _members_named(shard.videos, _if_known(files))
     decoding = {key: shard.parameters.get(key, Extraction.model_fields[key].default) for key in DECODING}
+    if READING in shard.parameters:
+        decoding |= reading_in_record(Reading.of(shard.parameters), view_named(shard.view).origin)
     return {"extraction": decoding | {view_named(shard.view).like: shard.parameters}, "videos": videos}
+
+
+def reading_in_record(reading: Reading, origin: str) -> dict[str, Any]:
+    """Return what a record notes under ``extraction`` about the reading of the videos, or of second ones."""
+    keys = dict.fromkeys(vars(reading)) | reading.parameters().get(READING, {})
+    return {f"{READING} of {origin or 'video'}": keys}
 
 
 def _if_known(files: Mapping[str, FileState]) -> Mapping[str, FileState] | None:

@@ -7,6 +7,7 @@ from pkgutil import resolve_name
 from typing import Any
 
 from cocon.config.schema import Columns, Config, FolderDataset
+from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TRAIN, Video
@@ -106,10 +107,13 @@ def start_project(
     if writes_settings:
         if new.recipe not in config.recipes:
             raise ConfigError(f"there is no recipe '{new.recipe}'", f"there are: {', '.join(config.recipes)}")
+        if views and not is_signals:
+            new.choose_for_dataset("You have given these views.", **views.keys_on_top_of(new.section))
         for form in all_forms():
             chooser: Chooser = resolve_name(form.chooser)(config, new, settings, tell, download)
-            if chooser.choose_listing(given):
-                break
+            with reading_of(new.section).applied():
+                if chooser.choose_listing(given):
+                    break
         if not is_signals:
             chooser.choose_pretrained_models(published_models, overwrite)
     if writes_table:
@@ -120,7 +124,8 @@ def start_project(
         return []
 
     listing = listing_of(new.section)
-    chooser.choose_training(listing, given)
+    with reading_of(new.section).applied():
+        chooser.choose_training(listing, given)
     targets = targets_of(name, new.section, listing)
     description = _describe(new)
     if overrides:

@@ -14,6 +14,7 @@ from cocon.shards.writer import previous_shard, work_folder
 from cocon.workflow.extraction import command, decoding_options, environment, python, settings_of_extraction
 from cocon.workflow.jobs import cli_options
 from cocon.workflow.project import Project
+from cocon.workflow.readings import reading_options
 from cocon.workflow.resources import Gpus
 
 #: with smaller frames decoding is cheap, and separate jobs share the cores more evenly
@@ -49,6 +50,7 @@ def arguments(project: Project, dataset: str, shard: str, views: Sequence[str]) 
         output=outputs[first],
         settings=settings_of_extraction(config, dataset, first),
         **decoding_options(config.recipe_of(dataset)),
+        **reading_options(project, dataset),
         max_failed_fraction=1,  # the views' own jobs count the failures
         device=config.device,
     )

@@ -133,7 +133,8 @@ def _look_at(videos: Sequence[Video], config: Config, download: bool) -> dict[st
         assets.fetch("movenet")
     except AssetError as error:
         raise CoConError("the person detector cannot be downloaded") from error
-    spans = [video.span or (0.0, math.inf) for video in videos]
+    # The detector does not know the rate of a folder of frames, so it looks at all of it.
+    spans = [video.span if video.span and not video.path.is_dir() else (0.0, math.inf) for video in videos]
     ranges = [(str(video.path), *span) for video, span in zip(videos, spans, strict=True)]
     python = config.interpreters.get("movenet", sys.executable)
     with tempfile.TemporaryDirectory() as scratch:

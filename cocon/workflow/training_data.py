@@ -18,6 +18,7 @@ from cocon.workflow import extraction, observed
 from cocon.workflow.jobs import IsForced, Job
 from cocon.workflow.lists import identity_of_training
 from cocon.workflow.project import Project
+from cocon.workflow.readings import reading_settings
 
 #: in the record of a training: its table and shards were written anew for other test videos
 _RELISTED = "relisted"
@@ -51,9 +52,12 @@ class TrainingData:
         config = self.project.config
         lists = self.project.lists
         owner = config.owner_of_shards(self.dataset)
+        extracted = config.recipe_of(owner).extraction.in_use(self._pictures)
+        for origin in by_origin(self._pictures):
+            extracted |= reading_settings(self.project, owner, origin)
         identity = {
             "videos": lists.training(self.dataset, self.split),
-            "extraction": config.recipe_of(owner).extraction.in_use(self._pictures),
+            "extraction": extracted,
             "shards": config.shard_count(self.dataset),
         }
         if self._observed:

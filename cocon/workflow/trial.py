@@ -26,6 +26,7 @@ from cocon.workflow.backend_check import needs_extraction
 from cocon.workflow.evaluated import with_starts
 from cocon.workflow.jobs import Inputs, Job, changed_keys, cli_options
 from cocon.workflow.project import Project
+from cocon.workflow.readings import reading_options
 
 #: The rules that are tried, in the order of a run.
 RULES = ("extract", "pretrain_stage1", "pretrain_stage2", "finetune")
@@ -184,6 +185,7 @@ def try_extract(project: Project, dataset: str, view: str) -> Job:
     samples = f"{folder(project, dataset)}/shards"
     options: dict[str, Any] = {
         **extraction.decoding_options(config.recipe_of(dataset)),
+        **reading_options(project, dataset),
         "settings": extraction.settings_of_extraction(config, dataset, view),
         "device": extraction.device_of(project, dataset, view),
         "max_failed_fraction": 1 - 1 / _SAMPLE_VIDEOS,  # public data sets have broken files

@@ -9,6 +9,7 @@ import pytest
 from cocon.cli import main
 from cocon.datasets.registry import list_videos
 from cocon.shards import shard_of
+from cocon.video.reading import Reading
 from cocon.workflow.lists import as_text, members_of, states_of
 from tests.datasets.cases import put, rows_in, section
 
@@ -42,7 +43,7 @@ def listed(*options: str, **keys: object) -> list[dict[str, str]]:
 def planned(shard: int, tracked: bool = True) -> list[str]:
     """The options for the list of a shard, as its videos are now."""
     videos = [video for video in list_videos(section(**SECTION)) if shard_of(video.id, 2) == shard]
-    members = members_of(videos, states_of(videos) if tracked else None)
+    members = members_of(videos, states_of(videos, Reading()) if tracked else None)
     return ["--shard", f"{shard:05d}", "--shards", "2", "--expect", as_text(members)]
 
 

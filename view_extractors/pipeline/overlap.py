@@ -6,6 +6,7 @@ they start none: the same code then runs one stage after the other.
 """
 
 import contextlib
+import contextvars
 import threading
 from collections.abc import Callable, Generator, Iterator
 from queue import SimpleQueue
@@ -53,7 +54,9 @@ def prefetched(items: Generator[T, None, None], depth: int) -> Iterator[Iterator
             room.release()
             yield item
 
-    thread = threading.Thread(target=produce, name="prefetched", daemon=True)
+    thread = threading.Thread(
+        target=contextvars.copy_context().run, args=[produce], name="prefetched", daemon=True
+    )
     thread.start()
     try:
         yield consume()

@@ -22,6 +22,7 @@ from cocon.shards.format import FileState
 from cocon.shards.reader import verify
 from cocon.shards.writer import essential
 from cocon.video import Footage, Span, numbered_pictures
+from cocon.video.reading import current_reading
 from view_extractors.base import Extractor, Output, Resources, SharedNetwork
 from view_extractors.pipeline.progress import Progress, Summary
 from view_extractors.pipeline.stages import Decoding, Stages
@@ -171,6 +172,7 @@ def extract(
     sources = {key: _with_range(states[path], key, spans.get(key)) for key, path in videos.items()}
     decoding_options = Decoding(fps, brighten, as_displayed, skip_unchanged, scale_early, fill_gaps, zoom)
     decoding = {key: getattr(decoding_options, key) for key in DECODING if getattr(decoding_options, key)}
+    decoding |= current_reading().parameters()
     for output in outputs:
         if _up_to_date(output, sources, checksums, decoding):
             progress.up_to_date(output.path)

@@ -46,6 +46,7 @@ FORMER_LISTING: dict[str, Values] = {
     "0.6.0": {"budget_by_rows": True},
     "0.7.0": {"any_case": False},
     "0.9.0": {"legacy_signals": True},
+    "0.11.0": {"series": "first", "grey_levels": "each"},
 }
 _UNSET = object()
 

@@ -28,6 +28,7 @@ _CHOSEN_SINCE = {
     "extra_views": "0.10.0",
     "backends": "0.10.0",
     "time_step_of_signals": "0.11.0",
+    "grey_levels": "0.12.0",
 }
 
 

@@ -18,13 +18,14 @@ from cocon.config.schema.base import (
     Extensible,
     Name,
     Place,
+    PositiveFloat,
     PositiveInt,
     Section,
     ViewName,
     by_kind,
     sections_of_parts,
 )
-from cocon.config.schema.observed import ObservedName, ObservedView
+from cocon.config.schema.observed import GreyLevels, ObservedName, ObservedView
 from cocon.errors import ConfigError
 from cocon.registry.forms import CLIPS, RECORDINGS
 from cocon.registry.views import SECOND_VIDEO, SIGNAL, STATISTICS, SWAY, WHOLE, shards_of, views_of_observed
@@ -321,7 +322,21 @@ class Columns(Section):
             raise ConfigError(f"columns: '{fault['loc'][0]}': {fault['msg'].lower()}") from None
 
 
-class FolderDataset(_Dataset):
+class OwnDataset(_Dataset):
+    """A user's videos, which may be folders of frames or have more than 8 bit."""
+
+    frame_rate: PositiveFloat | None = Field(
+        None, le=1e6, description="frames per second of folders of pictures; null: 25"
+    )
+    series: str | None = Field(
+        None, description="a word in the names of the pictures to read; null: the colour frames"
+    )
+    grey_levels: GreyLevels | None = Field(
+        None, description="[black, white] of 16-bit grey; null: measured once; each: per video"
+    )
+
+
+class FolderDataset(OwnDataset):
     """Your own videos: a folder and a CSV table with the columns video, label, split (or split_1, ...)."""
 
     deprecated: ClassVar[frozenset[str]] = frozenset(
@@ -440,7 +455,7 @@ class FolderDataset(_Dataset):
         return super().idle | dict.fromkeys(keys, f"untrimmed is {str(self.untrimmed).lower()}")
 
 
-class PluginDataset(_Dataset, Extensible):
+class PluginDataset(OwnDataset, Extensible):
     """Videos that a function of a plugin lists."""
 
     kind: str = Field(description="the name that the plugin has registered")

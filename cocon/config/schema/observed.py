@@ -25,6 +25,15 @@ def check_name_of_view(name: str) -> str:
 ObservedName = Annotated[str, AfterValidator(check_name_of_view)]
 
 
+def _ascending(levels: tuple[int, int]) -> tuple[int, int]:
+    if not 0 <= levels[0] < levels[1] < 2**16:
+        raise ValueError("write the value of black and then a higher one of white, from 0 to 65535")
+    return levels
+
+
+GreyLevels = Annotated[tuple[int, int], AfterValidator(_ascending)] | Literal["each"]
+
+
 class ObservedView(Section):
     """The files of a second camera, a tracker or a sensor, one per video."""
 
@@ -32,7 +41,7 @@ class ObservedView(Section):
         None, description="their folder; null: the data set's own, which then needs no videos"
     )
     rate: PositiveFloat | None = Field(
-        None, le=1e6, description="rows per second of files without times; null: a row per frame of the video"
+        None, le=1e6, description="rows or pictures per second of files without times; null: as the video"
     )
     training_only: bool = Field(False, description="it takes part in pretraining, and no prediction needs it")
     read_as: dict[str, ColumnRole] | None = Field(
@@ -41,6 +50,7 @@ class ObservedView(Section):
     content: Literal["videos", "signals"] | None = Field(
         None, description="what is read from the folder; null: what it mostly holds"
     )
+    grey_levels: GreyLevels | None = Field(None, description="as in a data set, for second videos")
 
     @cached_property
     def is_video(self) -> bool:

@@ -10,6 +10,7 @@ from typing import NamedTuple, Self
 
 from cocon.config.schema import Dataset, FolderDataset
 from cocon.datasets.chunks import extent_of
+from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.own.label_columns import label_columns
 from cocon.datasets.own.offsets import Offsets
 from cocon.errors import DatasetError
@@ -56,10 +57,10 @@ class ObservedFiles(NamedTuple):
 
 
 def with_own_files(settings: Dataset) -> AbstractContextManager[None]:
-    """Return a context in which the files of a data set without videos count as its recordings."""
+    """Return a context in which a data set's frames have their rate, or its signals count as recordings."""
     view = settings.in_place_of_videos
     if not view:
-        return as_recordings(())
+        return reading_of(settings).applied()
     assert isinstance(settings, FolderDataset)
     files = files_in(
         settings.videos, settings.observed[view].rate, settings.table, read_options(settings, view)

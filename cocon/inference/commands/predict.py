@@ -156,6 +156,7 @@ def _check(args: argparse.Namespace) -> None:
 @contextlib.contextmanager
 def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
     """Yield the results of the videos. Scores stay beside the output until the block has succeeded."""
+    from cocon.datasets.given_views import GivenViews
     from cocon.datasets.inputs import videos_from
     from cocon.datasets.preview import preview
     from cocon.inference.labeller import zero_shot_labeller
@@ -163,8 +164,10 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
     from cocon.inference.outputs.results import Results, check_format
     from cocon.inference.outputs.resume import resumed
     from cocon.inference.predict import predictor
+    from cocon.inference.readings import reading_for
     from cocon.inference.saved_model.load import Model
     from cocon.inference.views.kept_chunks import kept_beside
+    from cocon.video.reading import Reading
 
     if not (args.model or args.labels or args.classifiers):
         raise ConfigError(
@@ -175,7 +178,13 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
     machine = machine_of(args)
     model = Model(args.model, machine, args.batch_size) if args.model else None
     reads_signals = bool(model and model.config.reads_signals and not args.labels)
-    videos = videos_from(args.videos, signals=reads_signals) if args.table else videos_of(args, reads_signals)
+    reading = Reading()
+    if model:
+        reading = reading_for(model.config, GivenViews() if args.labels else views_of(args))
+    with reading.applied():
+        videos = (
+            videos_from(args.videos, signals=reads_signals) if args.table else videos_of(args, reads_signals)
+        )
     if args.fast and args.labels:
         raise ConfigError("--fast chooses among the classifiers of a model", "leave out --fast or --labels")
     if args.labels:
@@ -193,7 +202,7 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
     for path in args.output:
         check_format(path, args.timeline, videos)
     trained = _finetuned(args, machine) if args.classifiers else model
-    with trained.features if trained else _text_model(machine) as features:
+    with reading.applied(), trained.features if trained else _text_model(machine) as features:
         scorer = trained if trained and not args.labels else zero_shot_labeller(args.labels, features)
         make_predictor = partial(predictor, scorer, args.timeline, args.fast)
         classes = scorer.config.classes if isinstance(scorer, Model) else scorer.classes
@@ -202,6 +211,7 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
             evaluate = _evaluation(args, videos, classes, table_settings) if args.evaluate else None
         if output:
             job = [model and model.config.checksum, args.labels, args.timeline, args.fast]
+            job += filter(None, map(Reading.parameters, videos[0].readings.values()))
             if args.classifiers:
                 files, weights = _classifiers(args)
                 job += [{view: sha256_of(file) for view, file in files.items()}, weights]

@@ -6,6 +6,7 @@ from typing import Any, Final, Literal
 
 from pydantic import Field
 
+from cocon.config.compat.releases import number
 from cocon.config.schema import Clip, PositiveInt, Section
 from cocon.config.schema.observed import ObservedName
 from cocon.errors import CheckpointError
@@ -14,6 +15,7 @@ from cocon.files import fingerprint, write_json
 from cocon.registry.parts import missing_part
 from cocon.registry.views import by_origin, view_named
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
+from cocon.video.reading import FIRST_SERIES, READING
 from cocon.video.subject import Subject
 
 NAME = "model.json"
@@ -73,6 +75,18 @@ class ModelConfig(Section):
     files: dict[str, str] = Field(description="sha256 by name")
     made_with: dict[str, str] = Field(description="versions, and git revision if known")
     checksum: str = Field("", description="of all other keys; identifies the model")
+
+    @property
+    def extraction_as_read(self) -> dict[str, dict[str, Any]]:
+        """``extraction``, with the series of pictures that the shards of earlier releases do not note."""
+        is_earlier = number(self.made_with.get("cocon", "0")) < number("0.12.0")
+        if not is_earlier and self.table.get("series") != FIRST_SERIES:
+            return self.extraction
+        extraction = dict(self.extraction)
+        for view in by_origin(extraction).get("", ()):
+            reading = extraction[view].get(READING, {}) | {"series": FIRST_SERIES}
+            extraction[view] = extraction[view] | {READING: reading}
+        return extraction
 
     @property
     def needed(self) -> list[str]:

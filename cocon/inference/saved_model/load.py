@@ -71,7 +71,14 @@ class Model:
         }
         onnx = verified_onnx(self.folder, config)
         self.features = FeatureExtractor(
-            config.clip, config.extraction, encoders, config.mirror, machine, batch_size, onnx, config.subject
+            config.clip,
+            config.extraction_as_read,
+            encoders,
+            config.mirror,
+            machine,
+            batch_size,
+            onnx,
+            config.subject,
         )
 
     def __enter__(self) -> Self:

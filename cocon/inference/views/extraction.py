@@ -31,6 +31,7 @@ from cocon.shards.compare import differences
 from cocon.shards.format import FileState
 from cocon.shards.writer import VERSIONS
 from cocon.video.footage import decoding_key
+from cocon.video.reading import READING, Reading
 from cocon.video.subject import Subject
 
 Parameters = Mapping[str, Mapping[str, Any]]
@@ -232,7 +233,9 @@ class Extractor:
         folder = Path(tempfile.mkdtemp(dir=self._folder))
         futures: list[Future[None]] = []
         for key, views in self._groups(parameters).items():
+            as_trained = Reading.of(parameters[views[0]])
             request = {
+                READING: asdict(videos[0].readings.get(view_named(views[0]).origin, as_trained)),
                 "videos": {video.id: str(video.path.absolute()) for video in videos},
                 "spans": {video.id: video.span for video in videos if video.span},
                 "outputs": [(view, settings[view], str(folder / view / "00000.h5")) for view in views],
@@ -297,7 +300,7 @@ def _end(workers: Mapping[Any, Worker], folder: Path, process: int) -> None:
 def _compare(view: str, expected: Mapping[str, Any], actual: Mapping[str, Any]) -> None:
     """Raise CheckpointError if a view was extracted with other parameters than in training."""
     different = differences(
-        {key: value for key, value in expected.items() if key not in (*VERSIONS, "version")}, actual
+        {key: value for key, value in expected.items() if key not in (*VERSIONS, "version", READING)}, actual
     )
     if different:
         listed = "".join(f"\n    {key}: {change}" for key, change in different.items())

@@ -60,7 +60,7 @@ class RecordingsGuide(Guide):
         keys: dict[str, Any] = {}
         if choices.unmarked not in (None, section.unmarked):
             keys["unmarked"] = choices.unmarked
-        keys |= self.keys_of_views(section, choices.views)
+        keys |= choices.views.keys_on_top_of(section)
         if choices.motifs not in (None, section.motifs):
             keys["motifs"] = choices.motifs
         if choices.motif_names not in (None, section.motif_names):

@@ -27,6 +27,7 @@ from cocon.signals.sketch import Sketch
 from cocon.text.terminal import printable
 from cocon.timelines.marking.excerpts import Excerpt
 from cocon.video import Instant, Span, VideoError, open_video
+from cocon.video.reading import Reading
 
 log = logging.getLogger(__name__)
 
@@ -110,11 +111,12 @@ def _video_playback(path: Path, excerpt: Excerpt, box: Box | None, shards: Path)
     """Return the excerpt from the original file or, if that is out of reach, from the stored frames."""
     span = _with_context(excerpt.span)
     short_side = round(_HEIGHT / max(box.width, box.height)) if box else _HEIGHT
+    pictures = stored_pictures(shards)
+    reading = Reading.of(pictures.shards[0].parameters if pictures else {})
     try:
-        with open_video(path, span, as_displayed=True) as video:
+        with reading.applied(), open_video(path, span, as_displayed=True) as video:
             return _encode(video.instants(_MAX_RATE, short_side=short_side), min(video.rate, _MAX_RATE), box)
     except VideoError as error:
-        pictures = stored_pictures(shards)
         stored = range_id(excerpt.recording, span)
         if pictures is None or stored not in pictures.videos:
             raise ConfigError(

@@ -12,6 +12,7 @@ import numpy as np
 from cocon.config.schema import Columns, FolderDataset
 from cocon.config.schema.datasets import Dataset
 from cocon.datasets.chunks import chunks_of, range_id, stretches_of
+from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, splits_of
 from cocon.datasets.own.folder import with_dealt_roles
@@ -32,6 +33,7 @@ from cocon.timelines.recordings.recording import Recording, length, recordings_o
 from cocon.timelines.recordings.rows import Rows, read_table
 from cocon.timelines.recordings.second_videos import find_second_videos, second_chunks
 from cocon.video import Span
+from cocon.video.reading import Reading
 
 log = logging.getLogger(__name__)
 
@@ -54,6 +56,7 @@ class Untrimmed(Listing):
         summary: one line on what the unmarked time was taken for.
         second_opinions: what further observers say; it is not learned from.
         groups: the group of each recording to which the table gives one.
+        reading: how its folders of frames are read.
     """
 
     ranges: list[Video]
@@ -64,6 +67,7 @@ class Untrimmed(Listing):
     summary: str
     second_opinions: Sequence[SecondOpinion] = ()
     groups: Mapping[str, str] = field(default_factory=dict)
+    reading: Reading = field(default_factory=Reading)
 
     @property
     def signal_files(self) -> list[SignalFile]:
@@ -179,6 +183,7 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
         summary=summary,
         second_opinions=table.second_opinions,
         groups=groups,
+        reading=reading_of(settings),
     )
     trained = {stretch.group for stretch in stretches if TRAIN in stretch.splits.values()}
     for view in settings.observed:

@@ -12,6 +12,7 @@ from cocon.files.read_once import open_cache
 from cocon.timelines.annotations.layout import LaidOut
 from cocon.timelines.annotations.read import Reading, read_annotations
 from cocon.video import Footage, VideoError
+from cocon.video.reading import current_reading
 from cocon.video.source import file_starts
 
 
@@ -25,6 +26,7 @@ def annotations_of(settings: FolderDataset) -> Reading | None:
         return None
     cache: dict[tuple[str, bool], Reading] = open_cache()  # by the settings and by ``untrimmed``
     key = repr((settings.table.absolute(), settings.videos, settings.columns, settings.literal_labels))
+    key += repr(current_reading())
     if view := settings.in_place_of_videos:  # Events are placed by the clocks of these files.
         key += repr((settings.observed[view], settings.legacy_signals))
     reading = cache.get((key, settings.untrimmed)) or read_annotations(

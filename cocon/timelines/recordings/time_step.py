@@ -17,6 +17,7 @@ from cocon.shards.format import FileState
 from cocon.signals.recordings import signal_at
 from cocon.timelines.recordings.events import NONE, Event
 from cocon.video import VideoError
+from cocon.video.reading import current_reading
 from cocon.video.source import frames_from
 
 #: time steps that a short event or pause should have; a class's lower quartile counts as short
@@ -111,12 +112,12 @@ def frame_seconds(paths: Iterable[Path]) -> float:
         if file := signal_at(path):
             intervals.append(1 / file.usual_rate)
         else:
-            intervals.append(_frame_seconds(path.absolute(), FileState.of(path)))
+            intervals.append(_frame_seconds(path.absolute(), FileState.of(path), current_reading()))
     return statistics.median_low([seconds for seconds in intervals if seconds] or [STEP])
 
 
 @lru_cache(maxsize=64)
-def _frame_seconds(path: Path, state: FileState) -> float | None:
+def _frame_seconds(path: Path, *state: object) -> float | None:
     """Measure the seconds between a file's first frames; ``state`` makes the cache notice a change.
 
     A file that drops frames may declare its mean rate. Where both agree, the declared rate is more exact.

@@ -16,6 +16,7 @@ from cocon.shards import ShardSet
 from cocon.shards.ranges import range_of
 from cocon.signals.sketch import Sketch
 from cocon.video import Span, VideoError, open_video
+from cocon.video.reading import Reading
 
 _FRAMES_PER_SECOND = 10
 #: The height of a video's frames at most, px, and their JPEG quality. A report holds about a thousand.
@@ -66,9 +67,10 @@ def _animate_video(inputs: Inputs, shards: ShardSet, recording: str, span: Span)
     stored_F = np.arange(shards.videos[video_id].frames)
     box = box_of_clip(shards, video_id, stored_F, follows=inputs.settings.recipe.clip.follows)
     paths = (video.path for video in inputs.videos.values() if range_of(video.id)[0] == recording)
+    reading = Reading.of(shards.shards[0].parameters)
     frames = []
     # The video itself is sharper and smoother than the stored frames, but it may have been moved.
-    with contextlib.suppress(VideoError), open_video(next(paths), span) as video:
+    with contextlib.suppress(VideoError), reading.applied(), open_video(next(paths), span) as video:
         frames = [_crop(instant.frame, box) for instant in video.instants(_FRAMES_PER_SECOND)]
     if not frames:
         frames = [_crop(frame_HWC, box) for frame_HWC in shards.read(video_id, stored_F)]

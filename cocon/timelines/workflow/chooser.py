@@ -45,9 +45,9 @@ class RecordingsChooser(Chooser):
         if given.is_signals:
             self._choose_signals(given.views, wants_motifs=bool(given.motifs))
         elif given.motifs:
-            self._choose_recordings(given.views, "you have asked for motifs")
+            self._choose_recordings("you have asked for motifs")
         elif self._uses_whole_folder(given) and (sign := sign_of_recordings(section)):
-            self._choose_recordings(given.views, sign)
+            self._choose_recordings(sign)
         return self.new.section.untrimmed
 
     def choose_training(self, listing: Listing, given: Given) -> None:
@@ -86,13 +86,10 @@ class RecordingsChooser(Chooser):
             reason = "The folder has no videos, so its tracks or channels are the recordings."
             new.choose_for_dataset(reason, **keys)
 
-    def _choose_recordings(self, views: GivenViews, cause: str) -> None:
-        """Take the videos as whole recordings, with these tracks and sensors; ``cause`` is a clause."""
+    def _choose_recordings(self, cause: str) -> None:
+        """Take the videos as whole recordings; ``cause`` is a clause."""
         reason = f"The videos are stored whole, as recordings, since {cause}."
         self.new.choose_for_dataset(reason, untrimmed=True)
-        if views:
-            reason = "You have given these views."
-            self.new.choose_for_dataset(reason, observed=views.on_top_of({}))
 
     def _usual_models(self) -> tuple[str, Sequence[str]]:
         if is_chosen("published_models", self.results):

@@ -23,14 +23,14 @@ _MORE_BLOCKS = 3
 
 def frame_of(listed: Untrimmed) -> float:
     """Return the typical seconds from one frame of the recordings to the next."""
-    with as_recordings(listed.signal_files):
+    with as_recordings(listed.signal_files), listed.reading.applied():
         return frame_seconds(chunk.path for chunk in listed.chunks)
 
 
 def frames_of(listed: Untrimmed) -> dict[str, float]:
     """Return the seconds between frames for each recording; this opens all their files."""
     paths = {chunk_of(chunk.id)[0]: chunk.path for chunk in listed.chunks}
-    with as_recordings(listed.signal_files):
+    with as_recordings(listed.signal_files), listed.reading.applied():
         return {recording: frame_seconds([path]) for recording, path in paths.items()}
 
 

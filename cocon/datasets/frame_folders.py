@@ -1,0 +1,83 @@
+"""How a data set reads its folders of frames, and what the user is told about that."""
+
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from cocon.config.schema.datasets import Dataset, OwnDataset
+from cocon.errors import DatasetError
+from cocon.files.videos import videos_below
+from cocon.text.words import listed
+from cocon.video import Footage
+from cocon.video.reading import FIRST_SERIES, Reading
+from cocon.video.series import chosen_pattern, has_word, series_in
+from cocon.video.whole import USUAL_FPS
+
+#: About this many of a data set's videos are looked at.
+_SAMPLE = 50
+
+
+def reading_of(settings: Dataset, origin: str = "") -> Reading:
+    """Return the rate and the series of a data set's videos, or of its second videos of this name."""
+    main = Reading(settings.frame_rate, settings.series) if isinstance(settings, OwnDataset) else Reading()
+    return Reading(settings.observed[origin].rate or main.rate, origin) if origin else main
+
+
+def holds_frame_folders(folder: Path) -> bool:
+    """Return whether any video below a folder consists of pictures."""
+    return folder.is_dir() and any(path.is_dir() for path in videos_below(folder))
+
+
+def example_folder(paths: Sequence[Path | str]) -> Path | None:
+    """Return a folder of frames from a sample of these videos, if it has one."""
+    files = (Footage.of(path).files[0] for path in paths[:: 1 + len(paths) // _SAMPLE])
+    return next(filter(series_in, files), None)
+
+
+def has_second_series(folder: Path, name: str, main: Reading) -> bool:
+    """Return whether a video's own folder has a further series with the name of a view."""
+    series = series_in(folder)
+    pattern = chosen_pattern(series, name)
+    return has_word(pattern, name) and pattern != chosen_pattern(series, main.series)
+
+
+def misses_colour(folder: Path, reading: Reading) -> bool:
+    """Return whether the reading of an earlier release takes another series than today's."""
+    series = series_in(folder)
+    is_former = reading.series == FIRST_SERIES
+    return is_former and chosen_pattern(series, FIRST_SERIES) != chosen_pattern(series, None)
+
+
+def describe_frame_folder(folder: Path, settings: Dataset) -> Iterator[str]:
+    """Yield sentences on what is assumed about folders like this one.
+
+    Raises:
+        DatasetError: it lacks the series that the settings name.
+    """
+    reading = reading_of(settings)
+    if not reading.rate:
+        has_signals = not all(view.is_video for view in settings.observed.values())
+        option = "--rate video=30" if has_signals else "--rate 30"
+        yield (
+            f"folders of pictures are taken to have {USUAL_FPS:g} frames per second; if that is wrong, so "
+            f"are all times: give the rate, as `{option}` or `frame_rate: 30`"
+        )
+    series = series_in(folder)
+    examples = {pattern: min(names) for pattern, names in sorted(series.items()) if len(names) > 1}
+    chosen = chosen_pattern(series, reading.series)
+    if reading.series and reading.series != FIRST_SERIES and not has_word(chosen, reading.series):
+        raise DatasetError(
+            f"{folder} has no series '{reading.series}', only pictures like {listed(examples.values(), 4)}",
+            "set `series` to a word in their names",
+        )
+    used = {chosen, *(pattern for pattern in series for name in settings.observed if has_word(pattern, name))}
+    unused = [name for pattern, name in examples.items() if pattern not in used]
+    if misses_colour(folder, reading):
+        yield (
+            f"the view rgb has the pictures like '{examples[chosen]}', as when the project began; "
+            f"`series: null` takes those like '{examples[chosen_pattern(series, None)]}', and computes again"
+        )
+    elif unused:
+        yield (
+            f"the view rgb has the pictures like '{examples[chosen]}', not {listed(unused, 3)}; with a word "
+            "of their names, `--view WORD=FOLDER` adds others, and `series: WORD` takes them instead"
+        )

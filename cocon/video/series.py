@@ -1,0 +1,81 @@
+"""Finds the series of numbered pictures in a folder, such as ``rgb_1.png`` and ``depth_1.png``."""
+
+import os
+import re
+from pathlib import Path
+
+from cocon.video.reading import FIRST_SERIES, current_reading
+
+PICTURE_SUFFIXES = (".jpg", ".jpeg", ".png", ".bmp", ".tif", ".tiff", ".webp", ".pgm", ".ppm")
+_NUMBER = re.compile("[0-9]+")
+_WORD = re.compile(r"[^\W\d_]+")
+_COLOUR = re.compile("rgb|colou?r")
+_OTHER_MEDIUM = re.compile(
+    "depth|disparity|infrared|thermal|flow|mask|label|confidence|(?<![a-z])(d|ir|seg|x|y)(?![a-z])"
+)
+
+Series = dict[str, list[str]]
+"""The names of pictures by their pattern: the stem in small letters, with 0 for each number."""
+
+
+def series_in(folder: Path) -> Series:
+    """Return the numbered pictures of a folder, unsorted; none if it has subfolders or cannot be read."""
+    try:
+        entries = [entry for entry in os.scandir(folder) if not entry.name.startswith(".")]
+        if any(entry.is_dir() for entry in entries):
+            return {}
+    except OSError:
+        return {}
+    series: Series = {}
+    for entry in entries:
+        stem, suffix = os.path.splitext(entry.name)
+        if suffix.lower() in PICTURE_SUFFIXES and _NUMBER.search(stem) and entry.is_file():
+            series.setdefault(_NUMBER.sub("0", stem.lower()), []).append(entry.name)
+    return series
+
+
+def numbered_pictures(folder: Path) -> list[Path]:
+    """Return an image sequence's files in numeric order (2 before 10), or [] for any other folder.
+
+    Such a folder has no subfolders, and two or more pictures whose names differ only in numbers. Of several
+    series, the :class:`~cocon.video.reading.Reading` chooses one.
+    """
+    series = series_in(folder)
+    return in_order(folder, series.get(chosen_pattern(series, current_reading().series), []))
+
+
+def in_order(folder: Path, names: list[str]) -> list[Path]:
+    """Return the paths of a series' pictures in numeric order."""
+    return [Path(folder, name) for name in sorted(names, key=lambda name: (numbers_in(name), name))]
+
+
+def numbers_in(name: str) -> list[int]:
+    """Return the numbers in a picture's name."""
+    return [int(number) for number in _NUMBER.findall(name)]
+
+
+def chosen_pattern(series: Series, wanted: str | None) -> str:
+    """Return the pattern that has the ``wanted`` word, or else that of the colour frames; "" without any."""
+    patterns = [pattern for pattern, names in series.items() if len(names) > 1]
+    patterns.sort(key=lambda pattern: ("flow" in pattern, -len(series[pattern]), pattern))
+    if not patterns or wanted == FIRST_SERIES:
+        return next(iter(patterns), "")
+    if named := [pattern for pattern in patterns if wanted and has_word(pattern, wanted)]:
+        return named[0]
+    # A few thumbnails are not the video, whatever they are called.
+    long_enough = [pattern for pattern in patterns if 2 * len(series[pattern]) >= len(series[patterns[0]])]
+    return min(
+        long_enough, key=lambda pattern: (len(_OTHER_MEDIUM.findall(pattern)), not _COLOUR.search(pattern))
+    )
+
+
+def has_word(pattern: str, word: str) -> bool:
+    """Return whether the names of a series have a word, or all parts of one such as ``left_depth``."""
+    return set(_WORD.findall(word.lower())) <= set(_WORD.findall(pattern))
+
+
+def count_strays(folder: Path) -> int:
+    """Count the pictures that are not read, but for whole series of another medium or camera."""
+    series = series_in(folder)
+    frames = series.pop(chosen_pattern(series, current_reading().series), [])
+    return sum(len(names) for names in series.values() if len(names) < 2 or abs(len(names) - len(frames)) > 1)
