@@ -155,8 +155,8 @@ recipes:
       views: {rgb: &narrow {width: 16}, flow: *narrow, mask: *narrow, pose: *narrow}
     pretraining:
       <<: *small_pretraining
-      stage1: {steps: 300, batch_size: 24, learning_rate: 1.0e-2}
-      stage2: {steps: 900, min_epochs: 20, batch_size: 24, learning_rate: 1.0e-2}
+      stage1: {steps: 600, batch_size: 24, learning_rate: 1.0e-2}
+      stage2: {steps: 1800, min_epochs: 20, batch_size: 24, learning_rate: 1.0e-2}
       loss: {temperature: 0.1, contrast_temperature: 0.1, cooperation: 1, earned: 20}
       augmentation:
         resized_crop: [rgb, flow, mask]

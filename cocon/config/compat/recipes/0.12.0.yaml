@@ -39,11 +39,11 @@ changed:
     network.views.mask.width: 16
     network.views.pose.width: 16
     pretraining.warmup_steps: 40
-    pretraining.stage1.steps: 300
+    pretraining.stage1.steps: 600
     pretraining.stage1.batch_size: 24
     pretraining.stage1.global_batch_size: null
     pretraining.stage1.learning_rate: 0.01
-    pretraining.stage2.steps: 900
+    pretraining.stage2.steps: 1800
     pretraining.stage2.min_epochs: 20
     pretraining.stage2.batch_size: 24
     pretraining.stage2.global_batch_size: null
