@@ -96,6 +96,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # second videos, keypoint tracks or sensors, as --view sets them: {gyro: {files: gyro, rate: 50, training_only:
     # false}} [for any name: files, rate, training_only, read_as, content, grey_levels]
     observed: {}
+    precomputed: {}  # folders of pictures that replace inference: {flow: rawframes} [for flow or mask: path]
     shards_of: ''  # data set of the same videos whose shards are used; empty: its own
     pretrain_on: ''  # data set whose encoders are evaluated; empty: this one
     encoders: null  # the folder pretrain of another project, whose encoders replace the pretraining [path or null]
@@ -121,8 +122,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     truth_flow_every: 6  # ground-truth flow is rendered once in so many frames [integer ≥ 1]
     compare_backends: false  # the report compares every installed backend with the ground truth, as score_<name> does
   ucf101:  # UCF101 in videos/<Class>/v_<Class>_gXX_cYY.avi and its official split lists.
-    # as in datasets.demo: splits, views, published_models, observed, shards_of, pretrain_on, encoders, start_from,
-    # evaluate_on, pretrain_split, track_videos, card_accuracies
+    # as in datasets.demo: splits, views, published_models, observed, precomputed, shards_of, pretrain_on, encoders,
+    # start_from, evaluate_on, pretrain_split, track_videos, card_accuracies
     recipe: r18_128
     shards: 1
     archives: null  # where get_<name> puts its archives, or finds yours; null: next to the videos [path or null]
@@ -146,8 +147,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     videos: data/kinetics400/videos  # folder with <id>_<start>_<end>.mp4 anywhere below [path]
     lists: data/kinetics400/lists  # folder with train.csv and val.csv (test.csv if it has labels) [path]
   folder:  # Your own videos: a folder and a CSV table with the columns video, label, split (or split_1, ...).
-    # as in datasets.demo: views, published_models, observed, shards_of, pretrain_on, encoders, start_from, evaluate_on,
-    # track_videos, card_accuracies
+    # as in datasets.demo: views, published_models, observed, precomputed, shards_of, pretrain_on, encoders, start_from,
+    # evaluate_on, track_videos, card_accuracies
     recipe: r18_128
     shards: 1
     splits: []  # those to evaluate on; empty: all of the table [list, each text]
@@ -219,7 +220,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         codec: jpeg  # coding of stored frames; new frames are JPEG with either value [dct or jpeg]
         jpeg_quality: 90  # quality of stored frames, on JPEG's scale [integer 1 to 100]
       flow:  # Optical flow from a frame to a later one, 2 channels, 8 bit, zero = 128.
-        backend: tvl1  # the method; each has a section of its name [tvl1, tvl1_opencv, dis, farneback or raft]
+        backend: tvl1  # the method; each has a section of its name [tvl1, tvl1_opencv, dis, farneback, raft or files]
         short_side: 150
         compute_short_side: 0  # frames are scaled to this before the flow is computed, px; 0: full size [integer ≥ 0]
         bound: 20.0  # flow is clipped to +-bound px per frame, at stored size; 20: Rai et al. 2021 [number > 0]
@@ -262,8 +263,11 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         raft:  # RAFT (Teed and Deng 2020) through torchvision, with its published weights.
           model: large  # small: four times faster on a CPU, errors on Sintel a third larger [large or small]
           updates: 12  # updates (iterations) of the recurrent network [integer ≥ 1]
+        files:  # Precomputed flow.
+          bound: 20.0  # the flow of white, px; denseflow's -b [number > 0]
       mask:  # Confidence that a pixel shows a person or, with the backend motion, any subject; 1 channel.
-        # the method; each with options has a section of its name [selfie, blazepose, torchvision, detectron2 or motion]
+        # the method; each with options has a section of its name [selfie, blazepose, torchvision, detectron2, motion or
+        # files]
         backend: selfie
         short_side: 75
         selfie:  # MediaPipe's selfie segmentation, in a square around every person.

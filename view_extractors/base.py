@@ -15,7 +15,7 @@ from pydantic import BaseModel
 
 from cocon.compat.names import in_module
 from cocon.shards.codecs import encode_as
-from cocon.shards.format import Codec
+from cocon.shards.format import Codec, FileState
 from cocon.versions import extraction_version
 from cocon.video import Instant, VideoError, VideoReader
 from cocon.video.motion import Repeats
@@ -128,6 +128,8 @@ class Extractor(ABC):
         network: class of the network whose results :meth:`process` gets; None: it gets RGB frames.
         codec: ``keypoints`` if stored frames are arrays (P, 17, 3), else how pictures are coded.
         motion: whether the view shows what changes between frames, see :meth:`process_pairs`.
+        reads_times: whether :meth:`process_instants` always takes the place of :meth:`process`.
+        fault: what is wrong with the current video in this view alone.
         settings: the view's section of the configuration.
         fps: the rate of the frames that it gets, set before :meth:`start`; 0 if the file states none.
         zoom: multiplies the sizes in px of its settings; set before :meth:`start` as well.
@@ -139,7 +141,9 @@ class Extractor(ABC):
     network: ClassVar[type[SharedNetwork] | None] = None
     codec: Codec = "delta"
     motion: ClassVar[bool] = False
+    reads_times: ClassVar[bool] = False
     zoom = 1.0
+    fault = ""
 
     def __init__(self, settings: Any) -> None:
         self.settings = settings
@@ -176,6 +180,10 @@ class Extractor(ABC):
             "backend": self.backend,
             "opencv": cv2.__version__,
         }
+
+    def source_of(self, path: Path, state: FileState) -> FileState:
+        """Return the state of all that a video's frames are made from, given that of its file."""
+        return state
 
     def prepare(self, resources: Resources) -> None:
         """Start a run; a backend creates here what is costly and needed for all videos."""
@@ -292,7 +300,7 @@ def work_of(
         batch: the decoded frames, which a motion view gets if they have pairs.
         found: the input in all other cases: the network's results, or the RGB frames.
     """
-    if extractor.motion and batch[0].pair:
+    if extractor.reads_times or (extractor.motion and batch[0].pair):
         return extractor.process_instants, batch
     return extractor.process, found
 

@@ -8,7 +8,7 @@ import argparse
 import contextlib
 import importlib.util
 import math
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
 from pathlib import Path
 
@@ -16,6 +16,7 @@ from pydantic import BaseModel
 
 from cocon.config.schema import Extraction
 from cocon.config.schema.extraction import DECODING
+from cocon.datasets.manifest import PICTURES_PREFIX, Video
 from cocon.errors import CoConError
 from cocon.files import output_file, write_json
 from cocon.machine.exit_status import run
@@ -33,6 +34,7 @@ from view_extractors.base import Output, Resources
 from view_extractors.pipeline import estimate
 from view_extractors.pipeline.progress import ConsoleProgress
 from view_extractors.pipeline.run import extract, files_there, from_manifest, from_names
+from view_extractors.precomputed import Precomputed
 from view_extractors.registry import default_backend, extractor_of, section_of, to_install
 from view_extractors.scoring import check, comparison
 from view_extractors.scoring.score import score
@@ -241,6 +243,9 @@ def _extract(options: argparse.Namespace) -> None:
     rows = from_manifest(options.manifest) if options.manifest else {}
     videos = from_names(options.videos) | {key: row.path for key, row in rows.items()}
     outputs = _outputs(options)
+    for output in outputs:
+        if isinstance(output.extractor, Precomputed) and videos:
+            output.extractor.folders = _folders_of_pictures(output.extractor.view, rows.values())
     with _reading(options).applied(), contextlib.closing(ConsoleProgress()) as progress:
         extract(
             {key: path for key, path in videos.items() if shard_of(key, options.shards) == options.shard},
@@ -262,6 +267,15 @@ def _extract(options: argparse.Namespace) -> None:
             list(videos.values()), extractors, resources, options.batch_size, options.fps
         )
         write_json(options.speeds, speeds)
+
+
+def _folders_of_pictures(view: str, rows: Collection[Video]) -> dict[Path, Path]:
+    if not any(view in row.precomputed for row in rows):
+        raise CoConError(
+            f"the backend files needs a folder of pictures for each video's {view}",
+            f"set `precomputed` in the data set, or give a --manifest with a column {PICTURES_PREFIX}{view}",
+        )
+    return {row.path: folder for row in rows if (folder := row.precomputed[view])}
 
 
 def _outputs(options: argparse.Namespace) -> list[Output]:

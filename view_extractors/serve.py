@@ -30,6 +30,7 @@ from view_extractors.base import Output, Resources
 from view_extractors.mask.motion import MotionMask
 from view_extractors.pipeline.progress import Progress, Summary
 from view_extractors.pipeline.run import extract
+from view_extractors.precomputed import Precomputed
 from view_extractors.registry import extractor_of
 
 
@@ -111,6 +112,10 @@ def _extract(request: Mapping[str, Any], networks: dict[Any, Any], progress: Pro
     outputs = [
         Output(extractor_of(view, settings), Path(path)) for view, settings, path in request["outputs"]
     ]
+    for extractor in (output.extractor for output in outputs):
+        if isinstance(extractor, Precomputed):
+            folders = request["precomputed"][extractor.view]
+            extractor.folders = {Path(video): Path(folder) for video, folder in folders.items()}
     zoom = None
     for mask in (output.extractor for output in outputs):
         if isinstance(mask, MotionMask) and request.get("subject"):

@@ -247,7 +247,8 @@ class EncodedViews(tuple[str, ...]):
 def add_views(parser: argparse.ArgumentParser, *, training: bool = False) -> None:
     """Declare the options for observed views, which :func:`views_of` reads."""
     add = partial(parser.add_argument_group("observed views").add_argument, action="append")
-    about = "a second video, tracks or a sensor's file for each video, as side=camera2/; may be repeated"
+    about = "a second video, tracks or a sensor's file for each video, as side=camera2/; may be repeated; "
+    about += "flow and mask name folders of precomputed pictures"
     add("--view", metavar="NAME=FOLDER", help=about)
     if training:
         about = "the same, but it only helps to pretrain the other views: no prediction needs it"

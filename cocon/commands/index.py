@@ -7,6 +7,7 @@ from cocon.config.load import parse_settings
 from cocon.config.schema import AnyDataset
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.manifest import glance, write_manifest
+from cocon.datasets.precomputed import with_precomputed
 from cocon.datasets.registry import listing_of
 from cocon.datasets.splits import limited_to
 from cocon.errors import DatasetError
@@ -55,7 +56,8 @@ def run(args: argparse.Namespace) -> None:
     what = "the data set"
     videos = listing.videos
     if args.shard is not None:
-        videos = [video for video in listing.stored if video.shard(args.shards) == args.shard]
+        stored = with_precomputed(listing.stored, settings.precomputed)
+        videos = [video for video in stored if video.shard(args.shards) == args.shard]
         what = f"shard {args.shard} of {args.shards}"
     if args.second_video:
         if args.second_video not in listing.second_videos:

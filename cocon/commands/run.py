@@ -70,7 +70,13 @@ examples:
   cocon run tracks/ --table events.csv --rate 30    keypoint tracks or a sensor, without videos
   cocon run eval_hmdb51 --cores 8"""
 #: the options that set keys of other names
-_FLAGS = {"columns": "--column", "observed": "--view", "frame_rate": "--rate", "motif_names": "--motif-names"}
+_FLAGS = {
+    "columns": "--column",
+    "observed": "--view",
+    "precomputed": "--view",
+    "frame_rate": "--rate",
+    "motif_names": "--motif-names",
+}
 _OPTIONS = "`snakemake --help` lists the options"
 #: options with which Snakemake runs no job and prints something else
 _RUNS_NOTHING = (
@@ -249,6 +255,7 @@ def _say_how_to_predict(config: Config, name: str, model: str) -> None:
     needed = [
         view for view, source in config.observed_of(name).items() if source.files and not source.training_only
     ]
+    needed += config.datasets[name].precomputed
     views = "".join(f" --view {view}=NEW_{view.upper()}" for view in needed)
     if config.datasets[name].form == CLIPS:
         say(f"  label new clips:      cocon predict NEW_FOLDER{views} --model {model}")
@@ -373,7 +380,8 @@ def _differing_choices(config: Config, targets: Sequence[str], choices: Choices)
             )
         by_motion = config.recipe_of(name).extraction.mask.backend == "motion"
         by_motion |= not {"mask", "pose"} & {*config.views_of(name)}
-        if choices.subjects and (choices.subjects == "other") != by_motion:
+        is_known = "mask" not in section.precomputed
+        if choices.subjects and is_known and (choices.subjects == "other") != by_motion:
             log.warning(
                 "--subjects %s is ignored: %s has settings; delete them first", choices.subjects, name
             )

@@ -3,7 +3,7 @@
 import logging
 import shlex
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from pkgutil import resolve_name
 from typing import Any, ClassVar
@@ -110,7 +110,7 @@ class Guide:
     def describe_table(self, section: FolderDataset, listing: Listing) -> None:
         """Say which videos the table lacks, and which of its labels are not used."""
         seconds = [
-            second
+            replace(second, origin="")  # it may share its folder with its video, which counts once
             for name in listing.second_videos
             for second in listing.second_videos_of(name, listing.videos)
         ]

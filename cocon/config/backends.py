@@ -34,6 +34,7 @@ def unconfigured_views(config: Config, dataset: str) -> list[str]:
         view
         for view, light in LIGHT_BACKENDS.items()
         if getattr(extraction, view).model_fields_set.isdisjoint({"backend", light})
+        and view not in config.datasets[dataset].precomputed
     ]
 
 

@@ -8,6 +8,7 @@ from cocon.errors import DatasetError
 from cocon.files.videos import videos_below
 from cocon.text.words import listed
 from cocon.video import Footage
+from cocon.video.precomputed import patterns_of
 from cocon.video.reading import FIRST_SERIES, Reading
 from cocon.video.series import chosen_pattern, has_word, series_in
 from cocon.video.whole import USUAL_FPS
@@ -70,6 +71,7 @@ def describe_frame_folder(folder: Path, settings: Dataset) -> Iterator[str]:
             "set `series` to a word in their names",
         )
     used = {chosen, *(pattern for pattern in series for name in settings.observed if has_word(pattern, name))}
+    used.update(*(patterns_of(view, series) for view in settings.precomputed))
     unused = [name for pattern, name in examples.items() if pattern not in used]
     if misses_colour(folder, reading):
         yield (

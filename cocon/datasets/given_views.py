@@ -10,6 +10,7 @@ from cocon.config.schema.datasets import VIDEOS_COME_FIRST, Dataset, OwnDataset
 from cocon.config.schema.observed import ObservedView, check_name_of_view
 from cocon.datasets.frame_folders import holds_frame_folders
 from cocon.errors import ConfigError
+from cocon.registry.backends import PRECOMPUTED
 from cocon.signals.options import ColumnRole
 
 Folders = Mapping[str, str | os.PathLike[str]]
@@ -18,6 +19,7 @@ Rates = float | Mapping[str, float]
 ANY_VIEW = ""
 #: The key of the rate of the videos themselves, if they are folders of frames.
 _VIDEO = "video"
+_NEED_VIDEOS = "flow and mask are views of videos, and there are none; give a sensor another name"
 _NEEDS_NO_RATE = (
     "a rate is given, but only videos and no tracks or sensors",
     "video files have their own rate; name the folder of the others as well: --view tracks=FOLDER",
@@ -48,7 +50,8 @@ class GivenViews:
             raise ConfigError(f"'{min(both)}' is given as a view and as a training view", "leave out one")
         for name, folder in {**self.views, **self.training_views}.items():
             try:
-                check_name_of_view(name)
+                if name not in self.precomputed:
+                    check_name_of_view(name)
             except ValueError as error:
                 raise ConfigError(str(error)) from None
             if not folder.exists():
@@ -85,6 +88,17 @@ class GivenViews:
             rates = {ANY_VIEW: float(rate)}
         return cls(_absolute(views), _absolute(training_views), rates)
 
+    @property
+    def precomputed(self) -> dict[str, Path]:
+        """The folders of flow and masks, which are views of the video and no observed ones."""
+        return {name: folder for name, folder in self.views.items() if name in PRECOMPUTED}
+
+    def without_precomputed(self) -> Self:
+        """Return all else that is given."""
+        return replace(
+            self, views={name: path for name, path in self.views.items() if name not in PRECOMPUTED}
+        )
+
     def rate_of(self, name: str, otherwise: float | None = None) -> float | None:
         """Return the rate of a view in Hz, or ``otherwise`` if none was given."""
         return self.rates.get(name, self.rates.get(ANY_VIEW, otherwise))
@@ -102,9 +116,10 @@ class GivenViews:
         Raises:
             ConfigError: a name is taken, or a rate applies to nothing.
         """
-        folders = {**self.views, **self.training_views}
+        rest = self.without_precomputed()
+        folders = {**rest.views, **rest.training_views}
         observed = section.observed | {name: ObservedView(files=folder) for name, folder in folders.items()}
-        frame_rate, rest = self.split_frame_rate(not all(view.is_video for view in observed.values()))
+        frame_rate, rest = rest.split_frame_rate(not all(view.is_video for view in observed.values()))
         keys: dict[str, Any] = {"observed": rest.on_top_of(section.observed)} if rest else {}
         if frame_rate:
             seconds = [view.files for view in observed.values() if view.files]
@@ -112,6 +127,13 @@ class GivenViews:
             if not any(map(holds_frame_folders, places)):
                 raise ConfigError(*_NEEDS_NO_RATE)
             keys["frame_rate"] = frame_rate
+        roots = dict(section.precomputed)
+        for view, root in self.precomputed.items():
+            if view not in roots or roots[view].resolve() != root.resolve():
+                roots[view] = root
+        if roots and section.in_place_of_videos:
+            raise ConfigError(_NEED_VIDEOS)
+        keys["precomputed"] = {view: str(root) for view, root in roots.items()}
         present = section.model_dump(mode="json", exclude_none=True)
         return {key: value for key, value in keys.items() if value != present.get(key)}
 
@@ -135,6 +157,8 @@ class GivenViews:
         Raises:
             ConfigError: a name is taken by the folder's own files, or a rate belongs to no view.
         """
+        if self.precomputed:
+            raise ConfigError(_NEED_VIDEOS)
         sections = {name: view.model_dump(mode="json") for name, view in observed.items()}
         for name, folder in {**self.views, **self.training_views}.items():
             previous_folder = observed[name].files if name in observed else folder

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 
 from cocon.errors import DatasetError
 from cocon.files import atomic_text
+from cocon.registry.backends import PRECOMPUTED
 from cocon.shards.format import UNKNOWN, FileState, sha256_in, shard_of
 from cocon.text.tables import open_table
 from cocon.text.times import parse_time
@@ -41,6 +42,8 @@ _NO_ROLE = ("none", "unused")
 #: These may follow a role's word, as in "test set" or "train_data".
 _ENDINGS = ("set", "data", "split", "videos")
 _SPLIT_PREFIX = "split_"
+#: With the name of a view, the column of the folders of its precomputed pictures.
+PICTURES_PREFIX = "precomputed_"
 OK = "ok"
 REPAIRED = "repaired"
 SKIPPED = "skipped"
@@ -66,6 +69,7 @@ class Video:
         signals: the tracks and sensors of a video to predict, by the name of their view.
         second_videos: its files of other cameras, likewise.
         readings: how these are read, and under "" the video itself.
+        precomputed: its folder of pictures for each view that is not inferred; None where it lacks one.
 
     Equality compares only the id, path, label, group, splits and span.
     """
@@ -83,6 +87,7 @@ class Video:
     signals: Mapping[str, SignalFile] = field(default_factory=dict)
     second_videos: Mapping[str, Path] = field(default_factory=dict)
     readings: Mapping[str, Reading] = field(default_factory=dict)
+    precomputed: Mapping[str, Path | None] = field(default_factory=dict)
 
     @property
     def path(self) -> Path:
@@ -97,6 +102,11 @@ class Video:
     def files(self) -> list[Path]:
         """Its own file, and those of its observed views."""
         return [self.path, *(file.path for file in self.signals.values()), *self.second_videos.values()]
+
+    @property
+    def states_of_pictures(self) -> list[FileState]:
+        """The current state of each of its precomputed views."""
+        return [FileState.of_pictures(view, folder) for view, folder in self.precomputed.items()]
 
     def shard(self, shards: int) -> int:
         """Return the number of the video's shard. Regions of one file share a shard, to be decoded once."""
@@ -171,6 +181,7 @@ def write_manifest(path: Path, videos: Sequence[Video], facts: Mapping[str, Fact
     """
     range_columns = ("start", "end") if any(video.span for video in videos) else ()
     split_names = splits_of(videos)
+    precomputed = sorted({view for video in videos for view in video.precomputed})
     facts_by_id = facts or {}
     with atomic_text(path) as handle:
         writer = csv.writer(handle)
@@ -181,6 +192,7 @@ def write_manifest(path: Path, videos: Sequence[Video], facts: Mapping[str, Fact
                 "group",
                 *range_columns,
                 *_FACT_COLUMNS,
+                *(PICTURES_PREFIX + view for view in precomputed),
             ]
         )
         for video in videos:
@@ -192,6 +204,7 @@ def write_manifest(path: Path, videos: Sequence[Video], facts: Mapping[str, Fact
             times: list[float | str] = [""] * len(range_columns)
             if video.span:
                 times = ["" if time == math.inf else time for time in video.span]
+            cells += [video.precomputed.get(view) or "" for view in precomputed]
             writer.writerow([video.id, video.path, video.label, *roles, video.group, *times, *cells])
 
 
@@ -213,6 +226,9 @@ def read_manifest(path: Path) -> list[Video]:
         ]
         # A column that a hand-made table lacks is read from an empty cell after all others.
         cells = itemgetter(*(columns.get(name, -1) for name in _READ_COLUMNS))
+        pictures = {
+            view: columns[name] for view in PRECOMPUTED if (name := PICTURES_PREFIX + view) in columns
+        }
         videos = []
         for line, row in table.rows():
             row.append("")
@@ -224,6 +240,10 @@ def read_manifest(path: Path) -> list[Video]:
             there = False if status == MISSING else bool(size) or None
             span = _parse_span(start, end, f"{path}, line {line}") if start or end else None
             videos.append(Video(video_id, location, label, group, roles, source, there, span))
+            if pictures:
+                videos[-1].precomputed = {
+                    view: Path(row[number]) if row[number] else None for view, number in pictures.items()
+                }
     return videos
 
 

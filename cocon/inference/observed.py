@@ -13,6 +13,7 @@ from cocon.datasets.manifest import Video
 from cocon.datasets.own.observed import FilesByView, align_views, files_beside
 from cocon.datasets.own.offsets import Offsets, offset_in
 from cocon.datasets.paired import clip_files, second_videos_of, without_second_videos
+from cocon.datasets.precomputed import with_precomputed
 from cocon.errors import ConfigError, DatasetError
 from cocon.inference.readings import reading_for, split_frame_rate, with_readings
 from cocon.inference.saved_model.load import Model
@@ -46,9 +47,13 @@ def with_signals(
     Raises:
         CoConError: the model has no such view, or a file fits neither it nor its recording.
     """
-    _, observed = split_frame_rate(model.config, given)
+    _, observed = split_frame_rate(model.config, given.without_precomputed())
     with reading_for(model.config, given).applied():
         videos = _with_observed_views(videos, model, observed, table)
+    for view in given.precomputed:
+        if view not in model.config.precomputed:
+            raise ConfigError(f"the model was not trained on precomputed {view}", "leave out that view")
+    videos = with_precomputed(videos, given.precomputed)
     return with_readings(videos, model.config, given)
 
 

@@ -33,7 +33,7 @@ _CORE_FLOPS = 4e10
 _LOADING_SECONDS = {"rgb": 5e-4, "mask": 5e-5}
 #: seconds for a frame of 320 x 240 px, by backend or pretrained model; TV-L1 by its preset
 _SECONDS = {"decode": 0.002, "exact": 0.094, "fast": 0.04, "tvl1_opencv": 1.2, "dis": 0.01, "farneback": 0.02}
-_SECONDS |= {"movenet": 0.028, "selfie": 0.007, "blazepose": 0.015, "motion": 0.002}
+_SECONDS |= {"movenet": 0.028, "selfie": 0.007, "blazepose": 0.015, "motion": 0.002, "files": 0.003}
 _SECONDS |= {"xclip": 0.03, "dinov2": 0.012}
 #: The operations for such a frame with one person, as ``benchmarks.operations`` counts them.
 _FLOPS = {("mask", "detectron2"): 188e9, ("pose", "mmpose"): 82e9}

@@ -83,6 +83,10 @@ _FLOW = "view_extractors.flow"
 _MASK = "view_extractors.mask"
 _POSE = "view_extractors.pose"
 
+#: The backend that reads what another program has computed, and the views that have it.
+FROM_FILES = "files"
+PRECOMPUTED = ("flow", "mask")
+
 _ALL = (
     Backend("rgb", "decode", "decoded frames", "view_extractors.rgb.decode:Rgb"),
     Backend("flow", "tvl1", "TV-L1, our own (Zach et al. 2007)", f"{_FLOW}.tvl1.extractor:Tvl1", gpu="auto"),
@@ -138,6 +142,8 @@ _ALL = (
         f"{_POSE}.mmpose:MmposePose",
         weights=("{model}", "{detector}"),
     ),
+    Backend("flow", FROM_FILES, "your pictures flow_x and flow_y", f"{_FLOW}.files:FlowFiles"),
+    Backend("mask", FROM_FILES, "your pictures of masks", f"{_MASK}.files:MaskFiles"),
 )
 
 BACKENDS: dict[str, dict[str, Backend]] = {

@@ -89,6 +89,15 @@ class FileState(NamedTuple):
         return cls(state.st_size, min(state.st_mtime_ns, _MAX_TIME_NS))
 
     @classmethod
+    def of_pictures(cls, view: str, folder: Path | None) -> Self:
+        """Return the total size and the latest time of the precomputed flow or masks in a folder."""
+        from cocon.video.precomputed import pictures_of
+
+        frames = pictures_of(view, folder) if folder else []
+        states = [cls.of(picture) for frame in frames for picture in frame]
+        return cls(sum(state.size for state in states), max((state.modified for state in states), default=0))
+
+    @classmethod
     def _from_footage(cls, path: Path) -> Self:
         """Return the state of a recording that is a region of the picture, or consists of several files.
 

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import numpy as np
 
+from cocon.registry.backends import FROM_FILES
 from cocon.registry.views import FLOW_ZERO
 from cocon.shards.codecs import without_numba
 from cocon.shards.format import VideoInfo
@@ -40,7 +41,7 @@ def share(rows: Iterable[VideoInfo]) -> float | None:
 
 def looked_for(backend: str | None) -> str:
     """Return the word for what a backend of mask or pose detects: ``persons`` or ``subjects``."""
-    return "subjects" if backend == "motion" else "persons"
+    return "subjects" if backend in ("motion", FROM_FILES) else "persons"
 
 
 def sentence(view: str, part: float, backend: str | None = None) -> str:
@@ -52,7 +53,10 @@ def sentence(view: str, part: float, backend: str | None = None) -> str:
         backend: the backend that extracted the view.
     """
     digits = 0 if part >= 0.1 or not part else 1
-    if looked_for(backend) == "persons":
+    if backend == FROM_FILES:
+        fault = "the pictures are black or missing"
+        advice = "look at some with cocon shards show"
+    elif looked_for(backend) == "persons":
         fault = "no person detected"
         advice = ADVICE
     else:

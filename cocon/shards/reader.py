@@ -24,6 +24,7 @@ import numpy as np
 from xxhash import xxh64_intdigest
 
 from cocon.errors import ShardError
+from cocon.registry.backends import FROM_FILES
 from cocon.registry.views import view_named
 from cocon.shards.codecs import decode_into, render_heatmaps, with_nobody_counted
 from cocon.shards.format import (
@@ -333,6 +334,8 @@ class ShardSet:
         ]
         if view_named(self.view).origin:  # it has other files than the list, and a video may lack one
             absent = changed = []
+        if self.shards[0].parameters.get("backend") == FROM_FILES:  # its state includes the pictures
+            changed = []
         mismatches = [
             (absent, "in no shard"),
             (unlisted, "in the shards and not in the list"),

@@ -181,11 +181,12 @@ def extract(project: Project, dataset: str, shard: str, view: str = "") -> Job:
     if view and view_named(view).is_pretrained:
         inputs["model"] = [project.paths.download(dataset, view)]
     paths = [project.paths.among_results(dataset, name, shard) for name in views]
+    pictures = project.lists.precomputed(dataset, views, project.lists.shards(dataset)[int(shard)])
     job = project.job(
         paths,
         f"{' and '.join(views)} of {dataset}",
         inputs,
-        {**depends, "videos": project.lists.members(dataset, int(shard), origin)},
+        {**depends, **pictures, "videos": project.lists.members(dataset, int(shard), origin)},
         lambda: merged(*map(said_by_shard, paths)),
         **options,
     )

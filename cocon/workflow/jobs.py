@@ -339,6 +339,8 @@ def in_words(key: str, then: Any, now: Any, rows: str) -> str:
         return "other rows, or another meaning of unmarked time"
     if key.startswith(("signals", "training signals")):
         return f"other {key.partition('.')[0]}: a file or its rate was changed"
+    if key.startswith("pictures of"):
+        return f"other {key.partition('.')[0]}"
     if key == "videos.files":
         return "a file of its videos was changed"
     if isinstance(then, list) and isinstance(now, list) and max(len(then), len(now)) > 4:

@@ -22,6 +22,7 @@ from cocon.datasets.findings import check_videos
 from cocon.datasets.frame_folders import describe_frame_folder, example_folder, reading_of
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
+from cocon.datasets.precomputed import review_precomputed, with_precomputed
 from cocon.datasets.registry import listing_of
 from cocon.datasets.splits import (
     ANY,
@@ -69,6 +70,8 @@ class VideoLists:
         self.listing = cache(self._listing)
         self.pretrained = cache(self._pretrained)
         self.shards = cache(self._shards)
+        self._precomputed = cache(self._find_precomputed)
+        self._state_of_pictures = cache(FileState.of_pictures)
         self.members = cache(self._members)
         self._tables = cache(self._table)
         self.training = cache(self._training)
@@ -195,6 +198,27 @@ class VideoLists:
         settings = self.config.datasets[dataset]
         states = states_of(seconds, reading_of(settings, origin)) if tracked(settings) else None
         return members_of(seconds, states)
+
+    def precomputed(self, dataset: str, views: Iterable[str], videos: list[Video]) -> dict[str, Identity]:
+        """Return, for a record, the identity of some videos' pictures in each view that is precomputed."""
+        settings = self.config.datasets[dataset]
+        identities = {}
+        for view in sorted(settings.precomputed.keys() & views):
+            by_path = self._precomputed(self.config.original_of(dataset))
+            folders = {video.id: by_path.get(video.path, {}).get(view) for video in videos}
+            ids = [name for name, folder in folders.items() if folder]
+            states = None
+            if settings.track_videos:
+                states = {name: self._state_of_pictures(view, folders[name]) for name in ids}
+            identities[f"pictures of {view}"] = _members_named(ids, states)
+        return identities
+
+    def _find_precomputed(self, dataset: str) -> dict[Path, Mapping[str, Path | None]]:
+        roots = self.config.datasets[dataset].precomputed
+        videos = with_precomputed(self.listing(dataset).stored, roots)
+        for view in roots if self.look else ():
+            review_precomputed(videos, view)
+        return {video.path: video.precomputed for video in videos}
 
     def _splits(self, dataset: str) -> tuple[str, ...]:
         """Return the splits that a data set is evaluated on."""

@@ -12,6 +12,7 @@ from cocon.datasets.given_views import GivenViews
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TRAIN, Video
 from cocon.datasets.own.folder_table import FolderTable, table_from_folder, table_from_videos
+from cocon.datasets.precomputed import with_precomputed
 from cocon.datasets.registry import listing_of
 from cocon.errors import ConfigError
 from cocon.files import write_text
@@ -124,6 +125,7 @@ def start_project(
         return []
 
     listing = listing_of(new.section)
+    with_precomputed(listing.stored, new.section.precomputed)  # a wrong folder must not get into the settings
     with reading_of(new.section).applied():
         chooser.choose_training(listing, given)
     targets = targets_of(name, new.section, listing)

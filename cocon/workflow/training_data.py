@@ -66,6 +66,9 @@ class TrainingData:
         for origin in self._second_videos:
             videos = pretraining_videos(lists.pretrained(self.dataset), self.split)
             identity[f"training videos of {origin}"] = lists.second_videos(self.dataset, origin, videos)
+        if config.datasets[owner].precomputed:
+            videos = pretraining_videos(lists.pretrained(self.dataset), self.split)
+            identity |= lists.precomputed(owner, self.views, videos)
         if config.recipe_of(self.dataset).pretraining.reads_labels:
             identity["labels"] = self._table_job().depends["labels"]
         return identity
@@ -166,6 +169,8 @@ class TrainingData:
         jobs = [observed.extract_signals(self.project, owner, view) for view in self._observed]
         for origin in self._second_videos:
             jobs += extractions(origin + SECOND_VIDEO)
+        for view in config.datasets[owner].precomputed.keys() & self.views:
+            jobs += extractions(view)
         if jobs or os.path.exists(self.table):
             return [self._table_job(), *jobs]
         return extractions(self.views[0])

@@ -98,3 +98,20 @@ def test_a_plain_rate_is_that_of_the_frames_unless_there_is_a_sensor():
 def test_what_cannot_be_meant_is_refused(keys, message):
     with pytest.raises(CoConError, match=message):
         project_with(**keys).lists.listing("clips")
+
+
+def test_precomputed_masks_are_a_view_and_their_change_repeats_only_it():
+    keys = {"views": ["rgb", "pose"], "precomputed": {"mask": "masks"}}
+    write_series(Path("masks/a"), "", [1] * 6)
+    project = project_with(**keys)
+    config = project.config
+    assert extraction.passes(config.recipe_of("clips"), config.views_of("clips")) == [
+        ("rgb",),
+        ("mask",),
+        ("pose",),
+    ]
+    finish(project, "rgb")
+    finish(project, "mask")
+    write_series(Path("masks/a"), "", [1] * 7)
+    assert reasons(project_with(**keys), "mask") == ["other pictures of mask"]
+    assert not reasons(project_with(**keys), "rgb")

@@ -174,7 +174,7 @@ def extract(
     decoding = {key: getattr(decoding_options, key) for key in DECODING if getattr(decoding_options, key)}
     decoding |= current_reading().parameters()
     for output in outputs:
-        if _up_to_date(output, sources, checksums, decoding):
+        if _up_to_date(output, _sources_of(output, videos, sources), checksums, decoding):
             progress.up_to_date(output.path)
         else:
             check_output(output.path)
@@ -195,7 +195,7 @@ def extract(
                 video_ids=list(sources),
                 parameters=output.extractor.parameters | decoding,
                 codec=output.extractor.codec,
-                sources=sources,
+                sources=_sources_of(output, videos, sources),
                 remember=remember,
             )
             stack.enter_context(writer)
@@ -218,6 +218,13 @@ def extract(
             summary.nobody[writer.view] = nobody.share(writer.finish(max_failed_fraction, missing))
     progress.finish(summary)
     return summary
+
+
+def _sources_of(
+    output: Output, videos: Mapping[str, Path], states: Mapping[str, FileState]
+) -> dict[str, FileState]:
+    source_of = functools.cache(output.extractor.source_of)  # many ranges share a file
+    return {video_id: source_of(videos[video_id], state) for video_id, state in states.items()}
 
 
 def _with_range(state: FileState, video_id: str, span: Span | None) -> FileState:

@@ -143,7 +143,8 @@ class WorkItem:
         """How many frames are kept, and what is missing, in any of the views."""
         if self.skipped:
             return 0, self.reason
-        return len(self.times), "; ".join(filter(None, [self.reason, *self.refused.values()]))
+        faults = [extractor.fault for extractor in self.writers.values()]
+        return len(self.times), "; ".join(filter(None, [self.reason, *faults, *self.refused.values()]))
 
     def commit(self) -> None:
         """Commit the video, or the reason why it has no frames."""
@@ -154,14 +155,15 @@ class WorkItem:
                 writer.skip(self.id, self.reason)
             return
         for extractor, spool in zip(self.writers.values(), self.spools, strict=True):
+            reason = "; ".join(filter(None, [self.reason, extractor.fault]))
             spool.commit(
                 height=extractor.stored_size[0],
                 width=extractor.stored_size[1],
                 source_height=self.size[0],
                 source_width=self.size[1],
                 fps=self.fps,
-                status="repaired" if self.reason else "ok",
-                reason=self.reason,
+                status="repaired" if reason else "ok",
+                reason=reason,
                 times=self.times,
                 end=self.end,
             )

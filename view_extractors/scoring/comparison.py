@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from cocon.errors import AssetError, CoConError
 from cocon.files import output_file, write_json
-from cocon.registry.backends import BACKENDS, Backend
+from cocon.registry.backends import BACKENDS, FROM_FILES, Backend
 from cocon.text.terminal import say
 from view_extractors.base import Output, Resources
 from view_extractors.pipeline.run import extract, from_manifest, from_names
@@ -85,7 +85,10 @@ def run(options: argparse.Namespace) -> None:
     if folder := options.two_persons:
         pairs = _choose_videos(options.videos, from_names([folder / "videos"]), folder / "truth", folder)
     rows = [
-        _compare(entry, known, pairs, options) for view in options.views for entry in BACKENDS[view].values()
+        _compare(entry, known, pairs, options)
+        for view in options.views
+        for entry in BACKENDS[view].values()
+        if entry.name != FROM_FILES
     ]
     say(_table(rows))
     if options.output:

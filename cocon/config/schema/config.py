@@ -19,6 +19,7 @@ from cocon.config.schema.pretraining import Pretraining
 from cocon.config.schema.protocols import Protocol
 from cocon.config.typed import expanded
 from cocon.errors import CoConError
+from cocon.registry.backends import FROM_FILES
 from cocon.registry.forms import CLIPS
 from cocon.registry.pretrainings import PRESETS, PRETRAININGS, RANDOM, WITHOUT_STAGE1
 from cocon.registry.published_models import view_name
@@ -222,11 +223,13 @@ class Config(Section):
         """Return the views of a data set's videos, or none if it has only tracks or sensors.
 
         These are the top-level views that the data set lists too, or all of them if it lists none of them.
+        Precomputed ones need not be listed.
         """
         if any(view.files is None for view in self.observed_of(dataset).values()):
             return []
         listed = self.datasets[dataset].views
-        return [view for view in self.views if view in listed] or list(self.views)
+        chosen = [view for view in self.views if view in listed] or self.views
+        return [view for view in self.views if view in chosen or view in self.datasets[dataset].precomputed]
 
     def observed_of(self, dataset: str) -> dict[str, ObservedView]:
         """Return the second videos, tracks and sensors of a data set, sorted by name."""
@@ -275,6 +278,8 @@ class Config(Section):
             recipe = self._recipe_of_variant(dataset)
         elif backends := self._chosen_backends.get(dataset):
             recipe = recipe.with_backends(backends)
+        if precomputed := self.datasets[dataset].precomputed:
+            recipe = recipe.with_backends(dict.fromkeys(precomputed, FROM_FILES))
         if recipe.clip.follows and recipe.clip.follows not in self.views_of(dataset):
             return recipe.model_copy(update={"clip": recipe.clip.model_copy(update={"framing": "whole"})})
         return recipe
@@ -371,6 +376,8 @@ def _misfits(config: Config, name: str) -> Iterator[str]:
         yield f"{key}.shards_of: '{other}' lacks the view {min(lacking)}"
     if lacking := {*views, *dataset.observed} - {*config.views_of(source), *config.observed_of(source)}:
         yield f"{key}: its view {min(lacking)} is not pretrained on '{source}'"
+    if unused := dataset.precomputed.keys() - set(config.views):
+        yield f"{key}.precomputed: {min(unused)} is not among the top-level views"
     is_source = any(section.pretrain_on == name for section in config.datasets.values())
     if dataset.observed and dataset.form != CLIPS and recipe.evaluation.of_clips:
         yield f"{key}.observed: the recipe '{dataset.recipe}' evaluates clips; choose the recipe 'recordings'"

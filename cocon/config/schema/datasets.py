@@ -25,7 +25,7 @@ from cocon.config.schema.base import (
     by_kind,
     sections_of_parts,
 )
-from cocon.config.schema.observed import GreyLevels, ObservedName, ObservedView
+from cocon.config.schema.observed import GreyLevels, ObservedName, ObservedView, PrecomputedName
 from cocon.errors import ConfigError
 from cocon.registry.forms import CLIPS, RECORDINGS
 from cocon.registry.views import SECOND_VIDEO, SIGNAL, STATISTICS, SWAY, WHOLE, shards_of, views_of_observed
@@ -91,6 +91,9 @@ class _Dataset(Section):
         description="second videos, keypoint tracks or sensors, as `--view` sets them: "
         "{gyro: {files: gyro, rate: 50, training_only: false}}",
     )
+    precomputed: dict[PrecomputedName, Path] = Field(
+        {}, description="folders of pictures that replace inference: {flow: rawframes}"
+    )
     shards_of: str = Field(
         "", description="data set of the same videos whose shards are used; empty: its own"
     )
@@ -134,7 +137,7 @@ class _Dataset(Section):
             raise ValueError("only one observed view, and no training view, may lack its `files`")
         if self.published_models:
             raise ValueError("pretrained models need videos, and this data set has only tracks or sensors")
-        if any(view.is_video for view in self.observed.values()):
+        if self.precomputed or any(view.is_video for view in self.observed.values()):
             raise ValueError(VIDEOS_COME_FIRST)
         return self
 

@@ -93,6 +93,12 @@ class RaftParameters(Section):
     updates: PositiveInt = Field(12, description="updates (iterations) of the recurrent network")
 
 
+class FlowFilesParameters(Section):
+    """Precomputed flow."""
+
+    bound: PositiveFloat = Field(20.0, description="the flow of white, px; denseflow's `-b`")
+
+
 class FlowExtraction(ViewExtraction):
     """Optical flow from a frame to a later one, 2 channels, 8 bit, zero = 128."""
 
@@ -117,6 +123,7 @@ class FlowExtraction(ViewExtraction):
     dis: DisParameters = DisParameters()
     farneback: FarnebackParameters = FarnebackParameters()
     raft: RaftParameters = RaftParameters()
+    files: FlowFilesParameters = FlowFilesParameters()
 
     def in_use(self) -> dict[str, Any]:
         """Return the settings in use as a JSON document, without ``reference_fps`` while it is 0."""

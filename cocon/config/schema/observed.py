@@ -3,11 +3,12 @@
 import re
 from functools import cached_property
 from pathlib import Path
-from typing import Annotated, Literal
+from typing import TYPE_CHECKING, Annotated, Literal
 
 from pydantic import AfterValidator, Field
 
 from cocon.config.schema.base import PositiveFloat, Section
+from cocon.registry.backends import PRECOMPUTED
 from cocon.registry.published_models import PINNED
 from cocon.registry.views import REGISTRY
 from cocon.signals.options import ColumnRole
@@ -17,12 +18,18 @@ def check_name_of_view(name: str) -> str:
     """Return a user's name for an observed view. Raise ValueError if it is invalid or reserved."""
     if not re.fullmatch(r"[A-Za-z][A-Za-z0-9_]{0,39}", name):
         raise ValueError(f"'{name}' cannot name a view: begin with a letter, and use letters, digits and '_'")
+    if name in PRECOMPUTED:
+        raise ValueError(f"'{name}' is a view of the video; give its pictures by --view or `precomputed`")
     if name.lower() in (*REGISTRY, *PINNED, "video"):
         raise ValueError(f"'{name}' is the name of a view of the video; choose another, such as 'tracks'")
     return name
 
 
 ObservedName = Annotated[str, AfterValidator(check_name_of_view)]
+if TYPE_CHECKING:
+    PrecomputedName = str
+else:
+    PrecomputedName = Literal[PRECOMPUTED]
 
 
 def _ascending(levels: tuple[int, int]) -> tuple[int, int]:

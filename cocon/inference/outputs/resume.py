@@ -71,7 +71,16 @@ def _key(video: Video, job: Any) -> str:
     )
     seconds = ([name, path.absolute(), FileState.of(path)] for name, path in video.second_videos.items())
     return fingerprint(
-        [job, video.id, video.path.absolute(), video.span, FileState.of(video.path), *signals, *seconds]
+        [
+            job,
+            video.id,
+            video.path.absolute(),
+            video.span,
+            FileState.of(video.path),
+            *signals,
+            *seconds,
+            *video.states_of_pictures,
+        ]
     )
 
 

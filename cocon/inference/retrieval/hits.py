@@ -18,6 +18,7 @@ from cocon.inference.outputs.timeline_files import clock
 from cocon.inference.retrieval.index import Hit
 from cocon.text.terminal import printable
 from cocon.video import Span, VideoError, open_video
+from cocon.video.reading import current_reading
 from cocon.video.source import for_browser
 
 #: The longer side of a thumbnail, in pixels.
@@ -32,12 +33,13 @@ class Hits(list[Hit]):
     def __init__(self, hits: Iterable[Hit], query: str) -> None:
         super().__init__(hits)
         self.query = query
+        self._reading = current_reading()  # for the thumbnails
 
     def save(self, path: str | os.PathLike[str]) -> None:
         """Write what ``cocon search --output`` writes: ``.csv``, or ``.html`` for a page of thumbnails."""
         path = Path(path)
         check_format(path)
-        with replacing(path):
+        with replacing(path), self._reading.applied():
             if path.suffix.lower() == ".html":
                 write_page(path, self.query, self)
             else:

@@ -3,7 +3,9 @@
 import os
 from pathlib import Path
 
+from cocon.datasets.given_views import GivenViews
 from cocon.errors import ConfigError
+from cocon.inference.readings import reading_for
 from cocon.inference.retrieval.hits import Hits
 from cocon.inference.retrieval.in_file import rank_file
 from cocon.inference.retrieval.in_project import rank_project
@@ -61,7 +63,8 @@ def search(
         if given and given.config.checksum != project_model.config.checksum:
             raise ConfigError(f"{project} has another model than {given.folder}", "search it with its own")
         used = model if isinstance(model, Model) else project_model
-        return Hits(rank_project(parsed, project, used, k, rank, shards, shard_count), query)
+        with reading_for(used.config, GivenViews()).applied():
+            return Hits(rank_project(parsed, project, used, k, rank, shards, shard_count), query)
 
 
 def _project_of(place: Path) -> Path:

@@ -87,8 +87,9 @@ def model_card(
     if marks_events:
         purpose = f"It marks in recordings when these happen: {', '.join(map(_text, config.classes))}."
         use = 'cocon.load("model").timeline("new.mp4")  # or: cocon predict new/ --model model --timeline'
-    if config.classes and config.needed:
+    if config.classes and (config.needed or config.precomputed):
         folders = {name: f"new_{name}/" for name, view in config.observed.items() if view.role == "view"}
+        folders |= {view: f"new_{view}/" for view in config.precomputed}
         views_argument = f", views={folders}" if folders else ""
         timeline_argument = ", timeline=True" if marks_events else ""
         use = f'cocon.load("model").annotate("new/"{timeline_argument}{views_argument})'

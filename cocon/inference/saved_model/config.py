@@ -12,6 +12,7 @@ from cocon.config.schema.observed import ObservedName
 from cocon.errors import CheckpointError
 from cocon.export.folder import FolderFormat
 from cocon.files import fingerprint, write_json
+from cocon.registry.backends import FROM_FILES
 from cocon.registry.parts import missing_part
 from cocon.registry.views import by_origin, view_named
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
@@ -87,6 +88,11 @@ class ModelConfig(Section):
             reading = extraction[view].get(READING, {}) | {"series": FIRST_SERIES}
             extraction[view] = extraction[view] | {READING: reading}
         return extraction
+
+    @property
+    def precomputed(self) -> list[str]:
+        """The views whose pictures have to be given with new videos."""
+        return [view for view, keys in self.extraction.items() if keys.get("backend") == FROM_FILES]
 
     @property
     def needed(self) -> list[str]:

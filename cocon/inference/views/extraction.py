@@ -25,12 +25,14 @@ from cocon.inference.views.worker import Listener, Worker, new_worker
 from cocon.installation import is_installed
 from cocon.machine.gpu import choose_device
 from cocon.machine.host import available_cores
+from cocon.registry.backends import FROM_FILES
 from cocon.registry.views import view_named
 from cocon.shards import ShardSet
 from cocon.shards.compare import differences
 from cocon.shards.format import FileState
 from cocon.shards.writer import VERSIONS
 from cocon.video.footage import decoding_key
+from cocon.video.precomputed import EXPECTED
 from cocon.video.reading import READING, Reading
 from cocon.video.subject import Subject
 
@@ -240,6 +242,11 @@ class Extractor:
                 "spans": {video.id: video.span for video in videos if video.span},
                 "outputs": [(view, settings[view], str(folder / view / "00000.h5")) for view in views],
                 "decoding": {name: value for name, value in parameters[views[0]].items() if name in DECODING},
+                "precomputed": {
+                    view: _folders_of_pictures(view, videos)
+                    for view in views
+                    if parameters[view].get("backend") == FROM_FILES
+                },
                 "threads": threads,
                 "device": self.machine.device,
                 "subject": self._subject,
@@ -255,6 +262,17 @@ class Extractor:
             self._workers[key, replica] = new_worker(key[0], scratch)
             self._workers[key, replica].warned = self._warned
         return self._workers[key, replica]
+
+
+def _folders_of_pictures(view: str, videos: Sequence[Video]) -> dict[str, str]:
+    """Return the folders of a precomputed view by the video's path. Raises ConfigError if none was given."""
+    if not all(view in video.precomputed for video in videos):
+        raise ConfigError(
+            f"the model was trained on precomputed {view}, and needs it for new videos too",
+            f"use `cocon predict --view {view}=FOLDER`, with a subfolder of {EXPECTED[view]} for each video",
+        )
+    folders = {video.path: video.precomputed[view] for video in videos}
+    return {str(path.absolute()): str(folder.absolute()) for path, folder in folders.items() if folder}
 
 
 def _in_batches(videos: Sequence[Video], at_once: int) -> list[list[Video]]:

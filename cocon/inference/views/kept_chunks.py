@@ -41,7 +41,15 @@ class KeptChunks:
         self._job = job
 
     def _path(self, chunk: Video) -> Path:
-        key = fingerprint([self._job, chunk.path.absolute(), chunk.span, *map(FileState.of, chunk.files)])
+        key = fingerprint(
+            [
+                self._job,
+                chunk.path.absolute(),
+                chunk.span,
+                *map(FileState.of, chunk.files),
+                *chunk.states_of_pictures,
+            ]
+        )
         return self.folder / f"{key}.npz"
 
     def __contains__(self, chunk: Video) -> bool:
