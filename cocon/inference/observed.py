@@ -71,7 +71,8 @@ def _with_observed_views(
     of_recordings = EVENTS in config.files
     for name, folder in cameras.items():
         if of_recordings:
-            files = _second_videos_of_recordings(videos, name, folder)
+            rate = given.rates.get(name, config.observed[name].rate)
+            files = _second_videos_of_recordings(videos, name, folder, rate)
         else:
             files = second_videos_of([video.path for video in videos], name, folder)
         videos = _with_second_videos(videos, name, files)
@@ -86,15 +87,19 @@ def _with_observed_views(
     return list(videos)
 
 
-def _second_videos_of_recordings(videos: Sequence[Video], view: str, folder: Path) -> dict[Path, Path]:
+def _second_videos_of_recordings(
+    videos: Sequence[Video], view: str, folder: Path, rate: float | None
+) -> dict[Path, Path]:
     read_offsets = cache(Offsets)
     paths = {_recording_name(video): video.path for video in videos}
     offsets = {_recording_name(video): _offset(view, video, read_offsets) for video in videos}
-    files = find_second_videos(view, folder, paths, offsets)
+    files = find_second_videos(view, folder, paths, offsets, rate)
     if not files:
         raise _nothing_belongs(folder, videos[0], "recording")
     for name, path in paths.items():
-        if path in files and (doubt := doubt_about_second_video(view, files[path], path, offsets[name])):
+        if path in files and (
+            doubt := doubt_about_second_video(view, files[path], path, offsets[name], rate)
+        ):
             log.warning("%s", printable(doubt))
     return files
 

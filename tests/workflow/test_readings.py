@@ -115,3 +115,12 @@ def test_precomputed_masks_are_a_view_and_their_change_repeats_only_it():
     write_series(Path("masks/a"), "", [1] * 7)
     assert reasons(project_with(**keys), "mask") == ["other pictures of mask"]
     assert not reasons(project_with(**keys), "rgb")
+
+
+def test_the_second_camera_of_a_recording_has_its_own_rate():
+    write_series(Path("side/a"), "", range(2))
+    observed = {"side": {"files": "side", "rate": 1}}
+    listing = project_with(
+        recipe="recordings", untrimmed=True, frame_rate=2, observed=observed
+    ).lists.listing("clips")
+    assert [chunk.span for chunk in listing.second_videos_of("side", listing.stored)] == [(0, 2)]

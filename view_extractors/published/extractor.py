@@ -58,7 +58,7 @@ class Published(Extractor):
 
     def __init__(self, settings: PublishedSettings) -> None:
         super().__init__(settings)
-        self.view = view_name(settings.model)  # type: ignore[misc]
+        self.view = view_name(settings.model)
         self.files = model_files(settings.model)
         # The pinned models state all that their processors do, and so load without transformers.
         self.own_processor = settings.own_processor and self.files.source not in PINNED

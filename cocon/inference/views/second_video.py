@@ -28,7 +28,8 @@ def second_features(
     projection = classifier.projections[view]
     step = classifier.step
     files = {chunk.path: chunk.second_videos[origin] for chunk in chunks if chunk.has_file_of(origin)}
-    shown = {chunk.id: chunk for chunk in second_chunks(chunks, files)}
+    rate = next((chunk.readings[origin].rate for chunk in chunks if origin in chunk.readings), None)
+    shown = {chunk.id: chunk for chunk in second_chunks(chunks, files, rate)}
     batches = extractor.extracted(list(shown.values()), [view], at_once)
     shards_of_chunks = (shards for part, shards in batches for _ in part)
     for chunk in chunks:

@@ -57,6 +57,7 @@ class Untrimmed(Listing):
         second_opinions: what further observers say; it is not learned from.
         groups: the group of each recording to which the table gives one.
         reading: how its folders of frames are read.
+        rates: the rate that is given for each observed view, if any.
     """
 
     ranges: list[Video]
@@ -68,6 +69,7 @@ class Untrimmed(Listing):
     second_opinions: Sequence[SecondOpinion] = ()
     groups: Mapping[str, str] = field(default_factory=dict)
     reading: Reading = field(default_factory=Reading)
+    rates: Mapping[str, float | None] = field(default_factory=dict)
 
     @property
     def signal_files(self) -> list[SignalFile]:
@@ -76,7 +78,8 @@ class Untrimmed(Listing):
 
     def second_videos_of(self, name: str, videos: Iterable[Video]) -> list[Video]:
         """Return what the second camera of this name shows of some chunks or ranges."""
-        return second_chunks(videos, self.second_videos[name])
+        with self.reading.applied():
+            return second_chunks(videos, self.second_videos[name], self.rates[name])
 
     def recordings_with(self, view: str) -> set[str]:
         """Return the ids of the recordings that have an observed view."""
@@ -184,6 +187,7 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
         second_opinions=table.second_opinions,
         groups=groups,
         reading=reading_of(settings),
+        rates={name: view.rate for name, view in settings.observed.items()},
     )
     trained = {stretch.group for stretch in stretches if TRAIN in stretch.splits.values()}
     for view in settings.observed:
@@ -200,7 +204,7 @@ def _second_videos(settings: FolderDataset, recordings: Mapping[str, Path]) -> d
     for view, folder in settings.second_cameras.items():
         table = Offsets(settings.videos)
         offsets = {name: table.get(view, path, name) for name, path in recordings.items()}
-        by_view[view] = find_second_videos(view, folder, recordings, offsets)
+        by_view[view] = find_second_videos(view, folder, recordings, offsets, settings.observed[view].rate)
     return by_view
 
 

@@ -24,7 +24,7 @@ from cocon.text.words import counted, listed
 from cocon.timelines.annotations import NONE
 from cocon.timelines.recordings.listing import Untrimmed
 from cocon.timelines.recordings.readings import annotations_of
-from cocon.timelines.recordings.second_videos import doubt_about_second_video
+from cocon.timelines.recordings.second_videos import doubt_about_second_video, extent_at_rate
 from cocon.video import Footage
 
 #: So many names of files are listed in one line.
@@ -89,7 +89,7 @@ def _describe_camera(view: str, folder: Path, listing: Untrimmed) -> Iterator[st
     placed = []
     for name in filmed:
         file = files[recordings[name]]
-        shown = extent_of(file)
+        shown = extent_at_rate(file, listing.rates[view])
         whole = extent_of(recordings[name])
         if shown and whole and (text := _describe_ends(Footage.of(file).offset, shown.end - whole.end)):
             placed.append(f"{name} {text}")
@@ -107,7 +107,7 @@ def _describe_camera(view: str, folder: Path, listing: Untrimmed) -> Iterator[st
 def _doubts_about_camera(view: str, offsets: Offsets, listing: Untrimmed) -> list[str]:
     files = listing.second_videos[view]
     doubts = (
-        doubt_about_second_video(view, files[path], path, offsets.get(view, path, name))
+        doubt_about_second_video(view, files[path], path, offsets.get(view, path, name), listing.rates[view])
         for name, path in _paths_of_recordings(listing).items()
         if path in files
     )

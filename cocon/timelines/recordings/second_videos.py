@@ -10,7 +10,8 @@ from cocon.datasets.own.layout import layout_to_train
 from cocon.datasets.paired import second_videos_of
 from cocon.errors import DatasetError
 from cocon.timelines.recordings.recording import length
-from cocon.video import Footage
+from cocon.video import Footage, Span
+from cocon.video.reading import Reading, current_reading
 
 #: A chunk lacks a second video that shows less than this many seconds of it.
 _SHORTEST = 1.0
@@ -18,8 +19,18 @@ _SHORTEST = 1.0
 _SAME_END = 2.0
 
 
+def extent_at_rate(file: Path, rate: float | None) -> Span | None:
+    """Return the extent of a second video. A folder of frames has this rate, or else its recording's."""
+    with Reading(rate or current_reading().rate).applied():
+        return extent_of(file)
+
+
 def find_second_videos(
-    view: str, folder: Path, recordings: Mapping[str, Path], offsets: Mapping[str, float | None]
+    view: str,
+    folder: Path,
+    recordings: Mapping[str, Path],
+    offsets: Mapping[str, float | None],
+    rate: float | None,
 ) -> dict[Path, Path]:
     """Return the second video of each recording that has one, by its path, as a ``Footage`` with its offset.
 
@@ -31,6 +42,7 @@ def find_second_videos(
         folder: where its files lie.
         recordings: their paths by their ids.
         offsets: by the same ids, the second at which the file begins; None counts as 0.
+        rate: see :func:`extent_at_rate`.
 
     Raises:
         DatasetError: a pairing is ambiguous, or an offset leaves the two videos no time in common.
@@ -41,13 +53,13 @@ def find_second_videos(
     second_videos = {}
     for name, path in recordings.items():
         if file := laid_out.get(name) or paired.get(names[name]):
-            second_videos[path] = _with_offset(file, round(offsets[name] or 0, 3), path)
+            second_videos[path] = _with_offset(file, round(offsets[name] or 0, 3), path, rate)
     return second_videos
 
 
-def _with_offset(file: Path, offset: float, recording: Path) -> Path:
+def _with_offset(file: Path, offset: float, recording: Path, rate: float | None) -> Path:
     moved = Footage.of(file)._replace(offset=offset).path
-    shown = extent_of(moved)
+    shown = extent_at_rate(moved, rate)
     whole = extent_of(recording)
     if offset and shown and whole and (shown.start >= whole.end or shown.end <= whole.start):
         raise DatasetError(
@@ -57,12 +69,14 @@ def _with_offset(file: Path, offset: float, recording: Path) -> Path:
     return moved
 
 
-def second_chunks(chunks: Iterable[Video], second_videos: Mapping[Path, Path]) -> list[Video]:
+def second_chunks(
+    chunks: Iterable[Video], second_videos: Mapping[Path, Path], rate: float | None
+) -> list[Video]:
     """Return what a second camera shows of some chunks, under their ids. An unreadable file shows nothing."""
     parts = []
     for chunk in chunks:
         file = second_videos.get(chunk.path)
-        if file and (shown := extent_of(file)) and (whole := extent_of(chunk.path)):
+        if file and (shown := extent_at_rate(file, rate)) and (whole := extent_of(chunk.path)):
             chunk = replace(chunk, span=within(chunk, whole))
             span = within(chunk, shown)
             if length(span) >= min(_SHORTEST, length(chunk.span) / 2):
@@ -70,7 +84,9 @@ def second_chunks(chunks: Iterable[Video], second_videos: Mapping[Path, Path]) -
     return parts
 
 
-def doubt_about_second_video(view: str, file: Path, recording: Path, offset: float | None) -> str:
+def doubt_about_second_video(
+    view: str, file: Path, recording: Path, offset: float | None, rate: float | None
+) -> str:
     """Return a warning if a second video is unreadable or may not begin with its recording, or else "".
 
     Args:
@@ -78,8 +94,9 @@ def doubt_about_second_video(view: str, file: Path, recording: Path, offset: flo
         file: its video.
         recording: the video that it belongs to.
         offset: the one that the user has given, if any.
+        rate: see :func:`extent_at_rate`.
     """
-    shown = extent_of(file)
+    shown = extent_at_rate(file, rate)
     whole = extent_of(recording)
     if not shown:
         return f"{Footage.of(file).files[0]} cannot be read, so {recording.name} lacks the view {view}"
