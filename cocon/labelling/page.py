@@ -13,7 +13,10 @@ from cocon.datasets.manifest import Video
 from cocon.files import fingerprint, write_text
 from cocon.labelling.table import LabelTable, name_of
 from cocon.report.pictures import spaced, thumbnail
+from cocon.report.signal_pictures import aspect_of_curves, curves, stacked_skeletons
 from cocon.shards import ShardSet
+from cocon.shards.signals import SignalShard
+from cocon.signals.sketch import Sketch
 from cocon.text.terminal import printable
 from cocon.video.source import for_browser
 
@@ -22,10 +25,17 @@ _FRAMES = 120
 _HEIGHT = 240  # px, at most
 #: The least frames per second; a video that is too long for that is played faster.
 _SLOWEST = 5
+#: The ratio of width to height in which skeletons are drawn.
+_ASPECT = 4 / 3
 
 
 def write_page(
-    path: Path, title: str, table: LabelTable, videos: Sequence[Video], shards: ShardSet, background: str = ""
+    path: Path,
+    title: str,
+    table: LabelTable,
+    videos: Sequence[Video],
+    shards: ShardSet | Sequence[SignalShard],
+    background: str = "",
 ) -> None:
     """Write the page.
 
@@ -34,7 +44,7 @@ def write_page(
         title: name of the data set.
         table: what the page saves, with the labels that are given on it.
         videos: those of ``table.suggested``.
-        shards: that have their frames.
+        shards: that have their frames; without videos, those of the tracks and sensors.
         background: the label of time that shows none of the classes; empty: there is no such label.
     """
     labels = {row["label"] for row in table.rows.values()} - {"", background}
@@ -48,7 +58,10 @@ def write_page(
         "unreadable": sorted(EMPTY),
     }
     data["key"] = fingerprint([title, data])
-    clips = [_clip(video, shards, path.parent) for video in videos]
+    if isinstance(shards, ShardSet):
+        clips = [_clip(video, shards, path.parent) for video in videos]
+    else:
+        clips = [_drawn_clip(video, shards, path.parent) for video in videos]
     write_text(path, render_page("label.html.jinja", title=printable(title), clips=clips, data=data))
 
 
@@ -69,7 +82,7 @@ def _clip(video: Video, shards: ShardSet, folder: Path) -> dict[str, Any]:
     seconds = float(np.nan_to_num(times[-1] - times[0])) or count / _SLOWEST
     played = min(seconds, count / _SLOWEST) if count == _FRAMES else seconds
     file, offset = for_browser(video.path, times[0])
-    link = quote(os.fsencode(os.path.relpath(os.path.realpath(file), folder.resolve())))
+    link = _link(file, folder)
     name = printable(name_of(video))
     if video.span:
         name += f", {times[0]:.1f} to {times[-1]:.1f} s"
@@ -83,3 +96,25 @@ def _clip(video: Video, shards: ShardSet, folder: Path) -> dict[str, Any]:
         "seconds": played,
         "speed": seconds / played,
     }
+
+
+def _drawn_clip(video: Video, shards: Sequence[SignalShard], folder: Path) -> dict[str, Any]:
+    """Return what the template shows of a clip without a video: a moving skeleton, or else curves."""
+    signals = [shard.signal(video.id) for shard in shards if video.id in shard.videos]
+    sketch = Sketch(max(signals, key=lambda signal: signal.is_keypoints))
+    rows = range(len(sketch.times_N))
+    clip = {
+        "name": printable(video.id),
+        "link": _link(video.path, folder),
+        "seconds": float(np.ptp(sketch.times_N)),
+        "speed": 1,
+    }
+    if not sketch.is_keypoints:
+        return clip | {"picture": curves(sketch, rows), "frames": 1, "aspect": aspect_of_curves(sketch)}
+    shown = spaced(rows, _FRAMES)
+    picture = stacked_skeletons(sketch, shown, _ASPECT)
+    return clip | {"picture": picture, "frames": len(shown), "aspect": _ASPECT}
+
+
+def _link(file: Path, folder: Path) -> str:
+    return quote(os.fsencode(os.path.relpath(os.path.realpath(file), folder.resolve())))

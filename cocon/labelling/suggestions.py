@@ -22,8 +22,9 @@ from cocon.labelling.page import write_page
 from cocon.labelling.pool import Pool, pool_of, read_views
 from cocon.labelling.saved_labels import with_saved_labels
 from cocon.labelling.table import LabelTable, name_of
-from cocon.registry.views import PHOTOGRAPH
+from cocon.registry.views import PHOTOGRAPH, SIGNAL
 from cocon.shards import ShardSet
+from cocon.shards.signals import SignalShard
 from cocon.timelines.marking.excerpts import EXCERPT_SECONDS, ExcerptChooser
 from cocon.timelines.marking.marking_page import write_marking_page
 from cocon.timelines.marking.playback import stored_pictures
@@ -120,14 +121,22 @@ def _suggest_clips(results: Path, count: int, output: Path | None, shards: Path)
     skipped = _read_skipped(results, label_count)
     chosen = choose(videos, pool_of(videos, read_views(results)), count, pictures, skipped)
     suggested = [video for video, _ in chosen]
+    if not suggested:
+        raise DatasetError(
+            "each clip without a label looks like a copy of a labelled one, so there is nothing to suggest",
+            "add other clips without a label, and run `cocon run` again",
+        )
     if output and _is_table(output):
         LabelTable.of(videos, suggested).write(output)
     elif output:
-        if pictures is None:
+        signals = [SignalShard(shards, folder.name) for folder in sorted(shards.glob(f"*{SIGNAL}"))]
+        are_drawn = all(any(video.id in shard.videos for shard in signals) for video in suggested)
+        if pictures is None and not are_drawn:
             raise ConfigError(
                 "the project has no shards with pictures to show", "use --output next.csv, or --shards"
             )
-        write_page(output, results.resolve().name, LabelTable.of(videos, suggested), suggested, pictures)
+        table = LabelTable.of(videos, suggested)
+        write_page(output, results.resolve().name, table, suggested, pictures or signals)
     _write_history(results, {video.id: label_count for video in suggested} | skipped)
     return [_suggestion(video, reason) for video, reason in chosen]
 

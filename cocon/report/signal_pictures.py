@@ -61,7 +61,7 @@ def curves(sketch: Sketch, rows: range) -> str:
     x_N = np.round((times_N - times_N[0]) / (np.ptp(times_N) or 1) * _WIDTH)
     x_M, firsts_M = np.unique(x_N, return_index=True)
     ends_MP2 = np.dstack([extreme.reduceat(values_NP, firsts_M) for extreme in (np.fmin, np.fmax)])
-    lane = max(20, 120 / len(sketch.names))
+    lane = _lane(sketch)
     parts = []
     for number, (name, colour) in enumerate(zip(sketch.names, sketch.colours, strict=True)):
         line = _line(np.column_stack([x_M.repeat(2), lane * (number + 1 - ends_MP2[:, number].ravel())]))
@@ -71,6 +71,15 @@ def curves(sketch: Sketch, rows: range) -> str:
             f'stroke="{BACKGROUND}" stroke-width="3" paint-order="stroke">{escape(printable(name))}</text>',
         ]
     return _picture(_WIDTH, lane * len(sketch.names), parts)
+
+
+def aspect_of_curves(sketch: Sketch) -> float:
+    """Return the ratio of width to height of the picture of :func:`curves`."""
+    return _WIDTH / (_lane(sketch) * len(sketch.names))
+
+
+def _lane(sketch: Sketch) -> float:
+    return max(20, 120 / len(sketch.names))
 
 
 def on_its_way(sketch: Sketch, row: int) -> str:

@@ -6,10 +6,14 @@ from pathlib import Path
 
 import pytest
 
+from cocon.datasets.manifest import Video
 from cocon.labelling.page import write_page
 from cocon.labelling.table import LabelTable
 from cocon.shards import ShardSet
+from cocon.shards.signals import SignalShard, write_signals
+from cocon.signals.measures import Measures
 from tests.labelling.conftest import Results, listed
+from tests.signals.animals import wandering
 
 HOSTILE = '=<img src=x onerror="alert(1)">, ü'
 
@@ -23,6 +27,23 @@ def page_of(results: Results, path: Path, shown: slice = slice(7)) -> Path:
     shards = ShardSet.of_folder(results.folder / "shards/rgb")
     write_page(path, "<videos>", LabelTable.of(videos, suggested), suggested, shards, "none of the classes")
     return path
+
+
+@pytest.mark.parametrize(("has_skeleton", "frames"), [(True, 40), (False, 2)])
+def test_a_clip_without_a_video_is_drawn(tmp_path: Path, has_skeleton: bool, frames: int) -> None:
+    signal = wandering(2)
+    if not has_skeleton:
+        signal = replace(signal, values_NPD=signal.values_NPD[..., :1], confidence_NP=None)
+    clips = [Video("a", tmp_path / "a.csv", "", "", {"1": "train"})]
+    measures = Measures.fit([signal], 0.1)
+    write_signals(
+        tmp_path / "arm.signal/00000.h5", "arm.signal", measures, {"a": clips[0].path}, lambda _: signal
+    )
+    shards = [SignalShard(tmp_path, "arm.signal")]
+    write_page(tmp_path / "label.html", "arm", LabelTable.of(clips, clips), clips, shards)
+    text = (tmp_path / "label.html").read_text()
+    assert text.count('src="data:image/svg') == 1
+    assert f"--frames: {frames}; --seconds: 1.950s" in text
 
 
 def test_the_page_is_one_file_and_labels_stay_text(results: Results, tmp_path: Path) -> None:
