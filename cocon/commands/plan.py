@@ -55,7 +55,7 @@ def run(args: argparse.Namespace) -> None:
             f"`cocon run eval_{args.dataset} -n` lists its jobs",
         )
     if observed := section.observed:
-        log.warning("only the work on videos is estimated, not that on %s", ", ".join(observed))
+        log.warning("the estimate leaves out the work on the observed views: %s", ", ".join(observed))
     choose_backends(config, has_gpu=args.gpus > 0 and config.device != "cpu")
     config = config.model_copy(update={"views": config.views_of(args.dataset)})
     roles, videos = roles_of(args.dataset, section)

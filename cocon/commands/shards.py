@@ -10,11 +10,12 @@ from typing import Any
 
 from cocon.errors import ShardError
 from cocon.files import output_file
-from cocon.registry.views import VIEWS
+from cocon.registry.views import VIEWS, view_named
 from cocon.shards import Shard, VideoInfo, nobody
 from cocon.shards.format import DamagedShardError
 from cocon.shards.reader import verify
 from cocon.text.terminal import printable, say
+from cocon.text.words import counted
 
 _EXAMPLES = """examples:
   cocon shards verify results/demo/shards
@@ -92,9 +93,11 @@ def _draw_sheet(args: argparse.Namespace, paths: Sequence[Path]) -> None:
 
     if args.frames < 1 or args.height < 16:
         raise ShardError("a sheet needs at least one column, and pictures of 16 px")
-    paths = [path for path in paths if Shard(path).codec != "embedding"]
+    paths = [path for path in paths if view_named(Shard(path).view).is_picture]
     if not paths:
-        raise ShardError("embeddings cannot be drawn", "`cocon shards info` describes them")
+        raise ShardError(
+            "tracks, sensors and embeddings cannot be drawn", "`cocon shards info` describes them"
+        )
     usable = (row.id for path in paths for row in Shard(path).videos.values() if row.usable)
     video = args.video or next(usable, None)
     if video is None:
@@ -150,7 +153,7 @@ def verify_all(paths: Sequence[Path]) -> None:
             f"{bad} of {len(paths)} shards are bad",
             "delete them and run the workflow again; it extracts them again",
         )
-    say(f"{len(paths)} shards, all whole")
+    say(f"{counted(len(paths), 'shard')}, all whole")
 
 
 def _count(rows: Sequence[VideoInfo]) -> str:
@@ -215,6 +218,7 @@ def status(paths: Sequence[Path]) -> None:
     shards = [Shard(path) for path in paths]
     stored = {shard.view for shard in shards}
     views = [view for view in VIEWS if view in stored] + sorted(stored - {*VIEWS})
+    signals = {shard.view for shard in shards if shard.codec == "samples"}
     table: dict[str, dict[str, VideoInfo]] = {}
     for shard in shards:
         for row in shard.videos.values():
@@ -223,11 +227,15 @@ def status(paths: Sequence[Path]) -> None:
     names = "  ".join(f"{printable(view):<8}" for view in views)
     say(f"{'video':<{width}}  {'frames':>6}  {'fps':>6}  {'size':>9}  {names}")
     for video_id, rows in table.items():
-        first = next((row for row in rows.values() if row.usable), next(iter(rows.values())))
+        leading = max((view for view in views if view in rows), key=lambda view: rows[view].usable)
+        first = rows[leading]
+        frames = str(first.frames)
         size = f"{first.source_width}x{first.source_height}"
+        if leading in signals:
+            frames = size = "-"
         states = "  ".join(
             f"{rows[view].status if view in rows else '-':<{max(8, len(view))}}" for view in views
         )
         reasons = "; ".join(dict.fromkeys(row.reason for row in rows.values() if row.reason))
-        about = f"{first.frames:>6}  {first.fps:>6.2f}  {size:>9}  {states}  {reasons}"
+        about = f"{frames:>6}  {first.fps:>6.2f}  {size:>9}  {states}  {reasons}"
         say(printable(f"{printable(video_id):<{width}}  {about}".rstrip()))

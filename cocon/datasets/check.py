@@ -14,7 +14,7 @@ from typing import Any
 import numpy as np
 
 from cocon.datasets import registry
-from cocon.datasets.findings import find, named
+from cocon.datasets.findings import about_observed_views, find, named
 from cocon.datasets.manifest import (
     MISSING,
     OK,
@@ -68,13 +68,18 @@ def check(
     Raises:
         DatasetError: a fault would affect the accuracies; everything is printed and written before.
     """
-    videos = registry.list_videos(settings)
+    listing = registry.listing_of(settings)
+    videos = listing.videos
     check_ends(videos)
     output.parent.mkdir(parents=True, exist_ok=True)
-    if decode:
-        facts = facts_of_all(videos, output.with_name(f".{output.stem}.jsonl"), processes)
-    else:
-        facts = {video.id: glance(video.path) for video in videos}
+
+    def inspect(some: Sequence[Video]) -> dict[str, Facts]:
+        if decode:
+            return facts_of_all(some, output.with_name(f".{output.stem}.jsonl"), processes)
+        return {video.id: glance(video.path) for video in some}
+
+    facts = inspect(videos)
+    of_observed = list(about_observed_views(settings, listing, inspect))
     write_manifest(output, videos, facts)
     prepare_for_spreadsheets(output)
     say("\n".join(count_table(videos, facts, evaluated_splits(settings, videos))))
@@ -87,7 +92,8 @@ def check(
         if look_for_copies
         else []
     )
-    findings = list(find(settings, videos, facts, min_frames, fps, copies))
+    second_files = [file for files in listing.second_videos.values() for file in files.values()]
+    findings = [*find(settings, videos, facts, min_frames, fps, copies, second_files), *of_observed]
     for finding in sorted(findings, key=lambda finding: not finding.serious):
         say(f"{'fault' if finding.serious else 'note '}  {finding.sentence}")
     say(output)

@@ -13,6 +13,8 @@ from operator import attrgetter
 from pathlib import Path
 from typing import Any, TypeVar
 
+from cocon.datasets.frame_folders import reading_of
+from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import MISSING, REPAIRED, SKIPPED, TEST, TRAIN, Facts, Video, splits_of
 from cocon.datasets.own.folder import unread_columns
 from cocon.datasets.own.labels import doubtful_labels
@@ -31,6 +33,7 @@ from cocon.datasets.splits import (
 from cocon.errors import DatasetError
 from cocon.files.videos import left_out_in_words, videos_below
 from cocon.shards.format import FileState
+from cocon.shards.ranges import chunk_of
 from cocon.text.words import look_alike
 from cocon.video import Footage
 from cocon.video.decoder import share_kept
@@ -110,6 +113,7 @@ def find(
     min_frames: int,
     fps: float = 0,
     copies: Sequence[tuple[Video, Video]] = (),
+    second_files: Sequence[Path] = (),
 ) -> Iterator[Finding]:
     """Yield all faults of a data set.
 
@@ -120,6 +124,7 @@ def find(
         min_frames: a video with fewer frames is reported.
         fps: the frame rate at which videos will be stored and frames are counted, or 0 for all frames.
         copies: pairs of a test and a training video that show the same footage.
+        second_files: the videos of other cameras, which may lie in the same folder.
     """
     official = source(settings.kind).official
     yield from against_official(videos, official)
@@ -151,7 +156,32 @@ def find(
             f"{_videos_have(short)} fewer than {min_frames} frames{rate}: {examples}", serious=False
         )
     folder = settings.root / "videos" if settings.rendered else settings.videos
-    yield from _stray_files(videos, folder)
+    yield from _stray_files([*videos, *(Video("", file, "", "", {}) for file in second_files)], folder)
+
+
+def about_observed_views(
+    settings: Any, listing: Listing, inspect: Callable[[Sequence[Video]], Mapping[str, Facts]]
+) -> Iterator[Finding]:
+    """Yield the faults of second videos, and a note on each observed view that some videos lack.
+
+    Args:
+        settings: the data set's section of the configuration.
+        listing: its videos and their files.
+        inspect: returns the facts of some videos, by id.
+    """
+    for name in settings.observed:
+        if name in listing.observed:
+            having = set(listing.observed[name].files)
+        else:
+            second_videos = listing.second_videos_of(name, listing.stored)
+            with reading_of(settings, name).applied():
+                facts = inspect(second_videos)
+            yield from _unusable_files(second_videos, facts, may_lack=0)
+            having = set(facts)
+        lacking = [video for video in listing.stored if having.isdisjoint([video.id, chunk_of(video.id)[0]])]
+        if lacking:
+            examples = named(video.id for video in lacking)
+            yield Finding(f"{_videos_have(lacking)} no view {name}: {examples}", serious=False)
 
 
 def against_official(videos: Sequence[Video], official: Official) -> Iterator[Finding]:

@@ -11,6 +11,7 @@ from cocon.config.schema import Columns
 from cocon.datasets.columns import known_names, usual_column
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.layout import LAYOUTS, other_files, read_layout
+from cocon.datasets.own.offsets import Offsets
 from cocon.datasets.video_table import read_videos
 from cocon.errors import DatasetError
 from cocon.files.videos import VIDEO_SUFFIXES, is_picture_folder, left_out_in_words, refuse_url, videos_below
@@ -98,7 +99,8 @@ def _videos_in_folder(folder: Path) -> list[Video]:
     left_out: list[Path] = []
     videos = [replace(video, id=str(folder / video.id)) for video in read_layout(folder)]
     files = other_files(videos_below(folder, left_out=left_out), videos)
-    left_out = [path for path in left_out if not (videos and path.name in LAYOUTS)]
+    if videos or Offsets(folder):
+        left_out = [path for path in left_out if path.name not in LAYOUTS]
     videos += [Video(str(path), path, "", "", {}) for path in files]
     if not videos:
         raise DatasetError(f"{folder} has no videos", left_out_in_words(left_out) or "it is empty")

@@ -38,7 +38,7 @@ def list_with_observed_views(settings: Dataset, list_clips: Callable[[Dataset], 
         DatasetError: a pairing is ambiguous, a file is unreadable or unlike the others, or no training clip
             has a view.
     """
-    folders = {name: view.files for name, view in settings.observed.items() if view.files and view.is_video}
+    folders = settings.second_cameras
     with with_own_files(settings):
         videos = list_clips(settings)
         for name, folder in folders.items():

@@ -119,7 +119,9 @@ class AccuracyTable:
         self.groups = grouped(
             self.cells, lambda view: origins.get(view, "Pretrained models") if with_frozen_views else ""
         )
-        self.chance = mean(row.chance for row in results)
+        # An observed view is tested only on the clips that have it.
+        of_all_clips = [row for row in results if not view_named(row.task.view).origin]
+        self.chance = mean(row.chance for row in of_all_clips or results)
         self.unequal = any(row.mean_class is not None for row in results)
         # With classes of one size the two are the same, and rows without mean_class know chance only.
         self.baseline = "most frequent class" if self.unequal else "chance"

@@ -122,7 +122,7 @@ def _load_checkpoints(paths: Sequence[Path]) -> dict[str, _Checkpoint]:
         network, info = load_network(path)
         if info.view not in VIEWS:
             raise CheckpointError(
-                f"{path} encodes tracks or sensors, and only encoders of videos are exported",
+                f"{path} encodes an observed view, and only the views of the main video are exported",
                 "leave it out; the model's folder has it",
             )
         if info.view in loaded:

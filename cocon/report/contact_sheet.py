@@ -8,7 +8,7 @@ import numpy as np
 
 from cocon.errors import ShardError
 from cocon.files import atomic_path
-from cocon.registry.views import COCO_KEYPOINTS, PHOTOGRAPH, VIEWS, view_named
+from cocon.registry.views import COCO_KEYPOINTS, PHOTOGRAPH, VIEWS, by_origin, view_named
 from cocon.report.flow_colour import colour_of_stored
 from cocon.report.pictures import PERSONS, draw_skeleton, encoded, grey_to_rgb, numbers_of_persons, spaced
 from cocon.shards import Shard
@@ -27,7 +27,7 @@ def write_sheet(
     Flow is painted by its direction and speed (the fastest motion is the purest colour); masks are laid over
     rgb in red; of poses, the heatmaps and the keypoints' skeletons are laid over rgb; other views are grey.
     Where a frame of the video has several persons, each has a colour, which stays with the person from frame
-    to frame.
+    to frame. Second videos follow below, with their own frames.
 
     Args:
         paths: shards.
@@ -40,24 +40,36 @@ def write_sheet(
         ShardError: when no shard has frames of the video.
     """
     shards = _shards_of(paths, video_id)
+    rows = []
+    for views in by_origin(shards).values():
+        rows += _rows({view: shards[view] for view in views}, video_id, columns, height)
+    width = max(row.shape[1] for row in rows)
+    with atomic_path(output) as temporary:
+        temporary.write_bytes(encoded(np.concatenate([_widened(row, width) for row in rows]), "png"))
+
+
+def _rows(shards: dict[str, Shard], video_id: str, columns: int, height: int) -> list[np.ndarray]:
+    """Return the captions and the rows of pictures of views that have the same frames."""
+    by_kind = {view_named(view).like: shard for view, shard in shards.items()}
     length = min(shard.videos[video_id].frames for shard in shards.values())
     frames = spaced(range(length), columns)
     info = next(iter(shards.values())).videos[video_id]
     width = max(1, round(height * info.width / info.height))
     size = (width, height)
-    if PHOTOGRAPH in shards:
-        below = [_scaled(frame, size) for frame in shards[PHOTOGRAPH].read(video_id, frames)]
+    if PHOTOGRAPH in by_kind:
+        below = [_scaled(frame, size) for frame in by_kind[PHOTOGRAPH].read(video_id, frames)]
     else:
         below = [np.full((height, width, 3), 60, np.uint8)] * len(frames)
     rows = [_bar([f"frame {frame}" for frame in frames], width + _GAP)]
-    for view in (view for view in VIEWS if view in shards):
+    for view in (view for view in VIEWS if view in by_kind):
         pictures = below if view == PHOTOGRAPH else _painted(shards[view], video_id, frames, below, size)
-        row = np.hstack(
-            [np.pad(picture, ((0, 0), (0, _GAP), (0, 0)), constant_values=255) for picture in pictures]
-        )
-        rows += [_bar([view], row.shape[1]), row]
-    with atomic_path(output) as temporary:
-        temporary.write_bytes(encoded(np.concatenate(rows), "png"))
+        row = np.hstack([_widened(picture, width + _GAP) for picture in pictures])
+        rows += [_bar([by_kind[view].view], row.shape[1]), row]
+    return rows
+
+
+def _widened(picture: np.ndarray, width: int) -> np.ndarray:
+    return np.pad(picture, ((0, 0), (0, width - picture.shape[1]), (0, 0)), constant_values=255)
 
 
 def _shards_of(paths: Sequence[Path], video_id: str) -> dict[str, Shard]:

@@ -154,7 +154,8 @@ def export(project: Project, dataset: str, pretraining: str) -> Job:
     section = project.config.datasets[dataset]
     if not config.views_of(dataset):
         raise CoConError(
-            f"only encoders of videos are exported, and {dataset} has none", f"make model_{dataset}"
+            f"only encoders of videos are exported, and {dataset} has none",
+            f"`cocon run model_{dataset}` writes a model, which has the others",
         )
     evaluated = pretraining in config.recipe_of(dataset).evaluation.pretrainings and not section.pretrain_on
     return project.job(

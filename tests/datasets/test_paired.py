@@ -6,9 +6,11 @@ from pathlib import Path
 import pytest
 
 from cocon.config.schema import FolderDataset
+from cocon.datasets.check import check
 from cocon.datasets.paired_review import describe_pairing, doubts_about_pairing
 from cocon.datasets.registry import listing_of
 from cocon.errors import DatasetError
+from cocon.timelines.workflow.recipe_choice import are_brief_signals
 from tests.observed_clips import record
 
 
@@ -45,6 +47,24 @@ def test_a_wrong_rate_gets_a_warning(folder: Path, rate: float, is_doubted: bool
     settings = dataset(folder, imu={"files": folder / "imu", "rate": rate})
     doubts = doubts_about_pairing("imu", settings, listing_of(settings))
     assert any("times as long as their clips" in doubt for doubt in doubts) == is_doubted
+
+
+def test_the_check_reads_second_videos(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    side = (folder / "camera2").rename(folder / "videos/side")
+    (side / "left_s2_depth.mp4").write_bytes(b"")
+    settings = dataset(folder, side={"files": side}, imu={"files": folder / "imu"})
+    with pytest.raises(DatasetError, match="1 fault"):
+        check(settings, folder / "checked.csv", min_frames=1, decode=False)
+    said = capsys.readouterr().out
+    assert "left_s2_depth.mp4 (is empty)" in said
+    assert "2 videos have no view imu" in said
+    assert "left_s3_depth" not in said
+
+
+@pytest.mark.parametrize(("rate", "are_clips"), [(50, True), (5, False)])
+def test_brief_files_without_labels_are_clips(recorded: Path, rate: float, are_clips: bool) -> None:
+    keys = {"videos": recorded / "imu", "observed": {"imu": {"rate": rate}}}
+    assert are_brief_signals(FolderDataset(kind="folder", recipe="", shards=1, **keys)) == are_clips
 
 
 def test_a_second_camera_among_the_videos_adds_no_clips(folder: Path) -> None:

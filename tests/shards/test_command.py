@@ -151,3 +151,16 @@ def test_a_sheet_of_nothing_says_why(shards: Path, capsys: pytest.CaptureFixture
     assert main(["shards", "show", str(shards), "--video", "d"]) == 2
     assert "no shard of 4 has it" in capsys.readouterr().err
     assert main(["shards", "show", str(shards), "--video", "a b", "--frames", "0"]) == 2
+
+
+def test_a_second_video_is_drawn_below_and_leaves_the_other_views_their_frames(shards: Path) -> None:
+    def sheet() -> np.ndarray:
+        assert main(["shards", "show", str(shards), "--output", str(shards / "sheet.png")]) == 0
+        return cv2.imread(str(shards / "sheet.png"))
+
+    alone = sheet()
+    frames = [encode_as("jpeg", np.full((16, 16, 3), 200, np.uint8), 95)] * 2
+    write_shard(shards / "side.video/00000.h5", "side.video", "jpeg", {"a b": frames}, (16, 16))
+    both = sheet()
+    assert np.array_equal(both[: len(alone)], alone)
+    assert both[-1, 0].tolist() == [200] * 3

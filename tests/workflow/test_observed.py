@@ -204,7 +204,9 @@ def test_sensors_and_a_camera_beside_videos_of_which_one_lacks_them(
         ("plan tracks --cpus 1 --configfile tracks.yaml", "only the work on videos"),
         ("data check tracks --configfile tracks.yaml", "this checks videos"),
         ("predict tracks --in results/tracks --timeline --output a.json", "which needs videos"),
-        ("export --output e --encoders ENCODER", "only encoders of videos"),
+        ("export --output e --encoders ENCODER", "only the views of the main video"),
+        ("embed tracks --model results/tracks --output e.npz", "embeddings need videos"),
+        ("shards show", "tracks, sensors and embeddings cannot be drawn"),
     ],
 )
 def test_what_needs_videos_says_so(command: str, message: str, capfd: pytest.CaptureFixture[str]) -> None:

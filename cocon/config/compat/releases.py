@@ -29,6 +29,7 @@ _CHOSEN_SINCE = {
     "backends": "0.10.0",
     "time_step_of_signals": "0.11.0",
     "grey_levels": "0.12.0",
+    "clips_of_signals": "0.12.0",
 }
 
 

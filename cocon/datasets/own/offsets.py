@@ -1,4 +1,4 @@
-"""Reads from a table of videos when the files of a tracker or a sensor begin."""
+"""Reads from a table of videos when the files of an observed view begin."""
 
 import re
 from collections.abc import Collection, Iterable, Mapping
@@ -31,6 +31,9 @@ class Offsets:
                 if video and any("offset" in column.lower() for column in table.columns):
                     for where, cells in rows_of(table, literal=False):
                         self._rows.setdefault(_key(cells[video]), []).append((where, cells))
+
+    def __bool__(self) -> bool:
+        return bool(self._rows)
 
     def get(self, view: str, recording: Path, name: str = "") -> float | None:
         """Return the second of a recording at which the first row of a view lies, if the table says it.

@@ -78,10 +78,12 @@ def run(args: argparse.Namespace) -> None:
     check_output(args.output)
     if args.manifest:
         warn_if_given(args, "--column", "the columns of a manifest have fixed names")
+    # A model without videos has to say so before its own kind of folder is refused.
+    space = _space(args) if args.model else None
     videos = read_manifest(args.manifest) if args.manifest else videos_of(args)
     if len({video.id for video in videos}) < len(videos):
         raise DatasetError(f"{args.manifest} has an id twice")
-    space = _space(args)
+    space = space or _space(args)
     with space.features:
         embeddings = space.embed(videos, args.per_window, args.at_once)
     listed = "".join(f"\n    {video}: {reason}" for video, reason in embeddings.skipped.items())

@@ -20,7 +20,12 @@ from cocon.timelines.compat.choices import former_choice
 from cocon.timelines.recordings.listing import Untrimmed
 from cocon.timelines.recordings.rows import has_times, read_table
 from cocon.timelines.recordings.time_step import TimeStep
-from cocon.timelines.workflow.recipe_choice import choice_for, sign_of_recordings, why_clips
+from cocon.timelines.workflow.recipe_choice import (
+    are_brief_signals,
+    choice_for,
+    sign_of_recordings,
+    why_clips,
+)
 from cocon.timelines.workflow.time_step import keys_of_step, step_for
 from cocon.workflow.chooser import Chooser, Given
 from cocon.workflow.new_settings import NewSettings
@@ -72,7 +77,7 @@ class RecordingsChooser(Chooser):
             _choose_extra_views(new, listing)
 
     def _choose_signals(self, views: GivenViews, wants_motifs: bool) -> None:
-        """Take the folder's tracks or sensors as the recordings, unless each file has a class."""
+        """Take the folder's tracks or sensors as the recordings, unless each file has a class or is brief."""
         new = self.new
         keys = {"untrimmed": True, "observed": views.on_top_of({name_of_view(new.folder): ObservedView()})}
         section = FolderDataset.model_validate(new.section.model_dump(exclude_unset=True) | keys)
@@ -82,6 +87,8 @@ class RecordingsChooser(Chooser):
                 are_clips = not has_times(section) and any(row.label for row in read_table(section).rows)
         else:
             are_clips = not wants_motifs and len({path.parent for path in signal_files(new.folder)}) > 1
+            if not (are_clips or wants_motifs) and is_chosen("clips_of_signals", self.results):
+                are_clips = are_brief_signals(section)
         if not are_clips:
             reason = "The folder has no videos, so its tracks or channels are the recordings."
             new.choose_for_dataset(reason, **keys)

@@ -12,8 +12,10 @@ from cocon.config.load import load_config
 from cocon.config.schema import Config, FolderDataset
 from cocon.datasets.chunks import extent_of
 from cocon.datasets.manifest import Video
+from cocon.datasets.own.observed import with_own_files
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
+from cocon.signals.recordings import signals_below
 from cocon.timelines.recordings.recording import length
 from cocon.timelines.recordings.rows import has_times
 from cocon.workflow.recipe_choice import RECIPE, Choice, keys_of_crops
@@ -25,6 +27,8 @@ OF_RECORDINGS = "recordings"
 #: Videos are recordings if their median length is above this many seconds; so many of them are measured.
 _LONGEST_CLIP = 30
 _MEASURED = 20
+#: Files of tracks or sensors that all last fewer seconds are too brief to have motifs.
+_BRIEF = 10
 #: share of the picture below which a subject is cropped. Of 64 x 64 px it would have 9 x 9, or less. Persons
 #: have fine limbs and change rooms: on folds of UR Fall, at 0.06, crops give an F1 of 0.89 against 0.80.
 _SMALL = 0.02
@@ -49,6 +53,14 @@ def sign_of_recordings(section: FolderDataset) -> str:
     sample = videos[:: math.ceil(len(videos) / _MEASURED)]
     seconds = statistics.median(length(extent_of(video.path)) for video in sample)
     return "they are long and have no labels" if seconds > _LONGEST_CLIP else ""
+
+
+def are_brief_signals(section: FolderDataset) -> bool:
+    """Return whether a folder has several files of tracks or a sensor, and those of a sample are brief."""
+    with with_own_files(section):
+        paths = signals_below(section.videos)
+        sample = paths[:: 1 + len(paths) // _MEASURED]
+        return len(paths) > 1 and all(length(extent_of(path)) < _BRIEF for path in sample)
 
 
 def why_clips(config: Config) -> str:
