@@ -241,7 +241,8 @@ def _say_outcome(config: Config, targets: Sequence[str], progress: Progress) -> 
         model = shlex.quote(str(folder / "model"))
         project = shlex.quote(str(folder))
         say(f"\nmodel: {(folder / 'model').absolute()}")
-        if f"eval_{name}" in targets and config.observed_views_of(name):
+        needs_views = config.observed_views_of(name) or config.datasets[name].precomputed
+        if f"eval_{name}" in targets and needs_views:
             _say_how_to_predict(config, name, model)
         elif f"eval_{name}" in targets:
             say(f"  label new videos:     cocon predict NEW_VIDEOS --model {model}")

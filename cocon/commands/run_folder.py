@@ -14,7 +14,7 @@ from cocon.config.editing import set_value
 from cocon.config.load import load_config
 from cocon.config.reading import read_file
 from cocon.config.schema import Config, FolderDataset
-from cocon.datasets.frame_folders import reading_of
+from cocon.datasets.frame_folders import reading_of, review_frame_folders
 from cocon.datasets.own.unlabelled import takes_any_table
 from cocon.datasets.registry import listing_of
 from cocon.errors import ConfigError
@@ -179,6 +179,7 @@ def _targets(name: str, config: Config, choices: Choices) -> list[str]:
     listing = listing_of(section)
     guide = guide_for(config, name, section)
     with reading_of(section).applied():
+        review_frame_folders(section, [video.location for video in listing.stored])
         guide.check_table(section, listing, choices)
         guide.describe_table(section, listing)
     targets = targets_of(name, section, listing)

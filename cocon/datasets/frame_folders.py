@@ -1,17 +1,22 @@
 """How a data set reads its folders of frames, and what the user is told about that."""
 
+import logging
 from collections.abc import Iterator, Sequence
+from functools import cache
 from pathlib import Path
 
 from cocon.config.schema.datasets import Dataset, OwnDataset
 from cocon.errors import DatasetError
 from cocon.files.videos import videos_below
+from cocon.text.terminal import printable
 from cocon.text.words import listed
 from cocon.video import Footage
 from cocon.video.precomputed import patterns_of
 from cocon.video.reading import FIRST_SERIES, Reading
-from cocon.video.series import chosen_pattern, has_word, series_in
+from cocon.video.series import chosen_pattern, has_word, numbered_pictures, series_in
 from cocon.video.whole import USUAL_FPS
+
+log = logging.getLogger(__name__)
 
 #: About this many of a data set's videos are looked at.
 _SAMPLE = 50
@@ -43,17 +48,32 @@ def has_second_series(folder: Path, name: str, main: Reading) -> bool:
 
 def misses_colour(folder: Path, reading: Reading) -> bool:
     """Return whether the reading of an earlier release takes another series than today's."""
-    series = series_in(folder)
-    is_former = reading.series == FIRST_SERIES
-    return is_former and chosen_pattern(series, FIRST_SERIES) != chosen_pattern(series, None)
+    return reading.series == FIRST_SERIES and _pictures(folder, reading) != _pictures(folder, Reading())
 
 
-def describe_frame_folder(folder: Path, settings: Dataset) -> Iterator[str]:
-    """Yield sentences on what is assumed about folders like this one.
+def _pictures(folder: Path, reading: Reading) -> list[Path]:
+    with reading.applied():
+        return numbered_pictures(folder)
+
+
+def review_frame_folders(settings: Dataset, paths: Sequence[Path | str]) -> None:
+    """Warn of what is assumed about the folders of frames among a data set's videos.
 
     Raises:
-        DatasetError: it lacks the series that the settings name.
+        DatasetError: they lack the series that the settings name.
     """
+    if folder := example_folder(paths):
+        for sentence in _assumptions(folder, settings):
+            _warn_once(folder.absolute(), sentence)
+
+
+@cache
+def _warn_once(folder: Path, sentence: str) -> None:
+    """Warn once per folder, although both ``cocon run`` and its workflow review it."""
+    log.warning("%s", printable(sentence))
+
+
+def _assumptions(folder: Path, settings: Dataset) -> Iterator[str]:
     reading = reading_of(settings)
     if not reading.rate:
         has_signals = not all(view.is_video for view in settings.observed.values())
@@ -74,9 +94,10 @@ def describe_frame_folder(folder: Path, settings: Dataset) -> Iterator[str]:
     used.update(*(patterns_of(view, series) for view in settings.precomputed))
     unused = [name for pattern, name in examples.items() if pattern not in used]
     if misses_colour(folder, reading):
+        first, *_ = _pictures(folder, Reading())
         yield (
             f"the view rgb has the pictures like '{examples[chosen]}', as when the project began; "
-            f"`series: null` takes those like '{examples[chosen_pattern(series, None)]}', and computes again"
+            f"`series: null` takes only the series of '{first.name}', and computes again"
         )
     elif unused:
         yield (

@@ -9,13 +9,17 @@ from cocon.video.reading import FIRST_SERIES, current_reading
 PICTURE_SUFFIXES = (".jpg", ".jpeg", ".png", ".bmp", ".tif", ".tiff", ".webp", ".pgm", ".ppm")
 _NUMBER = re.compile("[0-9]+")
 _WORD = re.compile(r"[^\W\d_]+")
+_CAMERA = re.compile(r"(?<![a-z])(?:cam|camera|view|kinect|ch|channel)[ _-]?0*([0-9]+)", re.IGNORECASE)
 _COLOUR = re.compile("rgb|colou?r")
 _OTHER_MEDIUM = re.compile(
     "depth|disparity|infrared|thermal|flow|mask|label|confidence|(?<![a-z])(d|ir|seg|x|y)(?![a-z])"
 )
 
 Series = dict[str, list[str]]
-"""The names of pictures by their pattern: the stem in small letters, with 0 for each number."""
+"""The names of pictures by their pattern: the stem in small letters, with 0 for each number.
+
+Where only a camera's number or the file type tells series apart, it follows a slash: ``cam0_0/2``, ``0/png``.
+"""
 
 
 def series_in(folder: Path) -> Series:
@@ -31,7 +35,24 @@ def series_in(folder: Path) -> Series:
         stem, suffix = os.path.splitext(entry.name)
         if suffix.lower() in PICTURE_SUFFIXES and _NUMBER.search(stem) and entry.is_file():
             series.setdefault(_NUMBER.sub("0", stem.lower()), []).append(entry.name)
-    return series
+    if current_reading().series == FIRST_SERIES:
+        return series
+    return {pattern + tag: part for pattern, names in series.items() for tag, part in _parts(names).items()}
+
+
+def _parts(names: list[str]) -> Series:
+    """Divide the names of one pattern by their cameras, or by their types if the stems repeat."""
+    if _CAMERA.search(names[0]):
+        tags = [_CAMERA.findall(name)[0] for name in names]
+    elif 3 * len({name.rpartition(".")[0] for name in names}) < 2 * len(names):
+        tags = [name.rpartition(".")[2].lower() for name in names]
+    else:
+        return {"": names}
+    parts: Series = {}
+    for tag, name in zip(tags, names, strict=True):
+        parts.setdefault(f"/{tag}", []).append(name)
+    # In cam_0001.png, the number counts the frames.
+    return parts if 1 < len(parts) <= len(names) / 2 else {"": names}
 
 
 def numbered_pictures(folder: Path) -> list[Path]:
@@ -71,6 +92,9 @@ def chosen_pattern(series: Series, wanted: str | None) -> str:
 
 def has_word(pattern: str, word: str) -> bool:
     """Return whether the names of a series have a word, or all parts of one such as ``left_depth``."""
+    camera = pattern.partition("/")[2]
+    if camera.isdigit() and numbers_in(word) not in ([], [int(camera)]):
+        return False
     return set(_WORD.findall(word.lower())) <= set(_WORD.findall(pattern))
 
 

@@ -19,7 +19,7 @@ from cocon.config.schema import Config, Dataset, Pretraining
 from cocon.config.schema.extraction import DECODING, Extraction
 from cocon.data.training_videos import check_batches
 from cocon.datasets.findings import check_videos
-from cocon.datasets.frame_folders import describe_frame_folder, example_folder, reading_of
+from cocon.datasets.frame_folders import reading_of, review_frame_folders
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
 from cocon.datasets.precomputed import review_precomputed, with_precomputed
@@ -100,7 +100,7 @@ class VideoLists:
             if not settings.rendered and self.look:
                 check_videos(dataset, settings, listing.videos, self.config.max_failed_fraction(dataset))
             if settings.own and self.look:
-                _review_frame_folders(settings, listing)
+                review_frame_folders(settings, [video.location for video in listing.stored])
             if settings.observed and settings.form == CLIPS and self.look:
                 _review_observed_views(settings, listing)
         # They stay until the end: the garbage collector need not scan them while jobs are planned.
@@ -335,12 +335,6 @@ class VideoLists:
             for split in pretraining_splits(settings, videos):
                 table = self._for_pretraining(dataset, split if self.splits_independent(dataset) else "")
                 check_batches(table, split, pretraining, self.config.seed, processes)
-
-
-def _review_frame_folders(settings: Dataset, listing: Listing) -> None:
-    if folder := example_folder([video.location for video in listing.stored]):
-        for sentence in describe_frame_folder(folder, settings):
-            log.warning("%s", printable(sentence))
 
 
 def _review_observed_views(settings: Dataset, listing: Listing) -> None:

@@ -65,3 +65,24 @@ def test_a_distance_has_one_grey_in_all_clips_however_dark(tmp_path):
     assert shards.read("near", range(3))[:, 0, 0, 0].tolist() == [0, 20, 40]
     assert shards.read("far", range(3))[:, 0, 0, 0].tolist() == [40, 220, 255]
     assert Reading.of(shards.shards[0].parameters) == Reading(levels=(900, 2175))
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "word"),
+    [
+        ("cam1_{}.png", "cam2_{}.png", "cam2"),
+        ("{}_Cam_00.png", "{}_Cam_01.png", "cam1"),
+        ("{}.jpg", "{}.png", "png"),
+    ],
+)
+def test_series_may_differ_only_in_a_camera_or_a_type(tmp_path, first, second, word):
+    one, other = ([tmp_path / name.format(number) for number in range(3)] for name in (first, second))
+    for path in one + other:
+        path.touch()
+    for wanted, expected in ((None, one), (word, other), (FIRST_SERIES, sorted(one + other))):
+        with Reading(series=wanted).applied():
+            assert numbered_pictures(tmp_path) == expected
+
+
+def test_the_only_number_counts_frames_and_no_cameras(tmp_path):
+    assert len(numbered_pictures(write_series(tmp_path, "cam_", range(4)))) == 4

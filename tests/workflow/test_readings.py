@@ -124,3 +124,8 @@ def test_the_second_camera_of_a_recording_has_its_own_rate():
         recipe="recordings", untrimmed=True, frame_rate=2, observed=observed
     ).lists.listing("clips")
     assert [chunk.span for chunk in listing.second_videos_of("side", listing.stored)] == [(0, 2)]
+
+
+@pytest.mark.parametrize(("given", "used"), [("each", []), ([500, 4500], [500, 4500])])
+def test_given_levels_replace_the_measured_ones(given, used):
+    assert reading_options(project_with(series="depth", grey_levels=given), "clips")["grey_levels"] == used

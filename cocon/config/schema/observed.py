@@ -3,9 +3,9 @@
 import re
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Literal
+from typing import TYPE_CHECKING, Annotated, Any, Literal
 
-from pydantic import AfterValidator, Field
+from pydantic import AfterValidator, BeforeValidator, Field
 
 from cocon.config.schema.base import PositiveFloat, Section
 from cocon.registry.backends import PRECOMPUTED
@@ -32,13 +32,16 @@ else:
     PrecomputedName = Literal[PRECOMPUTED]
 
 
-def _ascending(levels: tuple[int, int]) -> tuple[int, int]:
-    if not 0 <= levels[0] < levels[1] < 2**16:
-        raise ValueError("write the value of black and then a higher one of white, from 0 to 65535")
-    return levels
+def _grey_levels(value: Any) -> Any:
+    match value:
+        case "each" | ["each"]:  # a section makes a list of a single word
+            return "each"
+        case [int(black), int(white)] if 0 <= black < white < 2**16:
+            return black, white
+    raise ValueError("write each, or the value of black and then a higher one of white, as [500, 4500]")
 
 
-GreyLevels = Annotated[tuple[int, int], AfterValidator(_ascending)] | Literal["each"]
+GreyLevels = Annotated[tuple[int, int] | Literal["each"], BeforeValidator(_grey_levels)]
 
 
 class ObservedView(Section):
