@@ -262,7 +262,8 @@ class Plan:
                 yield PlannedJobs(f"features {view}", "features", runs, 0.0, 1, 0)
 
     def _protocols(self) -> Iterator[PlannedJobs]:
-        counts = Counter((cell.protocol, cell.view) for cell in self.cells if cell.view not in ENSEMBLES)
+        unplanned = {*ENSEMBLES, *self.config.observed_views_of(self.dataset)}
+        counts = Counter((cell.protocol, cell.view) for cell in self.cells if cell.view not in unplanned)
         for (protocol, view), count in counts.items():
             if self.recipe.evaluation.reads_steps(protocol):
                 yield PlannedJobs(f"{protocol} {view}", "segmentation", count, 0.0, 1, 0)
