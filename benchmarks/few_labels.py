@@ -16,6 +16,7 @@ import argparse
 import json
 import logging
 import math
+from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -52,6 +53,17 @@ Curves = dict[str, dict[int, float]]
 def hidden(videos: Sequence[Video], labelled: Collection[str], split: str) -> list[Video]:
     """Return the videos with all labels removed, except those of ``labelled`` and of the test videos."""
     return [v if v.id in labelled or v.splits[split] == TEST else replace(v, label="") for v in videos]
+
+
+def balanced(order: Sequence[str], videos: Sequence[Video]) -> list[str]:
+    """Reorder video ids, so that the first of every class precedes the second of any, and so on."""
+    labels = {video.id: video.label for video in videos}
+    seen = Counter[str]()
+    ranks = {}
+    for video_id in order:
+        ranks[video_id] = seen[labels[video_id]]
+        seen[labels[video_id]] += 1
+    return sorted(order, key=ranks.__getitem__)
 
 
 def top1(videos: Sequence[Video], features: Mapping[str, Features], split: str, self_training: bool) -> float:
@@ -105,9 +117,12 @@ def measure(
             chosen = choose(table, pool_of(table, features), count - len(labelled), pictures)
             labelled |= {video.id for video, _ in chosen}
             suggested, drawn = (hidden(kept, ids, split) for ids in (labelled, set(order[:count])))
+            per_class = hidden(videos, balanced(order, videos)[:count], split)
             strategies = {
                 SUGGESTED: (suggested, features, True),
                 "suggested": (suggested, features, False),
+                "equally many per class, self-training": (per_class, features, True),
+                "equally many per class": (per_class, features, False),
                 "random, self-training": (drawn, features, True),
                 RANDOM: (drawn, features, False),
             }

@@ -22,6 +22,7 @@ def test_it_prints_and_draws_the_curves(
     main([str(results.folder), "--labels", "5", "10", "--seeds", "1", "--picture", str(tmp_path / "a.svg")])
     found = json.loads(capsys.readouterr().out.splitlines()[-1])
     assert found[SUGGESTED]["10"] == found["all"]["60"] == 100
+    assert found["equally many per class"]["5"] > found["random"]["5"], "random labels miss classes"
     lines = ElementTree.parse(tmp_path / "a.svg").findall("{*}polyline")
     assert [len(line.attrib["points"].split()) for line in lines] == [2] * len(CURVES)
     main([str(results.folder), "--labels", "10", "--seeds", "1", "--folds"])
