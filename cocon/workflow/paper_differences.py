@@ -88,8 +88,9 @@ def _data_differences(config: Config, dataset: str, by_kinetics: bool) -> Iterat
     }
     yield from _compare(ours, paper)
     paper_views = ["flow", "rgb"] if by_kinetics else ["flow", "mask", "pose", "rgb"]
-    evaluated_views = config.views_of(dataset) + config.frozen_views_of(dataset)
-    for views in (config.views_of(config.trained_on(dataset)), evaluated_views):
+    pretrained_views = config.encoded_views_of(config.trained_on(dataset), in_training=True)
+    evaluated_views = config.encoded_views_of(dataset) + config.frozen_views_of(dataset)
+    for views in (pretrained_views, evaluated_views):
         yield from _compare({"views": sorted(views)}, {"views": paper_views})
 
 
