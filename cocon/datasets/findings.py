@@ -18,6 +18,7 @@ from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import MISSING, REPAIRED, SKIPPED, TEST, TRAIN, Facts, Video, splits_of
 from cocon.datasets.own.folder import unread_columns
 from cocon.datasets.own.labels import doubtful_labels
+from cocon.datasets.own.layout import LAYOUTS
 from cocon.datasets.own.likely_files import with_likely_file
 from cocon.datasets.own.ranges import check_ends, overlapping
 from cocon.datasets.own.unlabelled import is_untrimmed, why_no_accuracy
@@ -421,6 +422,7 @@ def _stray_files(videos: Sequence[Video], folder: Path) -> Iterator[Finding]:
             misplaced.append(f"{path} belongs to {owners[0].label}")
         elif not is_listed:
             unlisted.append(str(path))
+    listed.update(real_location(folder / name) for name in LAYOUTS)
     if line := left_out_in_words([path for path in left_out if real_location(path) not in listed]):
         yield Finding(line, serious=False)
     if misplaced:

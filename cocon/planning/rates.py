@@ -58,7 +58,7 @@ def measure_rates(
     trainer, clips = _trainer(recipe, footprints, device, "stage2")
     together = _rate(partial(trainer.train_step, [clips]), clips, device)
     features = recipe.network.features
-    probe = _probe_seconds(len(ARRAYS) * features, classes)
+    probe = _probe_seconds(len(ARRAYS) * features, max(2, classes))  # labels may come later
     where = "one GPU" if device.type == "cuda" else f"{threads} thread{'s' * (threads > 1)}"
     return Rates(alone, evaluated, together, probe, _search_seconds(features), parameters, where, footprints)
 

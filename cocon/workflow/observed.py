@@ -3,6 +3,7 @@
 import contextlib
 import os
 import re
+from dataclasses import replace
 from pathlib import Path
 
 from cocon.config.schema.observed import check_name_of_view
@@ -77,6 +78,8 @@ def identity(project: Project, dataset: str, view: str, split: str = "") -> str:
     """
     listed = project.lists.listing(dataset)
     files, layout = listed.observed[view.removesuffix(SIGNAL)]
+    # A round of labelling moves clips into the test, and keeps their pretraining.
+    listed = replace(listed, pretrained=project.lists.pretrained(dataset))
     names = files.keys() & listed.pretrained_on(split) if split else files
     contents = {name: files[name].identity() for name in names}
     return fingerprint([contents, layout, _time_step(project, dataset)])

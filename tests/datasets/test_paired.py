@@ -5,12 +5,16 @@ from pathlib import Path
 
 import pytest
 
+from cocon.config import PROGRAM
+from cocon.config.load import load_config
 from cocon.config.schema import FolderDataset
 from cocon.datasets.check import check
 from cocon.datasets.paired_review import describe_pairing, doubts_about_pairing
 from cocon.datasets.registry import listing_of
 from cocon.errors import DatasetError
 from cocon.timelines.workflow.recipe_choice import are_brief_signals
+from cocon.workflow.observed import identity
+from cocon.workflow.project import Project
 from tests.observed_clips import record
 
 
@@ -80,3 +84,19 @@ def test_a_view_of_only_test_clips_is_refused(folder: Path) -> None:
         path.unlink()
     with pytest.raises(DatasetError, match="belongs to a training clip"):
         listing_of(dataset(folder, side={"files": folder / "camera2"}))
+
+
+def test_a_sensor_s_training_files_are_those_that_a_round_of_labelling_keeps(folder: Path) -> None:
+    def project() -> Project:
+        section = dataset(folder, imu={"files": folder / "imu", "rate": 50})
+        keys = {"datasets": {"arm": section}, "results": folder / "results"}
+        return Project(load_config(PROGRAM / "config.yaml").model_copy(update=keys))
+
+    first = project()
+    before = identity(first, "arm", "imu.signal", "1")
+    table = folder / "table.csv"
+    table.write_text(table.read_text().replace("train,s4", "test,s4"))
+    later = project()
+    assert identity(later, "arm", "imu.signal", "1") != before
+    later.lists.pretrained = first.lists.pretrained
+    assert identity(later, "arm", "imu.signal", "1") == before

@@ -24,7 +24,7 @@ def test_every_recipe_can_be_measured(name: str, monkeypatch: pytest.MonkeyPatch
     }
     if recipe.clip.frames_per_block == 1:  # beside so few frames, the products of Muon would count
         small["pretraining"] = recipe.pretraining.model_copy(update={"optimiser": "adam"})
-    found = rates.measure_rates(recipe.model_copy(update=small), views, 3, torch.device("cpu"), 1)
+    found = rates.measure_rates(recipe.model_copy(update=small), views, 0, torch.device("cpu"), 1)
     assert list(found.alone) == list(found.evaluated) == list(found.parameters) == views
     for view in views:
         # forth and back are about three times as much as forth alone
