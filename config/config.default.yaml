@@ -157,7 +157,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     pretrain_split: each
     frame_rate: null  # frames per second of folders of pictures; null: 25 [number > 0, ≤ 1e+06 or null]
     series: null  # a word in the names of the pictures to read; null: the colour frames [text or null]
-    # [black, white] of 16-bit grey; null: measured once; each: per video [list of 2, each integer or each or null]
+    # [black, white] in 16-bit levels; null: measured once; each: per video [list of 2, each integer or each or null]
     grey_levels: null
     kind: folder  # your own videos and their table
     videos: /path/to/videos  # folder that the paths of the table start from [path]

@@ -335,7 +335,7 @@ class OwnDataset(_Dataset):
         None, description="a word in the names of the pictures to read; null: the colour frames"
     )
     grey_levels: GreyLevels | None = Field(
-        None, description="[black, white] of 16-bit grey; null: measured once; each: per video"
+        None, description="[black, white] in 16-bit levels; null: measured once; each: per video"
     )
 
 
