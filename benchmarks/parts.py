@@ -59,6 +59,15 @@ def _without_stillness(data: Annotated) -> Decoding:
     return decoding.model_copy(update={"stillness": decoding.stillness.model_copy(update=anywhere)})
 
 
+def _with_thresholds_of(fitted: Decoding, decoding: Decoding) -> Decoding:
+    """Return a decoding with the thresholds that held-out scores have chosen for a fitted one."""
+    exclusive = [
+        group.model_copy(update={"own_thresholds": fitted_group.own_thresholds})
+        for group, fitted_group in zip(decoding.exclusive, fitted.exclusive, strict=True)
+    ]
+    return decoding.model_copy(update={"exclusive": exclusive, "peaks": fitted.peaks})
+
+
 #: the decoding of a table without each of its parts
 OF_DECODING: dict[str, Callable[[Annotated], Decoding]] = {
     "order": partial(_tuned_with, UNSEEN=1e9),
@@ -87,7 +96,12 @@ class Folds:
 
     def __init__(self, held_out: HeldOut, learn: Callable[[Annotated], StepClassifier]) -> None:
         self.held_out = held_out
-        self._predictions = [predict(tested, learn(training)) for training, tested in held_out.pairs()]
+        self._predictions = []
+        self._decodings = []
+        for training, tested in held_out.pairs():
+            classifier = learn(training)
+            self._predictions.append(predict(tested, classifier))
+            self._decodings.append(classifier.decoding)
         self.figures = self._measured(self._predictions)
 
     @classmethod
@@ -97,13 +111,13 @@ class Folds:
 
     def with_decoding(self, decoding: Callable[[Annotated], Decoding]) -> np.ndarray:
         """Return the figures of the same scores, decoded in another way."""
-        folds = zip(self.held_out.pairs(), self._predictions, strict=True)
-        return self._measured(
-            [
-                prediction._replace(events=decoding(training).events(prediction.curve))
-                for (training, _), prediction in folds
-            ]
-        )
+        folds = zip(self.held_out.pairs(), self._decodings, self._predictions, strict=True)
+        predictions = []
+        for (training, _), fitted, prediction in folds:
+            assert isinstance(fitted, Decoding)
+            events = _with_thresholds_of(fitted, decoding(training)).events(prediction.curve)
+            predictions.append(prediction._replace(events=events))
+        return self._measured(predictions)
 
     def _measured(self, predictions: Sequence[Prediction]) -> np.ndarray:
         data = self.held_out.training

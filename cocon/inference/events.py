@@ -71,7 +71,7 @@ class StepScores(Scores):
 
     def curves(self) -> Iterator[Curve]:
         """Yield the smoothed scores of each uninterrupted part of the video."""
-        smoothing = read_decoding(self.decoding).smoothing
+        decoding = read_decoding(self.decoding)
         breaks = np.flatnonzero(self.times[1:, 0] > self.times[:-1, 1] + 1e-6) + 1
         presence_T = np.full(len(self.times), MOVING, np.int8)
         for flags_T, value in ((self.still, SEEN), (self.absent, ABSENT)):
@@ -83,7 +83,7 @@ class StepScores(Scores):
             track = TrackScores(times_T2[0, 0], times_T2[-1, 1], times_T2[:, 0], p_TC, presence_T[first:stop])
             if self.boundaries is not None:
                 track = track._replace(boundaries_T2C=self.boundaries[first:stop])
-            yield Curve.of([track], smoothing)
+            yield Curve.of([track], decoding.smoothing, decoding.delay)
 
     def at(self, times_N: np.ndarray) -> np.ndarray:
         """Return the smoothed scores at any times, (N, C)."""

@@ -15,6 +15,7 @@ import numpy as np
 
 from cocon.classifiers.folds import FOLDS, held_out_rows
 from cocon.registry.protocols import STEP
+from cocon.registry.views import view_named
 from cocon.timelines.classifier.intervals import are_points, holding, merged, within
 from cocon.timelines.features.tracks import WINDOWS, Track
 from cocon.timelines.recordings.events import NONE, Event
@@ -164,6 +165,11 @@ class Annotated:
     def watched(self) -> list[Track]:
         """The tracks that have an annotated time step."""
         return [track for track in self.tracks if (holding(self.known_K2, track.times_T + 1e-6) >= 0).any()]
+
+    @property
+    def has_no_video(self) -> bool:
+        """Whether all views are of tracks or sensors."""
+        return all(view_named(view).is_observed for track in self.watched for view in track.components)
 
     @property
     def has_excerpts(self) -> bool:

@@ -63,6 +63,9 @@ SHARPER = 3
 #: Multiplies it again for brief events in tracks or sensors, whose faint scores would not pay for two
 #: transitions. On the arena's visits this gains 7 points; on the mice it changes nothing.
 SHARPER_IF_BRIEF = 3
+#: That factor raises the weight to no more than this, or a tracker's jitter becomes events. The limit gains 3
+#: points on the arena's visits at 25 Hz, and 1 on the mice. Half of it does as well.
+RATE_IF_BRIEF = 100.0
 #: Base cost of any transition between states, in nats.
 CHANGE = 1.0
 #: Pseudocount that is added to the count of each transition in the table.

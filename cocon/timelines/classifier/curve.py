@@ -53,8 +53,11 @@ class Curve(NamedTuple):
     boundaries_N2C: np.ndarray
 
     @classmethod
-    def of(cls, tracks: Sequence[TrackScores], smoothing: float) -> Self:
-        """Smooth tracks that follow each other with a Gaussian of ``smoothing`` steps, and join them."""
+    def of(cls, tracks: Sequence[TrackScores], smoothing: float, delay: float = 0.0) -> Self:
+        """Smooth tracks that follow each other with a Gaussian of ``smoothing`` steps, and join them.
+
+        The scores move ``delay`` seconds later, while each track keeps its start and its end.
+        """
         times: list[np.ndarray] = []
         scores = []
         presences = []
@@ -62,7 +65,7 @@ class Curve(NamedTuple):
         for start, end, times_T, p_TC, presence_T, boundaries_T2C in tracks:
             p_TC = smoothed(p_TC, smoothing)
             separator_1C = np.full((1, p_TC.shape[1]), NEVER, np.float32)
-            times += [np.full(2, start), times_T, np.full(2, end)]
+            times += [np.full(2, start), np.minimum(times_T + delay, end), np.full(2, end)]
             scores += [separator_1C, p_TC[:1], p_TC, p_TC[-1:], separator_1C]
             if presence_T is None:
                 presence_T = np.full(len(p_TC), MOVING, np.int8)

@@ -20,6 +20,10 @@ class Decoder(Protocol):
         """The standard deviation, in time steps, with which :meth:`Curve.of` should smooth the scores."""
 
     @property
+    def delay(self) -> float:
+        """The seconds by which :meth:`Curve.of` should delay the scores."""
+
+    @property
     def thresholds(self) -> tuple[float, ...]:
         """The score that each class needs to beat the background."""
 
@@ -36,6 +40,7 @@ class Decoding(Record):
     """The decoder, with the parameters that :mod:`cocon.timelines.classifier.tuning` learns from a table."""
 
     smoothing: float = Field(0, ge=0, description="time steps of a Gaussian filter, in models of 0.8.0")
+    delay: float = Field(0, ge=0, description="from a time step to the moment that it scores, s")
     exclusive: tuple[ExclusiveClasses, ...] = Field(description="sets of mutually exclusive classes")
     peaks: dict[int, Peaks] = Field(description="the detector of each class of point events, by class index")
     stillness: Stillness
@@ -47,6 +52,7 @@ class Decoding(Record):
         for class_set in self.exclusive:
             for number in class_set.classes:
                 values[number] = class_set.threshold if class_set.has_background else 0.0
+            values |= class_set.own_thresholds
         values |= {number: peaks.threshold for number, peaks in self.peaks.items()}
         return tuple(values[number] for number in range(len(values)))
 

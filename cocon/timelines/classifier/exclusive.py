@@ -41,6 +41,7 @@ class ExclusiveClasses(Record):
     classes: tuple[int, ...]
     has_background: bool = Field(description="false: only an empty scene is background")
     threshold: float = Field(description="sum of their scores at which the background is as likely")
+    own_thresholds: dict[int, float] = Field({}, description="replace it for some classes, by class index")
     floor: float = Field(description="added to the scores, whose logarithm is the evidence")
     rate: float = Field(description="weight of the evidence, per second")
     changes: tuple[tuple[float, ...], ...] = Field(description="cost from one state to another, nats")
@@ -69,6 +70,8 @@ class ExclusiveClasses(Record):
 
         def scores(number: int, rows: slice | np.ndarray) -> np.ndarray:
             p_NK = tracks[number].p_NC[rows][:, self.classes]
+            if self.own_thresholds and threshold is None:
+                p_NK = self._calibrated(p_NK)
             return self._state_scores(p_NK, scenes[number][rows], stillness, threshold)
 
         divided = [
@@ -82,6 +85,13 @@ class ExclusiveClasses(Record):
             yield self._events_on_path(
                 tracks[number], partial(scores, number), first_B, paths[number], step, shortest
             )
+
+    def _calibrated(self, p_NK: np.ndarray) -> np.ndarray:
+        """Scale the odds of each class so that its own threshold becomes the common one, (N, K)."""
+        own_K = np.array([self.own_thresholds.get(number, self.threshold) for number in self.classes])
+        for_NK = p_NK * self.threshold / own_K
+        against_NK = (1 - p_NK) * (1 - self.threshold) / (1 - own_K)
+        return np.asarray(for_NK / (for_NK + against_NK))
 
     def _blocks(
         self, times_N: np.ndarray, scores: _Scores, scenes_N: np.ndarray, stillness: Stillness

@@ -12,6 +12,7 @@ from cocon.registry.views import MOTION, SILHOUETTE, SKELETON, SPARSE_SILHOUETTE
 from cocon.timelines.classifier import constants
 from cocon.timelines.classifier.annotated import Annotated
 from cocon.timelines.classifier.brief import brief_classes
+from cocon.timelines.classifier.brief_threshold import threshold_of_equal_time
 from cocon.timelines.classifier.classifier import Head, Inputs, StepClassifier
 from cocon.timelines.classifier.decoding import Decoding
 from cocon.timelines.classifier.measures import SELECTED, Reduction, reduced
@@ -73,6 +74,9 @@ def fit(data: Annotated, projections: Projections, effort: Effort) -> StepClassi
 def _fit_classifier(data: Annotated, projections: Projections, effort: Effort) -> StepClassifier:
     """Fit the decoding, the reductions and the ensembles."""
     decoding = decoding_of(data)
+    has_no_video = data.has_no_video  # The selected views that are added below are of no known kind.
+    delayed = [track._replace(times_T=track.times_T + decoding.delay) for track in data.watched]
+    data = replace(data, tracks=delayed)
     reductions = dict(_fit_reductions(data, projections, effort))
     sources = by_source(view for view in data.watched[0].components if view != SPARSE_SILHOUETTE)
     view_sets = []
@@ -92,6 +96,8 @@ def _fit_classifier(data: Annotated, projections: Projections, effort: Effort) -
         raise DatasetError("no annotated time step has a whole view", "see `cocon shards show --status`")
     heads = [head for ensemble in ensembles for head in ensemble.heads]
     decoding = _with_peak_thresholds(decoding, data, ensembles[0])
+    if has_no_video:
+        decoding = _with_brief_thresholds(decoding, data, ensembles[0])
     return StepClassifier(projections, heads, decoding, {}, data.step, reductions=reductions)
 
 
@@ -162,6 +168,23 @@ def _with_peak_thresholds(decoding: Decoding, data: Annotated, ensemble: _Ensemb
         scores_N = ensemble.held_out_NC[:, number]
         peaks[number] = with_best_threshold(detector, events_E, times_N, scores_N, sample.inclusion_N)
     return decoding.model_copy(update={"peaks": peaks})
+
+
+def _with_brief_thresholds(decoding: Decoding, data: Annotated, ensemble: _Ensemble) -> Decoding:
+    """Return the decoding with a cross-validated threshold for each brief class that has a background."""
+    sample = ensemble.sample
+    brief = brief_classes(data)
+    exclusive = []
+    for class_set in decoding.exclusive:
+        thresholds = {}
+        for number in class_set.classes:
+            if class_set.has_background and number in brief:
+                scores_N = ensemble.held_out_NC[:, number]
+                targets_N = sample.targets_NC[:, number]
+                events = len(data.events[number])
+                thresholds[number] = threshold_of_equal_time(scores_N, targets_N, sample.inclusion_N, events)
+        exclusive.append(class_set.model_copy(update={"own_thresholds": thresholds}))
+    return decoding.model_copy(update={"exclusive": tuple(exclusive)})
 
 
 def _fit_ensemble(

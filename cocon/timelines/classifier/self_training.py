@@ -55,7 +55,7 @@ def with_pseudo_labels(data: Annotated, teacher: StepClassifier) -> Annotated:
     added_A2 = within(scored_S2, complement(merged(np.concatenate([data.known_K2, data.reserved_R2]))))
     if not len(added_A2):
         return data
-    predicted = teacher.decoding.events(Curve.of(scores, teacher.decoding.smoothing))
+    predicted = teacher.decoding.events(Curve.of(scores, teacher.decoding.smoothing, teacher.decoding.delay))
     events = [
         merged(np.concatenate([true_E2, within(predicted_E2, added_A2)]))
         for true_E2, predicted_E2 in zip(data.events, predicted, strict=True)

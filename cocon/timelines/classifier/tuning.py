@@ -9,13 +9,12 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from cocon.registry.views import view_named
 from cocon.timelines.classifier import constants
 from cocon.timelines.classifier.annotated import Annotated
 from cocon.timelines.classifier.brief import brief_classes
 from cocon.timelines.classifier.decoding import Decoding
 from cocon.timelines.classifier.exclusive import ExclusiveClasses
-from cocon.timelines.classifier.intervals import complement, holding, merged, spacing, within
+from cocon.timelines.classifier.intervals import complement, holding, merged, nearest, spacing, within
 from cocon.timelines.classifier.overlaps import exclusive_sets
 from cocon.timelines.classifier.peaks import Peaks
 from cocon.timelines.classifier.stillness import ACTIVE, EMPTY, STILL, UNVISITED, Stillness
@@ -30,6 +29,9 @@ _FOLLOWS = 3.0
 _ONE_POINT = 0.5
 _ONE_FREQUENT_POINT = 1.0
 _FREQUENT = 50
+#: Events are marked by whole time steps if this share of their boundaries lies within so many steps of one.
+_MOSTLY = 0.8
+_ON_STEP = 0.15
 #: An unlimited duration in seconds, because JSON has no infinity.
 _FOR_EVER = 1e9
 
@@ -48,7 +50,24 @@ def decoding_of(data: Annotated) -> Decoding:
     class_sets = exclusive_sets(lasting_events, np.diff(data.known_K2).sum())
     exclusive = tuple(_exclusive(data, classes) for classes in class_sets)
     has_background = all(class_set.has_background for class_set in exclusive)
-    return Decoding(exclusive=exclusive, peaks=peaks, stillness=_stillness(data, has_background))
+    stillness = _stillness(data, has_background)
+    return Decoding(exclusive=exclusive, peaks=peaks, stillness=stillness, delay=_delay(data))
+
+
+def _delay(data: Annotated) -> float:
+    """Return the seconds from a time step to the middle of the time that its score stands for.
+
+    That time is usually centred on the step. But where each step is a frame, a mark lasts from its first
+    frame to the one after its last. An event of one frame would then cover half of two steps, and neither
+    could outscore the background. Point events lie on their frame, and allow no delay.
+    """
+    if any(data.points) or not (data.has_no_video and brief_classes(data)):
+        return 0.0
+    events_E2 = np.concatenate(data.events)
+    seen_E2 = holding(data.known_K2, events_E2 + np.array([-1, 1]) * data.step) >= 0
+    times_N = np.concatenate([track.times_T for track in data.watched])
+    on_steps = np.count_nonzero(nearest(times_N, events_E2[seen_E2]) < _ON_STEP * data.step)
+    return data.step / 2 if on_steps > _MOSTLY * seen_E2.sum() else 0.0
 
 
 def _exclusive(data: Annotated, classes: Sequence[int]) -> ExclusiveClasses:
@@ -75,8 +94,7 @@ def _exclusive(data: Annotated, classes: Sequence[int]) -> ExclusiveClasses:
         [_usual_range(runs_E2 if len(runs_E2) else runs_R2, data) for runs_E2 in runs_by_state]
     )
     rate = max(constants.RATE, constants.EVIDENCE / ranges_S2[:, 0].min())
-    has_no_video = all(view_named(view).is_observed for track in data.watched for view in track.components)
-    if has_background or has_no_video:
+    if has_background or data.has_no_video:
         rate *= constants.SHARPER
     # Rare events are far apart by chance. A pause that is half as long as an event is no flicker.
     ranges_S2[0, 0] = min(ranges_S2[0, 0], ranges_S2[1:, 0].min() / 2)
@@ -85,8 +103,8 @@ def _exclusive(data: Annotated, classes: Sequence[int]) -> ExclusiveClasses:
     seen_R2 = holding(data.known_K2, runs_R2 + np.array([-1, 1]) * data.step) >= 0
     trust = np.clip(2 * seen_R2.sum() / max(1, seen_R2.size), 0.1, 1) ** 2
     reach = constants.BOUNDARY_REACH * data.step * trust
-    if has_no_video and brief_classes(data) & set(classes):
-        rate *= constants.SHARPER_IF_BRIEF
+    if data.has_no_video and brief_classes(data) & set(classes):
+        rate = min(rate * constants.SHARPER_IF_BRIEF, max(rate, constants.RATE_IF_BRIEF))
         # From further away, a boundary would be drawn to that of the next event.
         reach = min(reach, ranges_S2[1:, 0].min() / 2)
     return ExclusiveClasses(

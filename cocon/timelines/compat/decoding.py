@@ -36,6 +36,11 @@ class FormerDecoding(Record):
         None, description="null in models of 0.6.0, whose classes are cut at their thresholds one by one"
     )
 
+    @property
+    def delay(self) -> float:
+        """These models score the time of each step itself."""
+        return 0.0
+
     def _overridden(self, threshold: float | None, shortest: float | None) -> Self:
         """Return a copy with the user's values for all classes. A threshold also turns the background on."""
         given = {"thresholds": threshold, "shortest": shortest}

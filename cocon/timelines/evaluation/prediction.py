@@ -23,7 +23,8 @@ def predict(data: Annotated, classifier: StepClassifier | None) -> Prediction:
     """Return the timelines of the recordings with annotated time; without a classifier, empty ones."""
     if not (classifier and data.watched):
         return nothing(data)
-    curve = Curve.of([classifier.scores(track) for track in data.watched], classifier.decoding.smoothing)
+    scores = [classifier.scores(track) for track in data.watched]
+    curve = Curve.of(scores, classifier.decoding.smoothing, classifier.decoding.delay)
     return Prediction(curve, classifier.decoding.events(curve))
 
 

@@ -269,7 +269,8 @@ def _predict(
     # Only the surroundings are decoded: a track may last for hours.
     margin = 5 * (window.steps.stop - window.steps.start)
     near = scores.part(slice(max(0, window.steps.start - margin), window.steps.stop + margin))
-    found = classifier.decoding.events(Curve.of([near], classifier.decoding.smoothing))
+    decoding = classifier.decoding
+    found = decoding.events(Curve.of([near], decoding.smoothing, decoding.delay))
     return [
         Event(window.recording, start, end, label, TRAIN, "")
         for label, events_E2 in zip(classes, found, strict=True)
