@@ -22,7 +22,7 @@ def test_every_recipe_can_be_measured(name: str, monkeypatch: pytest.MonkeyPatch
         "clip": recipe.clip.model_copy(update={"crop": dict.fromkeys(views, 32)}),
         "network": recipe.network.model_copy(update={"layers": (1, 1, 1, 1), "width": 8, "features": 16}),
     }
-    if recipe.clip.frames_per_block == 1:  # beside so few frames, the products of Muon would count
+    if recipe.network.encoder != "resnet2d3d":  # beside so cheap a network, the products of Muon would count
         small["pretraining"] = recipe.pretraining.model_copy(update={"optimiser": "adam"})
     found = rates.measure_rates(recipe.model_copy(update=small), views, 0, torch.device("cpu"), 1)
     assert list(found.alone) == list(found.evaluated) == list(found.parameters) == views
