@@ -28,7 +28,6 @@ FAST_CLASSIFIER = "classifier_fast.npz"
 FORMAT: Final = "cocon-model"
 #: The latest format version. A model gets the lowest one that can hold it, see :func:`version_of`.
 VERSION = 6
-_VERSION_OF_RECORDINGS = 5
 COPY_AGAIN = "copy the whole folder again, or delete it and run `cocon run` in its project"
 FOLDER = FolderFormat(
     NAME, FORMAT, VERSION, "a", "model", "`cocon run VIDEOS` writes one to results/<name>/model", COPY_AGAIN
@@ -121,9 +120,9 @@ class ModelConfig(Section):
 
 def version_of(views: Iterable[str], *, of_recordings: bool) -> int:
     """Return the format version of a model with these ``views``, so that no earlier release misreads it."""
-    if any(view_named(view).origin for view in views):
+    if of_recordings or any(view_named(view).origin for view in views):
         return VERSION
-    return _VERSION_OF_RECORDINGS if of_recordings else 1
+    return 1
 
 
 def encoder_file(view: str) -> str:

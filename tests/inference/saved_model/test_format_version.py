@@ -1,0 +1,6 @@
+from cocon.inference.saved_model.config import version_of
+
+
+def test_releases_that_would_ignore_a_decoders_delay_refuse_new_models_of_recordings() -> None:
+    assert version_of(["rgb"], of_recordings=True) == 6
+    assert version_of(["rgb"], of_recordings=False) == 1
