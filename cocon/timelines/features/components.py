@@ -156,7 +156,7 @@ class StepFeatures:
 
     def presence_at(self, video: str, times_N: np.ndarray) -> np.ndarray | None:
         """Return a video's presence at the time steps of another view, (N,); None if this one cannot tell."""
-        if video not in self.presence:
+        if video not in self.presence or video not in self.times:
             return None
         return self._aligned(self.presence[video][:, None], video, times_N, ABSENT)[:, 0]
 
