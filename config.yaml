@@ -129,6 +129,7 @@ recipes:
       pretrainings: [random, cmc_sync]
       # To fine-tune, add the protocol finetune_probe, and finetune_pretrainings: [random, cmc_sync]
       protocols: [linear, retrieval]
+      finetune_probe: {optimiser: muon, learning_rate: 5.0e-3, refit: true}
       ensemble: {rgb: 1, flow: 1, mask: 1, pose: 1}
       skeleton: true              # statistics of the keypoints are a view
       ensemble_views: weighted    # weights are learned on training videos

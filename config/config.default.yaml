@@ -528,7 +528,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         learning_rate: 0.001
         # learning rate of encoder and aggregator, as a fraction of learning_rate; 0: frozen [number 0 to 1]
         backbone_rate: 1.0
-        optimiser: adam  # adam (Kingma and Ba 2015), or sgd [adam or sgd]
+        optimiser: adam  # adam (Kingma and Ba 2015), sgd, or muon [adam, sgd or muon]
         momentum: 0.9  # with optimiser sgd: part of the last step that is added to the next [number ≥ 0, < 1]
         # how the learning rate falls: tenfold at every milestone, along a cosine to 0, or not [step, cosine or
         # constant]
@@ -539,6 +539,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         # what is classified; context: the aggregator's last state; encoder: the mean of the encoder's features,
         # L2-normalised; probe: the linear probe's features, starting from its weights [context, encoder or probe]
         head: context
+        refit: false  # with head probe: finally refit it by calibrated ridge regression
         dropout: 0.7  # probability of dropout before the linear layer [number 0 to 1]
         label_smoothing: 0.0  # share of a label that is spread over all classes [number 0 to 1]
         # probability of a colour jitter of rgb, equal for all frames of a clip (Rai et al. 2021) [number 0 to 1]

@@ -4,10 +4,13 @@ from collections.abc import Iterator
 
 from pydantic import BaseModel
 
+from cocon.config import flat
 from cocon.config.backends import GPU_BACKENDS
+from cocon.config.compat.defaults import frozen_recipes
 from cocon.config.keys_read import RUNNING
 from cocon.config.schema import Config, Running, Section
 from cocon.registry.protocols import FRAMES, PROTOCOLS
+from cocon.versions import __version__
 
 #: Our own recipes set these keys for the usual backends, so they are not reported when another is used.
 _SHIPPED = ("halve_short", "follow", "motion")
@@ -47,6 +50,14 @@ def _is_set(section: Section, key: str, prefix: str) -> bool:
     if not isinstance(inner, Section):
         return True
     return any(_is_set(inner, inner_key, prefix) for inner_key in inner.model_fields_set)
+
+
+def _is_as_shipped(section: Section, protocol: str) -> bool:
+    """Return whether a protocol has exactly the settings that the recipe ``small`` holds ready for it."""
+    prefix = f"evaluation.{protocol}."
+    small = frozen_recipes(__version__)["small"]
+    shipped = {key: value for key, value in small.items() if key.startswith(prefix)}
+    return bool(shipped) and shipped == flat(section.model_dump(mode="json", exclude_unset=True), prefix)
 
 
 def _idle_keys(section: Section, prefix: str) -> Iterator[str]:
@@ -98,7 +109,7 @@ def _unused_recipe_keys(config: Config, name: str) -> Iterator[str]:
     if set(datasets) & set(config.paper):
         used.add("finetune")
     for protocol in [*(evaluation.model_fields_set & set(PROTOCOLS)), *evaluation.own]:
-        if protocol not in used:
+        if protocol not in used and not _is_as_shipped(evaluation.section(protocol), protocol):
             section = "evaluation.own" if protocol in evaluation.own else "evaluation"
             yield f"{prefix}.{section}.{protocol} is not read: it is not among the protocols"
     on_frames = [PROTOCOLS[evaluation.kind(name)].reads == FRAMES for name in evaluation.protocols]

@@ -25,7 +25,7 @@ from cocon.datasets.manifest import read_manifest
 from cocon.evaluation.classifier import ClassifierInfo, class_probabilities, save_classifier
 from cocon.evaluation.labelled_clips import LabelledClip, LabelledClips, augment_clips
 from cocon.evaluation.metrics import Result, Task
-from cocon.evaluation.probe_head import start_from_probe
+from cocon.evaluation.probe_head import refit_head, start_from_probe
 from cocon.evaluation.scores import ClassScores, write_result
 from cocon.evaluation.settings import FinetuneSettings
 from cocon.features.clips.encode import usable_videos
@@ -39,6 +39,7 @@ from cocon.training.devices import World
 from cocon.training.log import Reporter, write_log
 from cocon.training.loggers import Loggers, Run
 from cocon.training.loop import Loop, RunContext
+from cocon.training.muon import Muon
 from cocon.training.network_file import changed_normalisation, load_network
 from cocon.training.schedule import Schedule, depends_on_length
 from cocon.training.seeds import derived_seed
@@ -123,6 +124,8 @@ class ClassifierTrainer(Loop[LabelledClip]):
         groups = [group for group in groups if group["params"]]
         rate = settings.learning_rate
         decay = settings.weight_decay
+        if settings.optimiser == "muon":
+            return Muon(groups, rate, decay)
         fused = self.switches.fused or None
         if settings.optimiser == "sgd":
             return torch.optim.SGD(
@@ -255,6 +258,9 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
         context = RunContext(World(device), job.seed, state, reporter, Loggers(run, settings.loggers))
         trainer = ClassifierTrainer(context, classifier, clips, settings, section=job.protocol)
         rows = trainer.fit()
+        if settings.head == "probe" and settings.refit:
+            groups = {video.id: video.group for video in videos}
+            refit_head(classifier, clips, shards, settings, device, groups)
         probabilities_NC = class_probabilities(
             classifier,
             shards,

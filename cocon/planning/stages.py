@@ -296,7 +296,8 @@ class Plan:
         clips = section.whole_epochs(_steps(roles.train, batch)) * roles.train
         passes = roles.test * section.test_crops
         if section.head == "probe":  # it is fitted on the training videos, and mirrors every window
-            passes = 2 * roles.train + roles.test * max(2, section.test_crops)
+            fits = 2 if section.refit else 1
+            passes = 2 * fits * roles.train + roles.test * max(2, section.test_crops)
         return PlannedJobs(
             f"{protocol} {view}",
             "finetune",

@@ -63,7 +63,7 @@ class Muon(torch.optim.Adam):
     """Muon for matrices and convolutions, Adam for vectors.
 
     Args:
-        parameters: what is trained.
+        parameters: what is trained, or groups of it.
         lr: the learning rate.
         weight_decay: the factor of a weight that is added to its gradient (an L2 penalty).
         decoupled: instead, each step multiplies the weights by 1 - lr * weight_decay, as in both sources.
@@ -71,7 +71,7 @@ class Muon(torch.optim.Adam):
 
     def __init__(
         self,
-        parameters: Iterable[Tensor],
+        parameters: Iterable[Tensor] | Iterable[dict[str, Any]],
         lr: float = 1e-3,
         weight_decay: float = 0.0,
         decoupled: bool = False,

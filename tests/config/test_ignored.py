@@ -69,6 +69,9 @@ CASES = {
     ],
     "evaluation": [
         ({}, {}),
+        ({"finetune": {"refit": True}}, {"finetune.refit": "head is context"}),
+        ({"finetune_probe": {"optimiser": "muon", "learning_rate": 5e-3, "refit": True}}, {}),  # of small
+        ({"finetune_probe": {"refit": True}}, {"finetune_probe": "it is not among the protocols"}),
         ({"finetune": {"optimiser": "sgd", "momentum": 0.5}}, {}),
         (
             {"finetune": {"momentum": 0.5, "schedule": "cosine", "milestones": [0.5]}},

@@ -169,11 +169,16 @@ def test_the_head_starts_as_the_linear_probe(
     np.testing.assert_allclose(softmax(logits_NC), probe.probabilities, atol=0.01)
 
 
-def test_fine_tuning_from_the_probe_trains_the_encoder(striped: Path, shards: ShardSet) -> None:
-    job = _job(striped, protocol="finetune_probe", learning_rate=1e-3)
+@pytest.mark.parametrize(("optimiser", "refit"), [("adam", False), ("muon", True)])
+def test_fine_tuning_from_the_probe_trains_the_encoder(
+    optimiser: str, refit: bool, striped: Path, shards: ShardSet, trainers: list[ClassifierTrainer]
+) -> None:
+    job = _job(striped, protocol="finetune_probe", learning_rate=1e-3, optimiser=optimiser, refit=refit)
     assert finetune(job, CPU).top1 >= 0.8
     classifier, info = load_classifier(job.output.with_suffix(".safetensors"), "mask")
     assert info.geometric
+    assert type(trainers[0].optimiser).__name__.lower() == optimiser
+    assert bool(classifier.norm.bias.any()) != refit  # a fitted head centres its features
     before, _ = load_network(job.checkpoint)
     assert not any(map(torch.equal, classifier.encoder.parameters(), before.encoder.parameters()))
     scores = ClassScores.load(job.output.with_suffix(".npz"))

@@ -45,7 +45,9 @@ class Segmentation(Section):
     """Kernel ridge regression on the time steps of untrimmed recordings; it has no settings."""
 
 
-Optimiser = Annotated[Literal["adam", "sgd"], Field(description="adam (Kingma and Ba 2015), or sgd")]
+Optimiser = Annotated[
+    Literal["adam", "sgd", "muon"], Field(description="adam (Kingma and Ba 2015), sgd, or muon")
+]
 Head = Annotated[
     Literal["context", "encoder", "probe"],
     Field(
@@ -88,6 +90,7 @@ class Finetune(Length, Training):
     schedule: Decay = "step"
     milestones: Milestones = (0.5, 0.7, 0.9)
     head: Head = "context"
+    refit: bool = Field(False, description="with head probe: finally refit it by calibrated ridge regression")
     dropout: Dropout = 0.7
     label_smoothing: LabelSmoothing = 0.0
     jitter: Fraction = Field(
@@ -98,12 +101,14 @@ class Finetune(Length, Training):
 
     @property
     def idle(self) -> dict[str, str]:
-        """The keys of other schedules and optimisers."""
+        """The keys of other schedules, optimisers and heads."""
         reasons = super().idle
         if self.schedule != "step":
             reasons["milestones"] = f"schedule is {self.schedule}"
         if self.optimiser != "sgd":
             reasons["momentum"] = f"optimiser is {self.optimiser}"
+        if self.head != "probe":
+            reasons["refit"] = f"head is {self.head}"
         return reasons
 
 

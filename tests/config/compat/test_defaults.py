@@ -140,3 +140,11 @@ def test_a_recipe_that_is_made_of_ours_keeps_its_values(shipped: str) -> None:
 @pytest.mark.parametrize("link", ["shards_of", "pretrain_on"])
 def test_a_new_data_set_follows_what_it_reads(shipped: str, link: str) -> None:
     assert kept("new", shipped, **{link: "old"})[COOPERATION] == 10
+
+
+def test_a_project_keeps_its_fine_tuning_from_the_probe() -> None:
+    keep_release(Path("results/recent"), "0.11.0")
+    keys = [f"evaluation.finetune_probe.{key}" for key in ("optimiser", "learning_rate", "refit")]
+    for dataset, expected in {"recent": ["adam", 1e-3, False], "new": ["muon", 5e-3, True]}.items():
+        recipe = kept(dataset, TODAY)
+        assert [recipe[key] for key in keys] == expected

@@ -1,5 +1,9 @@
 # How the recipes differ from those of 0.11.0. Written by tests/releases/surface.py.
 changed:
+  small:
+    evaluation.finetune_probe.learning_rate: 0.005
+    evaluation.finetune_probe.optimiser: muon
+    evaluation.finetune_probe.refit: true
   observed:
     extraction.brighten: false
     extraction.as_displayed: true
@@ -72,6 +76,9 @@ changed:
     pretraining.schedule: cosine
     pretraining.validation_fraction: 0.0
     evaluation.retrieval.standardise: true
+    evaluation.finetune_probe.learning_rate: 0.005
+    evaluation.finetune_probe.optimiser: muon
+    evaluation.finetune_probe.refit: true
     evaluation.pretrainings:
     - random
     - cmc_sync
@@ -88,4 +95,8 @@ changed:
     evaluation.self_training: true
     evaluation.cheapest_views: false
     evaluation.skeleton: true
+  demo:
+    evaluation.finetune_probe.learning_rate: 0.005
+    evaluation.finetune_probe.optimiser: muon
+    evaluation.finetune_probe.refit: true
 removed: {}
