@@ -35,8 +35,9 @@ def losses(rows: list[Row]) -> list[dict[str, float]]:
 def assert_same_losses(one: Path, two: Path) -> None:
     first, second = (losses(read_log(path)) for path in (one, two))
     assert len(first) == len(second) == 2
-    for a, b in zip(first, second, strict=True):
-        assert b == pytest.approx(a, rel=1e-3)
+    assert second[0] == pytest.approx(first[0], rel=1e-3)
+    # Adam's first step follows the gradient's signs, some of which rounding decides.
+    assert second[1] == pytest.approx(first[1], rel=5e-3)
 
 
 def test_two_processes_to_the_table_with_the_losses_of_one(workflow, tmp_path: Path) -> None:
