@@ -29,7 +29,7 @@ import view_extractors.cli
 from cocon.compat.names import typed_today
 from cocon.config.load import load_config
 from cocon.video import duration
-from tests import warm
+from tests import observed_clips, warm
 from tests.conftest import REPOSITORY
 from tests.inference.project import write_video
 from tests.test_documents import documents, targets
@@ -214,7 +214,10 @@ def dry_runs() -> list[str]:
 @pytest.mark.parametrize(
     "line", [pytest.param(line, marks=[pytest.mark.slurm] * ("slurm" in line)) for line in dry_runs()]
 )
-def test_runs_are_planned(clone: Path, line: str) -> None:
+def test_runs_are_planned(clone: Path, line: str, tmp_path: Path) -> None:
+    if re.match(r"cocon run (imu/|videos/ .*-view )", line):
+        clone = tmp_path
+        observed_clips.record(clone)
     # The pages speak of several projects of one name, and labels.csv is a table of clips or of events.
     program, *arguments = shlex.split(line.replace("rec/ --table labels.csv", "rec/ --table events.csv"))
     for name in ("tracks.yaml", "rec.yaml", "rec.csv"):
@@ -238,6 +241,8 @@ def test_settings_are_understood(tmp_path: Path) -> None:
             document = {"recipes": {"small": document}}
         if "suturing" in document.get("ablations", {}):  # `cocon run recordings/` writes its data set
             document["datasets"] = {"recordings": MINE | {"recipe": "recordings", "untrimmed": True}}
+        if "utd" in document.get("ablations", {}):
+            document["datasets"] = {"videos": MINE | {"recipe": "observed"}}
         file = tmp_path / "mine.yaml"
         file.write_text(yaml.safe_dump(document))
         config = load_config(REPOSITORY / "config.yaml", file, lenient=name == "results.md")
