@@ -23,6 +23,7 @@ SHAPES: dict[str, dict[str, Any]] = {
     "s3d": {"width": 4},
     "keypoint_mlp": {"width": 2},
     "convnet": {"width": 2},
+    "stacked_convnet": {"width": 2},
 }
 OF_VIDEOS = [name for name in ENCODERS if name != TCN]
 OTHERS = [name for name in OF_VIDEOS if name != "resnet2d3d"]
