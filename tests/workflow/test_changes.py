@@ -200,7 +200,8 @@ def of_evaluation(path: str) -> dict[str, int]:
         case "retrieval":
             return follows(retrieval=True)
         case "finetune":
-            return NOTHING if key in (*RUNNING, "momentum", "min_epochs") else follows(finetune=True)
+            is_idle = key in (*RUNNING, "momentum", "min_epochs", "refit")
+            return NOTHING if is_idle else follows(finetune=True)
         case "ensemble":
             return follows(fusion=True)
         case "ensemble_views":  # of protocols that read features
@@ -349,6 +350,7 @@ def test_each_key_by_itself_changes_a_result(project: Finished, monkeypatch: pyt
         ("pretraining.decoupled_weight_decay", {"pretraining.optimiser": "muon"}),
         ("pretraining.stage2.min_epochs", {"pretraining.stage2.steps": 9}),
         ("evaluation.finetune.min_epochs", {"evaluation.finetune.steps": 9}),
+        ("evaluation.finetune.refit", {"evaluation.finetune.head": "probe"}),
     ],
 )
 def test_keys_that_count_beside_another(
