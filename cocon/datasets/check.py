@@ -73,10 +73,10 @@ def check(
     check_ends(videos)
     output.parent.mkdir(parents=True, exist_ok=True)
 
-    def inspect(some: Sequence[Video]) -> dict[str, Facts]:
+    def inspect(inspected: Sequence[Video]) -> dict[str, Facts]:
         if decode:
-            return facts_of_all(some, output.with_name(f".{output.stem}.jsonl"), processes)
-        return {video.id: glance(video.path) for video in some}
+            return facts_of_all(inspected, output.with_name(f".{output.stem}.jsonl"), processes)
+        return {video.id: glance(video.path) for video in inspected}
 
     facts = inspect(videos)
     of_observed = list(about_observed_views(settings, listing, inspect))

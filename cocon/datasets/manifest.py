@@ -100,7 +100,7 @@ class Video:
 
     @property
     def files(self) -> list[Path]:
-        """Its own file, and those of its observed views."""
+        """The file of the video, and those of its observed views."""
         return [self.path, *(file.path for file in self.signals.values()), *self.second_videos.values()]
 
     @property

@@ -168,7 +168,7 @@ class _Dataset(Section):
 
     @property
     def form(self) -> str:
-        """Its entry in :mod:`cocon.registry.forms`."""
+        """The name of the entry in :mod:`cocon.registry.forms` that handles this data set."""
         return CLIPS
 
     @property
@@ -444,7 +444,7 @@ class FolderDataset(OwnDataset):
 
     @property
     def form(self) -> str:
-        """Its entry in :mod:`cocon.registry.forms`."""
+        """The name of the entry in :mod:`cocon.registry.forms` that handles this data set."""
         return RECORDINGS if self.untrimmed else CLIPS
 
     @property

@@ -100,7 +100,7 @@ class ModelConfig(Section):
 
     @property
     def signals_of_recordings(self) -> list[str]:
-        """Those of the needed views that have an :func:`observed_file`, and are not among ``views``."""
+        """The needed views that have an :func:`observed_file`, and are not among ``views``."""
         return [name for name in self.needed if name not in by_origin(self.views)]
 
     @property

@@ -88,9 +88,9 @@ class ExclusiveClasses(Record):
 
     def _calibrated(self, p_NK: np.ndarray) -> np.ndarray:
         """Scale the odds of each class so that its own threshold becomes the common one, (N, K)."""
-        own_K = np.array([self.own_thresholds.get(number, self.threshold) for number in self.classes])
-        for_NK = p_NK * self.threshold / own_K
-        against_NK = (1 - p_NK) * (1 - self.threshold) / (1 - own_K)
+        thresholds_K = np.array([self.own_thresholds.get(number, self.threshold) for number in self.classes])
+        for_NK = p_NK * self.threshold / thresholds_K
+        against_NK = (1 - p_NK) * (1 - self.threshold) / (1 - thresholds_K)
         return np.asarray(for_NK / (for_NK + against_NK))
 
     def _blocks(

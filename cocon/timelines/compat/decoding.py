@@ -38,7 +38,7 @@ class FormerDecoding(Record):
 
     @property
     def delay(self) -> float:
-        """These models score the time of each step itself."""
+        """The delay is 0, since these models score the time of each step itself."""
         return 0.0
 
     def _overridden(self, threshold: float | None, shortest: float | None) -> Self:

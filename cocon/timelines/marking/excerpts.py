@@ -270,9 +270,9 @@ def _predict(
     margin = 5 * (window.steps.stop - window.steps.start)
     near = scores.part(slice(max(0, window.steps.start - margin), window.steps.stop + margin))
     decoding = classifier.decoding
-    found = decoding.events(Curve.of([near], decoding.smoothing, decoding.delay))
+    events_by_class = decoding.events(Curve.of([near], decoding.smoothing, decoding.delay))
     return [
         Event(window.recording, start, end, label, TRAIN, "")
-        for label, events_E2 in zip(classes, found, strict=True)
+        for label, events_E2 in zip(classes, events_by_class, strict=True)
         for start, end in within(events_E2, np.array([window.span])).tolist()
     ]

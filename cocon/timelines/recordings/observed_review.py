@@ -97,7 +97,7 @@ def _describe_camera(view: str, folder: Path, listing: Untrimmed) -> Iterator[st
         yield f"  against the recording: {listed(placed, _MOST_FILES, quoted=False)}"
     paths = [
         *recordings.values(),
-        *(path for each in listing.second_videos.values() for path in each.values()),
+        *(path for camera_files in listing.second_videos.values() for path in camera_files.values()),
     ]
     read = {file.absolute() for path in paths for file in Footage.of(path).files}
     if others := [file.name for file in video_files(view, folder) if file.absolute() not in read]:
