@@ -37,7 +37,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         default="encoder",
         help="which features of `cocon features`; default: encoder, as in retrieval",
     )
-    add("--settings", default="{}", help="JSON or a file: `observed` and `namings`, as for `cocon model`")
+    add("--settings", default="{}", help="JSON or a file: observed, namings, untrimmed")
     add("--dataset", default="", help="name of the training data, for the card")
     add("--summary", type=Path, help="summary.json, for the accuracies in the card")
     add("--licence", default="", help="licence of the weights, for the card")

@@ -251,8 +251,8 @@ def _say_outcome(config: Config, targets: Sequence[str], progress: Progress) -> 
         elif f"eval_{name}" in targets:
             say(f"  label new videos:     cocon predict NEW_VIDEOS --model {model}")
             say(f"  draw a timeline:      cocon predict VIDEO --model {model} --timeline")
-        if config.views_of(name):
-            say(f"  find similar moments: cocon search VIDEO --in {project}")
+        example = "VIDEO" if config.views_of(name) else "FILE"
+        say(f"  find similar moments: cocon search {example} --in {project}")
         guide_for(config, name).say_what_to_label()
 
 

@@ -107,10 +107,13 @@ def _describe_observed(config: EncoderConfig) -> str:
     """Return a paragraph on how to give the files of observed views, or "" if there are none."""
     if not config.observed:
         return ""
+    means = ""
+    if any(view_named(view).is_signal_of_recording for view in config.views):
+        means = " Tracks and sensors give the mean of the last convolution over a window's time steps."
     return f"""
 It reads the files of {", ".join(config.observed)} on the scales of its training. Name each folder that lies
-beside the clips: `cocon embed clips/ --encoder exported/ --view NAME=FOLDER --output embeddings.h5`,
-or in Python `observed={{NAME: FOLDER}}`.
+beside the videos: `cocon embed new/ --encoder exported/ --view NAME=FOLDER --output embeddings.h5`,
+or in Python `observed={{NAME: FOLDER}}`.{means}
 """
 
 
@@ -137,7 +140,7 @@ def _table_row(view: str, exported: ExportedView, config: EncoderConfig) -> str:
         size = f"{config.clip.crop_of(view)} px of {extraction['short_side']}"
         backend = extraction.get("backend", "decoder")
     encoder = f"{network.title}, {network.size if network.entry.part else network.width}"
-    return f"| {view} | {encoder} | {network.features} | {size} | {backend} |"
+    return f"| {view} | {encoder} | {config.width_of(view)} | {size} | {backend} |"
 
 
 def _describe_encoders(config: EncoderConfig) -> str:

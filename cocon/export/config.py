@@ -11,8 +11,9 @@ from cocon.config.schema import Clip, Network, PositiveInt, Section
 from cocon.errors import CheckpointError
 from cocon.export.folder import FolderFormat
 from cocon.export.observed import ObservedConfig
+from cocon.registry.encoders import TCN_UNITS
 from cocon.registry.parts import missing_part
-from cocon.registry.views import SIGNAL, view_named
+from cocon.registry.views import view_named
 from cocon.training.source_code import extraction_code, warn_of_changed_plugins
 
 NAME = "config.json"
@@ -70,13 +71,14 @@ class EncoderConfig(Section):
     views: dict[str, ExportedView] = Field(min_length=1, description="by name, in the order of an embedding")
     keypoints: dict[str, Any] = Field({}, description="`parameters` of the view that crops follow, if any")
     observed: dict[str, ObservedConfig] = Field({}, description="second videos, tracks and sensors, by name")
+    untrimmed: bool = Field(False, description="whether these lay beside recordings, and not beside clips")
     accuracy: list[dict[str, Any]] = Field(description="rows of summary.json")
     exported_with: dict[str, str] = Field(description="versions, also of plugins, and git revision if known")
 
-
-def is_exportable(view: str) -> bool:
-    """Return whether a view's encoder reads windows. That of a recording's sensor reads time steps."""
-    return view_named(view).is_picture or view.endswith(SIGNAL)
+    def width_of(self, view: str) -> int:
+        """Return the length of a view's embedding."""
+        network = self.views[view].network
+        return TCN_UNITS * network.width if view_named(view).is_signal_of_recording else network.features
 
 
 def read_config(folder: Path) -> EncoderConfig:
@@ -90,7 +92,7 @@ def read_config(folder: Path) -> EncoderConfig:
     path = folder / NAME
     config = FOLDER.validated(folder, FOLDER.read(folder), EncoderConfig)
     for view, exported in config.views.items():
-        if not is_exportable(view):
+        if not (view_named(view).is_picture or view_named(view).is_observed):
             raise missing_part(folder, "view", view)
         if exported.normalisation != Normalisation.of(view):
             raise CheckpointError(

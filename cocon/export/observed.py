@@ -24,6 +24,7 @@ class ObservedSettings(Section):
 
     observed: dict[str, ObservedView] = Field({}, description="as in the data set")
     namings: dict[str, Naming] = Field({}, description="how the files of the observed views are named")
+    untrimmed: bool = Field(False, description="as in the data set")
 
     def config_of(self, name: str) -> ObservedConfig:
         """Return what is remembered of a view. One that the settings lack is taken to lie beside videos."""

@@ -22,7 +22,6 @@ from cocon.export.config import (
     ExportedView,
     Normalisation,
     Pooling,
-    is_exportable,
 )
 from cocon.export.embedder import Embedder, metadata
 from cocon.export.observed import ObservedSettings
@@ -30,7 +29,7 @@ from cocon.export.parameters import settings_of
 from cocon.files import full_disk_named, sha256_of, sync_folder, write_json, write_text
 from cocon.losses.cocon import canonical_order
 from cocon.models.network import ViewNetwork
-from cocon.registry.views import ENSEMBLE, ENSEMBLE_TRAINED, ENSEMBLES, by_origin, view_named
+from cocon.registry.views import ENSEMBLE, ENSEMBLE_TRAINED, ENSEMBLES, by_origin, shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters, differences
 from cocon.shards.writer import VERSIONS
@@ -129,6 +128,7 @@ def export(
         config = EncoderConfig(
             version=VERSION if origins else 1,
             observed=origins,
+            untrimmed=observed.untrimmed or any(view_named(view).is_signal_of_recording for view in views),
             pretraining=pretraining,
             dataset=dataset,
             embedding=pooling,
@@ -138,7 +138,7 @@ def export(
             accuracy=[result.row() for result in results if result.task.pretraining == pretraining],
             exported_with=versions | extraction_code(extraction),
         )
-        unused = set() if origins else {"observed"}  # earlier releases refuse unknown keys
+        unused = set() if origins else {"observed", "untrimmed"}  # earlier releases refuse unknown keys
         write_json(folder / NAME, config.model_dump(mode="json", by_alias=True, exclude=unused))
         write_text(folder / CARD, model_card(config, results, output.name, licence, left_out))
     return config
@@ -149,11 +149,6 @@ def _load_checkpoints(paths: Sequence[Path]) -> dict[str, _Checkpoint]:
     loaded: dict[str, _Checkpoint] = {}
     for path in paths:
         network, info = load_network(path)
-        if not is_exportable(info.view):
-            raise CheckpointError(
-                f"{path} encodes tracks or a sensor of recordings, and only those of clips are exported",
-                "leave it out; the model's folder has it",
-            )
         if info.view in loaded:
             raise CheckpointError(
                 f"{loaded[info.view].path} and {path} are both encoders of the view '{info.view}'",
@@ -181,7 +176,7 @@ def _extraction_parameters(
     parameters: dict[str, Any] | None = info.extra.get("extraction")
     if folder is not None:
         shards = open_view(folder, info.view, count)
-        if shards.view != info.view:
+        if shards.view != shards_of(info.view):
             raise ShardError(f"the shards in {folder / info.view} hold the view '{shards.view}'")
         shard_parameters = common_parameters(shards.shards)
         if parameters is None:

@@ -21,7 +21,6 @@ from cocon.inference.views.features import AT_ONCE, FeatureExtractor
 from cocon.inference.views.published import describe_models, published_features
 from cocon.inference.views.windows import Windows
 from cocon.text.terminal import printable
-from cocon.timelines.classifier.files import EVENTS
 from cocon.training.class_similarity import unit_rows
 
 log = logging.getLogger(__name__)
@@ -67,6 +66,8 @@ class EmbeddingSpace:
         Raises:
             CoConError: the extraction failed as a whole.
         """
+        if self.features.untrimmed:
+            videos = [replace(video, stretch="never") for video in videos]
         with own_files(videos):
             embeddings = self.gather(
                 self.features.of_videos(videos, self.widths, at_once=at_once), per_window
@@ -144,8 +145,6 @@ def _similarity(model: Model, observed: bool) -> Similarity:
         if observed:
             return model.observed_similarity
         remedy = "add --view NAME=FOLDER"
-    elif EVENTS in model.config.files:
-        remedy = "with a model of recordings, search and embeddings need videos and use nothing else"
     else:
         remedy = "the model is of an earlier release, and `cocon run --forcerun model` writes it anew"
     if observed:

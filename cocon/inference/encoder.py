@@ -10,7 +10,7 @@ from dataclasses import replace
 from fractions import Fraction
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 import av
 import numpy as np
@@ -35,8 +35,10 @@ from cocon.inference.views.features import FeatureExtractor, borrowed_torch
 from cocon.inference.views.observed import ObservedModel
 from cocon.inference.views.windows import Windows
 from cocon.models.network import build_network
-from cocon.registry.views import by_origin, view_named
+from cocon.models.tcn import Tcn
+from cocon.registry.views import by_origin, shards_of, view_named
 from cocon.shards import ShardSet
+from cocon.signals.measures import Measures
 from cocon.training.devices import resolve_device
 from cocon.training.network_file import built_with, check_weights, read_tensors
 
@@ -145,7 +147,8 @@ class Encoder:
         """
         space = space_of_encoder(self, list(shards), Machine(self.device.type), batch_size)
         space = replace(space, widths={view: space.widths[view] for view in shards})
-        return space.gather(space.features.of_open_shards(shards, video_ids, shards), per_window)
+        stored = {shards_of(view): shard_set for view, shard_set in shards.items()}
+        return space.gather(space.features.of_open_shards(stored, video_ids, shards), per_window)
 
 
 class _ExportedFeatures(FeatureExtractor):
@@ -155,7 +158,14 @@ class _ExportedFeatures(FeatureExtractor):
         config = encoder.config
         extraction = {config.clip.follows: config.keypoints} if config.clip.follows else {}
         extraction |= {name: view.extraction for name, view in config.views.items()}
-        super().__init__(config.clip, extraction, machine=machine, batch_size=batch_size)
+        super().__init__(
+            config.clip,
+            extraction,
+            machine=machine,
+            batch_size=batch_size,
+            observed=_signals_of_recordings(encoder),
+            untrimmed=config.untrimmed,
+        )
         self._encoder = encoder
 
     def load(self, views: Collection[str]) -> None:
@@ -168,6 +178,17 @@ class _ExportedFeatures(FeatureExtractor):
         for video, x_WD in zip(ids, outputs, strict=True):
             check_finite(f"the embeddings of the view {view}", [video], x_WD[None], "leave this video out")
             yield x_WD
+
+
+def _signals_of_recordings(encoder: Encoder) -> dict[str, ObservedModel]:
+    """Return the measures and the weights of each tracker and sensor that is read by time steps."""
+    models = {}
+    for name, views in by_origin(encoder.views).items():
+        if view_named(views[0]).is_signal_of_recording:
+            measures = Measures.model_validate(encoder.config.views[views[0]].extraction)
+            layers = {view: cast(Tcn, encoder.networks[view].encoder).arrays() for view in views}
+            models[name] = ObservedModel(measures, layers)
+    return models
 
 
 def space_of_encoder(
@@ -195,11 +216,12 @@ def space_of_encoder(
     if views is None:
         views = _given_views(encoder.config, given)
     chosen = [view for view in encoder.views if view in views]
-    model = _AsModel(encoder.config)
+    features = _ExportedFeatures(encoder, machine, batch_size)
+    model = _AsModel(encoder.config, features.observed)
     has_further_files = given or any(by_origin(chosen))
     return EmbeddingSpace(
-        _ExportedFeatures(encoder, machine, batch_size),
-        {view: encoder.config.views[view].network.features for view in chosen},
+        features,
+        {view: encoder.config.width_of(view) for view in chosen},
         encoder.config.model_dump(mode="json", by_alias=True),
         span=_span_of_windows,
         with_files=partial(with_signals, model=model, given=given) if has_further_files else list,
@@ -217,10 +239,11 @@ def _given_views(config: EncoderConfig, given: GivenViews) -> list[str]:
 
 
 class _AsModel:
-    """An exported encoder as a model of clips without classes, so that both find their files in one way."""
+    """An exported encoder as a model without classes, so that both find their files in one way."""
 
-    def __init__(self, config: EncoderConfig) -> None:
-        self.observed: dict[str, ObservedModel] = {}
+    def __init__(self, config: EncoderConfig, observed: Mapping[str, ObservedModel]) -> None:
+        self.observed = observed
+        self.untrimmed = config.untrimmed
         self.config = ModelConfig(
             dataset=config.dataset,
             pretraining=config.pretraining,

@@ -30,7 +30,6 @@ from cocon.signals.options import ReadOptions
 from cocon.signals.recordings import as_recordings
 from cocon.text.terminal import printable
 from cocon.text.words import listed
-from cocon.timelines.classifier.files import EVENTS
 from cocon.video.reading import current_reading
 
 log = logging.getLogger(__name__)
@@ -40,6 +39,10 @@ class Trained(Protocol):
     """What a saved model or an exported encoder knows about the files of its training."""
 
     config: ModelConfig
+
+    @property
+    def untrimmed(self) -> bool:
+        """Whether it was trained on recordings, and not on clips."""
 
     @property
     def observed(self) -> Mapping[str, ObservedModel]:
@@ -88,7 +91,7 @@ def _with_observed_views(
 
     search = PartnerSearch(videos, partial(_offset, read_offsets=cache(Offsets)), table=table)
     partners = search.find(sources)
-    are_clips = EVENTS not in config.files
+    are_clips = not model.untrimmed
     if not are_clips:
         for source in sources:
             if source.is_video:

@@ -12,11 +12,9 @@ from torch import Tensor, nn
 
 from cocon.config.schema import Network
 from cocon.models.encoder import EncoderNetwork
-from cocon.registry.encoders import TCN_STEPS
+from cocon.registry.encoders import TCN_STEPS, TCN_UNITS
 
 _LAYERS = 3
-#: the channels of each convolution, in multiples of ``network.width``
-_UNITS = 4
 
 
 class Tcn(EncoderNetwork):
@@ -30,7 +28,7 @@ class Tcn(EncoderNetwork):
 
     def __init__(self, channels: int, width: int, features: int) -> None:
         super().__init__(channels, features)
-        units = _UNITS * width
+        units = TCN_UNITS * width
         inputs = [channels, *[units] * (_LAYERS - 1)]
         self.convolutions = nn.ModuleList(nn.Linear(3 * size, units, bias=False) for size in inputs)
         self.norms = nn.ModuleList(nn.BatchNorm1d(units) for _ in inputs)
@@ -60,4 +58,4 @@ class Tcn(EncoderNetwork):
     @staticmethod
     def fewest_weights(network: Network) -> int:
         """Return the number of weights of the last convolution and the head."""
-        return _UNITS * network.width * (3 * _UNITS * network.width + network.features)
+        return TCN_UNITS * network.width * (3 * TCN_UNITS * network.width + network.features)

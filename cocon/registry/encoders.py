@@ -39,6 +39,8 @@ KEYPOINT_MLP = "keypoint_mlp"
 TCN = "tcn"
 #: The number of time steps in a block of that encoder.
 TCN_STEPS = 15
+#: The channels of each of its convolutions, in multiples of ``network.width``.
+TCN_UNITS = 4
 
 
 @dataclass(frozen=True)

@@ -68,6 +68,11 @@ class View:
         return self.is_encoded and not self.source and not self.is_observed
 
     @property
+    def is_signal_of_recording(self) -> bool:
+        """Whether it comes from the tracks or the sensor of recordings, which are read by time steps."""
+        return self.is_observed and self.source == self.origin
+
+    @property
     def like(self) -> str:
         """The view whose settings apply to it: rgb for a second video, and otherwise itself."""
         return _RGB.name if self.origin and self.is_picture else self.name

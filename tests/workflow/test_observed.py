@@ -126,6 +126,26 @@ def test_a_prediction_names_a_lost_point_and_obeys_roles_and_offsets() -> None:
 
 
 @pytest.mark.usefixtures("project")
+def test_tracks_are_searched_embedded_and_exported() -> None:
+    write_tracks("new/a.csv", [12, 40])
+    shakes = {0: [5, 25, 46], 1: [8, 26, 46], 2: [11, 27, 46]}
+    for hit in cocon.search("new/a.csv@12-15", "results/tracks", k=4):
+        day = int(hit.video.removeprefix("tracks/day")[0])
+        assert min(abs(hit.start - start) for start in shakes[day]) < 2
+
+    Path("new/b.csv").write_text(Path("new/a.csv").read_text().replace("nose", "snout"))
+    assert main(["embed", "new", "--model=results/tracks", "--per-window", "--output=new.h5"]) == 3
+    starts = [hit.start for hit in cocon.search("new/a.csv@12-15", "new.h5", k=2)]
+    assert starts == pytest.approx([12, 40], abs=1)
+
+    cocon_run("export_tracks", "--configfile", "short.yaml", "--cores", "1")
+    exported = cocon.load_encoder("results/tracks/export/cocon").embed("new/a.csv", per_window=True)
+    x_WD = exported.views["tracks.dynamic"]
+    similarities_W = x_WD @ x_WD[np.isclose(exported.start, 12)][0]
+    assert exported.start[np.argmax(similarities_W * (exported.start > 20))] == pytest.approx(40, abs=2.1)
+
+
+@pytest.mark.usefixtures("project")
 def test_a_change_reruns_what_depends_on_it() -> None:
     def planned() -> set[str]:
         return set(
@@ -151,6 +171,24 @@ def test_the_benchmark_has_a_forest_that_works(
     figures = json.loads(capsys.readouterr().out.splitlines()[-1])
     assert all(figures[method]["frame_f1"] > 0.8 for method in benchmark.METHODS)
     assert benchmark.speed(trained / "results/tracks", trained / "tracks")["played"] == pytest.approx(180)
+
+
+def assert_search_and_export_have_all_views(model: cocon.VideoClassifier, views: dict[str, str]) -> None:
+    for given in (None, views):  # from the shards, and from the files
+        hums = sorted(model.search("rec/day0.mp4@13-16", k=3, views=given))
+        assert [hit.video for hit in hums] == [f"rec/day{day}.mp4" for day in range(3)]
+        assert [hit.start for hit in hums] == pytest.approx([13, 11, 9], abs=1.1)
+    with contextlib.chdir("run"):
+        cocon_run("export_videos", "--configfile", "fit.yaml", "--cores", "1")
+    encoder = cocon.load_encoder("run/results/videos/export/cmc")
+    embeddings = encoder.embed(["rec/day2.mp4", "rec/day3.mp4"], observed=views, per_window=True)
+    assert {view: x_WD.shape[1] for view, x_WD in embeddings.views.items()} == {
+        view: encoder.config.width_of(view) for view in ("rgb", "acc.static", "acc.dynamic", "side.video")
+    }
+    has_files_W = np.array(embeddings.ids) == "rec/day2.mp4"
+    np.testing.assert_array_equal(embeddings.views["acc.dynamic"].any(1), has_files_W)
+    is_filmed_W = has_files_W & (embeddings.start > 0)  # the second camera begins after 2 s
+    np.testing.assert_array_equal(embeddings.views["side.video"].any(1), is_filmed_W)
 
 
 def test_sensors_and_a_camera_beside_videos_of_which_one_lacks_them(
@@ -179,6 +217,7 @@ def test_sensors_and_a_camera_beside_videos_of_which_one_lacks_them(
     with cocon.VideoClassifier("run", settings=yaml.safe_load(SETTINGS), n_jobs=1) as model:
         model.fit("rec", table="events.csv", views=views, training_views={"emg": "emg"}, rate={"acc": 50})
         both, alone = model.annotate(["rec/day0.mp4", "rec/day3.mp4"], timeline=True, views=views)
+        assert_search_and_export_have_all_views(model, views)
     np.testing.assert_allclose(found(both.segments, "hum"), [[13, 16]], atol=0.9)
     np.testing.assert_allclose(found(alone.segments, "jump"), [[5, 8], [19, 22]], atol=0.9)
     np.testing.assert_allclose(found(both.segments, "turn"), [[7, 10]], atol=0.9)
@@ -203,12 +242,9 @@ def test_sensors_and_a_camera_beside_videos_of_which_one_lacks_them(
         ("search shaking --in results/tracks", "a search by text needs videos"),
         ("data check tracks --configfile tracks.yaml", "this checks videos"),
         ("predict tracks --in results/tracks --timeline --output a.json", "which needs videos"),
-        ("export --output e --encoders ENCODER", "only those of clips are exported"),
-        ("embed tracks --model results/tracks --output e.npz", "embeddings need videos"),
         ("shards show", "tracks, sensors and embeddings cannot be drawn"),
     ],
 )
 def test_what_needs_videos_says_so(command: str, message: str, capfd: pytest.CaptureFixture[str]) -> None:
-    encoder = next(Path("results/tracks/pretrain").glob("*/*.safetensors"))
-    assert main(command.replace("ENCODER", str(encoder)).split()) == 2
+    assert main(command.split()) == 2
     assert message in capfd.readouterr().err

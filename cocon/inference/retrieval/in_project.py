@@ -1,18 +1,17 @@
 """Searches all videos in the shards of a project, with or without labels."""
 
 import os
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
 import numpy as np
 
-from cocon.data.signal_clips import open_view
+from cocon.datasets.chunks import range_id
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import ConfigError, DatasetError
-from cocon.features.clips.selection import stored_views
 from cocon.features.text import embed_texts
 from cocon.files import fingerprint
 from cocon.files.assets import cache_folder
@@ -25,11 +24,15 @@ from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters
 from cocon.shards.format import FileState
+from cocon.shards.ranges import range_of
 from cocon.shards.writer import VERSIONS, differing
 from cocon.training.class_similarity import unit_rows
+from cocon.video import Span
 
 #: About this many videos are looked for to find the folder that a manifest's paths are relative to.
 _SAMPLE = 20
+#: An example is taken from the shards if they hold at least this share of its seconds.
+_STORED_SHARE = 0.5
 
 
 def rank_project(
@@ -61,7 +64,8 @@ def rank_project(
     folder = shards or project / "shards"
     videos = read_manifest(manifest) if manifest.exists() else []
     root = _find_root(project, videos)
-    files = {video.id: video.location for video in videos}
+    files = {range_of(video.id)[0]: video.location for video in videos}
+    files |= {video.id: video.location for video in videos}
     if isinstance(query, str) and not model.features.published and (project / "instants").is_dir():
         query_E = embed_texts([query], DEFAULT_TEXT_MODEL)[0]
         index = _text_index(project, model, videos, root)
@@ -69,8 +73,10 @@ def rank_project(
         known = None if given else _stored_example(query, videos, root, model, folder, shard_count)
         kind, views, embed, query_E = _embed_query(query, given, model, known)
         stored = _shards_for(model, views, folder, shard_count)
-        contents = [[(row.id, row.crc32) for row in view_shards.videos.values()] for view_shards in stored]
-        ids = list(dict.fromkeys(video for view_shards in stored for video in view_shards.videos))
+        contents = [
+            [(row.id, row.crc32) for row in shard_set.videos.values()] for shard_set in stored.values()
+        ]
+        ids = _searched_ids(model, stored)
         key = fingerprint([model.config.checksum, contents])
         windows = partial(model.features.of_shards, folder, ids, views, shard_count)
         index = kept_index(_index_path(project, kind, key), key, len(ids), windows, embed)
@@ -86,23 +92,33 @@ def rank_project(
     )
 
 
+def _searched_ids(model: Model, stored: Mapping[str, ShardSet]) -> list[str]:
+    """Return the stored clips or chunks; of recordings without videos, the whole files."""
+    shard_sets = [shard_set for view, shard_set in stored.items() if view not in model.observed]
+    ids = dict.fromkeys(video for shard_set in shard_sets or stored.values() for video in shard_set.videos)
+    return sorted(ids, key=range_of) if model.observed else list(ids)
+
+
 def _stored_example(
     query: Query, videos: Sequence[Video], root: Path, model: Model, folder: Path, shard_count: int | None
 ) -> ByView | None:
-    """Return the features (1, D) of an example that is one of the project's clips, in all views."""
+    """Return the features (1, D) of an example that is one of the project's videos, in all views."""
     if isinstance(query, str) or not model.observed_similarity:
         return None
     path = query.path.resolve()
     size = FileState.of(path).size
     unchanged = (video for video in videos if video.source.size in (0, size))
-    in_range = (video for video in unchanged if video.span in (None, query.span))
+    in_range = (video for video in unchanged if model.untrimmed or video.span in (None, query.span))
     clip = next((video for video in in_range if (root / video.path).resolve() == path), None)
     if clip is None:
         return None
     views = list(model.observed_similarity.weights)
     _shards_for(model, views, folder, shard_count)
-    (windows,) = model.features.of_shards(folder, [clip.id], views, shard_count)
-    start, end = query.span or (-np.inf, np.inf)
+    start, end = span = query.span or Span(0, np.inf)
+    stored_id = range_id(range_of(clip.id)[0], span) if model.untrimmed else clip.id
+    (windows,) = model.features.of_shards(folder, [stored_id], views, shard_count)
+    if model.untrimmed and np.diff(windows.frames).sum() < _STORED_SHARE * (end - start) < np.inf:
+        return None  # it lies beyond the budget of hours
     middles_W = windows.times.mean(1)
     rows = np.flatnonzero((start <= middles_W) & (middles_W < end))
     return windows.mean(slice(rows[0], rows[-1] + 1)) if len(rows) else None
@@ -139,16 +155,18 @@ def _text_index(project: Path, model: Model, videos: Sequence[Video], root: Path
         )
 
 
-def _shards_for(model: Model, views: Sequence[str], folder: Path, shard_count: int | None) -> list[ShardSet]:
+def _shards_for(
+    model: Model, views: Sequence[str], folder: Path, shard_count: int | None
+) -> dict[str, ShardSet]:
     """Open the shards that these views need, and check that they were extracted as the model's were."""
     if not folder.is_dir():
         raise DatasetError(f"there are no shards in {folder}", "name their folder with --shards")
-    config = model.config
-    stored = []
-    for view in stored_views(views, config.clip):
-        stored.append(open_view(folder, view, shard_count))
-        parameters = common_parameters(stored[-1].shards)
-        keys = differing(view, parameters, config.extraction[view]) - set(VERSIONS)
+    stored = model.features.open_shards(folder, views, shard_count)
+    for view, shard_set in stored.items():
+        if view in model.observed:  # these hold plain samples, which the model measures itself
+            continue
+        parameters = common_parameters(shard_set.shards)
+        keys = differing(view, parameters, model.config.extraction[view]) - set(VERSIONS)
         if keys:
             raise DatasetError(
                 f"the shards of {view} are not those of the model: they differ in {', '.join(sorted(keys))}",

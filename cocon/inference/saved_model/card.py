@@ -70,7 +70,9 @@ def model_card(
             if name in config.needed
             else "only in pretraining"
         )
-        views = f"{views}\n| {_text(name)} | | {how} |".lstrip()
+        share = sum(weights[view] for view in by_origin(weights).get(name, ()))
+        cell = f" {100 * share:.0f} % " if share else " "
+        views = f"{views}\n| {_text(name)} |{cell}| {how} |".lstrip()
     purpose = "It embeds and searches videos. Its training videos had no classes, so it does not predict."
     use = 'cocon.load("model").embed("new/")'
     if config.classes:

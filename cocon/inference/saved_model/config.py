@@ -23,7 +23,7 @@ from cocon.video.subject import Subject
 NAME = "model.json"
 CARD = "README.md"
 CLASSIFIER = "classifier.npz"
-#: The similarity of videos alone, and that of clips with their observed views.
+#: The similarity of videos alone, and that of videos with their observed views.
 SIMILARITY = "similarity.npz"
 OBSERVED_SIMILARITY = "similarity_observed.npz"
 #: What the training data was like.

@@ -3,10 +3,12 @@
 import contextlib
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from itertools import islice
 from pathlib import Path
 
 import numpy as np
 
+from cocon.classifiers.clips.scaling import Scaler
 from cocon.config.schema import Clip
 from cocon.data.signal_clips import open_view
 from cocon.errors import CheckpointError, DatasetError
@@ -18,11 +20,16 @@ from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.observed import ObservedModel
 from cocon.inference.views.reference import Reference
-from cocon.registry.views import by_origin, shards_of, view_named
+from cocon.inference.views.signal_windows import windows_of_shard
+from cocon.registry.views import by_origin, shards_of, view_named, views_of_observed
 from cocon.shards.compare import common_parameters
+from cocon.shards.ranges import range_of
 from cocon.shards.signals import SignalShard
 from cocon.training.network_file import load_layers, load_network
 from cocon.versions import STAGES
+
+#: The windows of so many recordings standardise a tracker or a sensor for the search.
+_RECORDINGS = 8
 
 
 class Ingredients:
@@ -60,7 +67,7 @@ class Ingredients:
         self.clip = clip or self.infos[0].clip
         self.observed: dict[str, ObservedModel] = {}
         for name, views in by_origin(self.checkpoints).items():
-            if name and shards_of(views[0]) == name:
+            if view_named(views[0]).is_signal_of_recording:
                 layers = {view: load_layers(self.checkpoints.pop(view), view) for view in views}
                 self.observed[name] = ObservedModel(SignalShard(shards, name).measures, layers)
         self.views = [*self.checkpoints, *frozen]
@@ -88,6 +95,16 @@ class Ingredients:
         names = [*self.observed, *(view for view in self.stored if view_named(view).is_observed)]
         return Reference.fit(self.stored.values(), [SignalShard(self._shards, name) for name in names], ids)
 
+    def signal_scalers(self, name: str, ids: Iterable[str]) -> dict[str, Scaler]:
+        """Fit a scaler for each view of a tracker or a sensor, preferably on the recordings of ``ids``."""
+        shard = SignalShard(self._shards, name)
+        preferred = {range_of(video)[0] for video in ids}
+        recordings = sorted(shard.videos, key=lambda video: (video not in preferred, fingerprint(video)))
+        views = views_of_observed(name)
+        windows = windows_of_shard(self.observed[name], shard, recordings, views, self.clip)
+        sample = list(islice((video.features for video in windows if video.usable), _RECORDINGS))
+        return {view: Scaler.fit(np.concatenate([features[view] for features in sample])) for view in views}
+
     def typical_frames(self, ids: Iterable[str]) -> int:
         """Return the median number of frames of some videos; 1 for recordings of tracks or sensors alone."""
         if not self.stored:
@@ -107,6 +124,9 @@ class Ingredients:
                 )
             rows = dict(zip(table.ids, table.vectors(table.ids), strict=True))
         lacking = [video for video in ids if video not in rows]
+        stored = self.stored[shards_of(view)]
+        if not any(map(stored.has, ids)):  # a sample has missed the few recordings of a second camera
+            lacking += islice(filter(stored.has, stored.videos), 1)
         for video in self._extractor.of_shards(self._shards, lacking, [view], self._shard_count):
             if video.usable:
                 rows[video.id] = video.mean()[view][0]

@@ -88,6 +88,8 @@ class Model:
             onnx,
             config.subject,
             reference,
+            self.observed,
+            self.untrimmed,
         )
 
     def __enter__(self) -> Self:
@@ -100,6 +102,11 @@ class Model:
         """End the processes of the extraction."""
         self.features.close()
 
+    @property
+    def untrimmed(self) -> bool:
+        """Whether it was trained on recordings, and not on clips."""
+        return EVENTS in self.config.files
+
     @cached_property
     def similarity(self) -> Similarity:
         """The similarity of videos alone, which a model without videos lacks."""
@@ -107,7 +114,7 @@ class Model:
 
     @cached_property
     def observed_similarity(self) -> Similarity | None:
-        """The similarity of clips in all their views; None unless the model has one."""
+        """The similarity in all views, including the observed ones; None unless the model has one."""
         if OBSERVED_SIMILARITY not in self.config.files:
             return None
         return self._read(OBSERVED_SIMILARITY, Similarity.from_arrays)

@@ -115,10 +115,17 @@ def write_model(
     timelines = read_evaluation(events) if events else None
     found_motifs = read_motifs(motifs) if motifs else None
     step_result = timelines or found_motifs  # either comes with a classifier of time steps
+    if timelines:  # the labels may have chosen a finer step than the shard's
+        for name, observed in ingredients.observed.items():
+            measures = observed.measures.at_step(timelines.time_step)
+            ingredients.observed[name] = observed._replace(measures=measures)
     examples = _examples(manifest, ingredients, split, settings, step_result)
     kept = output.with_name(f".{output.name}.features") if step_result and not examples.labelled else None
     tables = _features(ingredients, examples, features or {}, kept)
-    similarities = _similarities(examples, tables, settings, of_clips=not step_result)
+    similarities = _similarities(examples, tables, settings)
+    if ingredients.observed:
+        of_cameras = similarities.get(OBSERVED_SIMILARITY) or similarities.get(SIMILARITY)
+        similarities[OBSERVED_SIMILARITY] = _with_signals(of_cameras, ingredients, examples)
     classifiers = _classifiers(examples, tables, settings, ingredients.clip)
     thresholds = {name: examples.threshold_of(classifier) for name, classifier in classifiers.items()}
     evaluated = read_summary(summary) if summary else None
@@ -137,8 +144,6 @@ def write_model(
             np.savez(folder / name, allow_pickle=False, **similarity.arrays())
         write_text(folder / REFERENCE, ingredients.reference(examples.groups).model_dump_json())
         for name, observed in ingredients.observed.items():
-            if timelines:  # the labels may have chosen a finer step than the shard's
-                observed = observed._replace(measures=observed.measures.at_step(timelines.time_step))
             np.savez(folder / observed_file(name), allow_pickle=False, **observed.arrays())
         for name, classifier in classifiers.items():
             np.savez(folder / name, allow_pickle=False, **classifier.arrays())
@@ -222,14 +227,14 @@ def _features(
 
 
 def _similarities(
-    examples: Examples, features: Mapping[str, Features], settings: ModelSettings, *, of_clips: bool
+    examples: Examples, features: Mapping[str, Features], settings: ModelSettings
 ) -> dict[str, Similarity]:
     """Fit the similarities, by their file names. An example may come with its observed views, or alone."""
     fusion = examples.groups, settings.ensemble_views, settings.ensemble
     gallery = [video.id for video in examples.gallery]
     of_video = {view: features[view] for view in by_origin(features).get("", ())}
     compared = {SIMILARITY: of_video}
-    if of_clips and len(of_video) < len(features):
+    if len(of_video) < len(features):
         compared[OBSERVED_SIMILARITY] = dict(features)
     return {
         name: fit_similarity(
@@ -244,6 +249,18 @@ def _similarities(
         for name, views in compared.items()
         if views
     }
+
+
+def _with_signals(of_cameras: Similarity | None, ingredients: Ingredients, examples: Examples) -> Similarity:
+    """Add the tracks and sensors of recordings to a similarity. Each of them counts as much as a camera."""
+    pictures = of_cameras.views if of_cameras else {}
+    cameras = len(by_origin(pictures))
+    sources = cameras + len(ingredients.observed)
+    views = {view: (share * cameras / sources, scaler) for view, (share, scaler) in pictures.items()}
+    for name in ingredients.observed:
+        scalers = ingredients.signal_scalers(name, examples.groups)
+        views |= {view: (1 / sources / len(scalers), scaler) for view, scaler in scalers.items()}
+    return Similarity(views)
 
 
 def _classifiers(

@@ -13,17 +13,18 @@ from typing import TYPE_CHECKING, Self
 import numpy as np
 
 from cocon.config.schema import Clip
-from cocon.data.signal_clips import open_view
+from cocon.data.signal_clips import SignalClips, open_view
 from cocon.datasets.manifest import SKIPPED, Video
 from cocon.datasets.partners.cameras import second_clip
 from cocon.errors import CheckpointError, ConfigError
 from cocon.export.embeddings import video_status
 from cocon.features.clips.selection import stored_views
 from cocon.inference.views.extraction import Extractor, Machine, Parameters
-from cocon.inference.views.observed import about_file
+from cocon.inference.views.observed import ObservedModel, about_file
 from cocon.inference.views.onnx_encoder import OnnxEncoder
 from cocon.inference.views.reference import Reference
 from cocon.inference.views.signal_clips import stored_signals
+from cocon.inference.views.signal_windows import windows_of_files, windows_of_shard
 from cocon.inference.views.times import frame_times, window_times
 from cocon.inference.views.windows import Windows, joined_windows
 from cocon.installation import how_to_install, is_installed
@@ -31,6 +32,7 @@ from cocon.machine.host import available_cores, is_forked
 from cocon.registry.views import by_origin, shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.shards.codecs import without_numba
+from cocon.shards.signals import SignalShard
 from cocon.signals.measures import Measures
 from cocon.text.words import joined_clauses
 from cocon.timelines.features.blocks import BlockEncoder
@@ -59,6 +61,8 @@ class FeatureExtractor:
         onnx: the ONNX files of the trained views. They encode the time steps unless a GPU does.
         subject: the size and contrast of the subject in training, if the model remembers them.
         reference: the training data, with which new videos are compared.
+        observed: the tracks and sensors of recordings, by name.
+        untrimmed: whether the videos are recordings, whose views are compared second by second.
     """
 
     def __init__(
@@ -72,6 +76,8 @@ class FeatureExtractor:
         onnx: Mapping[str, Path] | None = None,
         subject: Subject | None = None,
         reference: Reference | None = None,
+        observed: Mapping[str, ObservedModel] | None = None,
+        untrimmed: bool = False,
     ) -> None:
         if batch_size < 1:
             raise ConfigError("the number of windows at a time must be at least 1")
@@ -79,6 +85,8 @@ class FeatureExtractor:
         self.extraction = extraction
         self.mirror = mirror
         self.reference = reference or Reference()
+        self.observed = observed or {}
+        self.untrimmed = untrimmed
         self.batch_size = batch_size
         self.machine = machine or Machine()
         backends = {
@@ -129,11 +137,16 @@ class FeatureExtractor:
         Raises:
             CoConError: the extraction failed as a whole, or differs from that of training.
         """
+        clip = clip or self.clip
         streams = {}
         for origin, origin_views in by_origin(views).items():
             having = [video for video in videos if video.has_file_of(origin)]
-            encode = self._of_signals if view_named(origin_views[0]).is_observed else self._of_frames
-            streams[origin] = encode(having, origin_views, clip or self.clip, at_once)
+            if model := self.observed.get(origin):
+                streams[origin] = windows_of_files(model, having, origin_views, clip, self.reference)
+            elif view_named(origin_views[0]).is_observed:
+                streams[origin] = self._of_signals(having, origin_views, clip, at_once)
+            else:
+                streams[origin] = self._of_frames(having, origin_views, clip, at_once)
         with contextlib.ExitStack() as running:
             for stream in streams.values():
                 running.callback(stream.close)
@@ -158,7 +171,7 @@ class FeatureExtractor:
     def _of_signals(
         self, videos: Sequence[Video], views: Sequence[str], clip: Clip, at_once: int
     ) -> Generator[Windows, None, None]:
-        """Yield the windows of the videos in the views of one tracker or sensor."""
+        """Yield the windows of clips in the views of one tracker or sensor."""
         stored = shards_of(views[0])
         name = view_named(stored).origin
         measures = Measures.model_validate(self.extraction[stored])
@@ -208,24 +221,41 @@ class FeatureExtractor:
             views: the views whose features are wanted.
             shard_count: the number of shards per view; None means all that are there.
         """
-        stored = stored_views(views, self.clip)
-        shards = {view: open_view(folder, view, shard_count) for view in stored}
+        shards = self.open_shards(folder, views, shard_count)
         self.load(views)
         return self.of_open_shards(shards, ids, views)
+
+    def open_shards(
+        self, folder: Path, views: Collection[str], shard_count: int | None
+    ) -> dict[str, ShardSet]:
+        """Open the stored views that some views need. The arguments are those of :meth:`of_shards`."""
+        return {
+            view: SignalClips(folder, view) if view in self.observed else open_view(folder, view, shard_count)
+            for view in stored_views(views, self.clip)
+        }
 
     def of_open_shards(
         self, shards: Mapping[str, ShardSet], ids: Sequence[str], views: Collection[str]
     ) -> Iterator[Windows]:
         """Yield the :meth:`windows` of videos in views that may come from several of their files."""
-        groups = by_origin(views)
-        streams = {origin: self.windows(shards, ids, group, self.clip) for origin, group in groups.items()}
+        streams = {}
+        for origin, origin_views in by_origin(views).items():
+            if model := self.observed.get(origin):
+                folder = shards[origin].shards[0].path.parents[1]
+                streams[origin] = windows_of_shard(
+                    model, SignalShard(folder, origin), ids, origin_views, self.clip
+                )
+            else:
+                streams[origin] = self.windows(shards, ids, origin_views, self.clip)
         for video in ids:
-            yield joined_windows(video, {origin: next(stream) for origin, stream in streams.items()})
+            parts = {origin: next(stream) for origin, stream in streams.items()}
+            yield joined_windows(video, parts, by_time=self.untrimmed)
 
     def load(self, views: Collection[str]) -> None:
         """Load the encoders of those views that have one, unless they are loaded."""
         for view in views:
-            if view_named(view).is_encoded and view not in self.networks:
+            has_network = view_named(view).is_encoded and not view_named(view).is_signal_of_recording
+            if has_network and view not in self.networks:
                 from cocon.training.devices import resolve_device
                 from cocon.training.network_file import load_network
 

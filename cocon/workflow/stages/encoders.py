@@ -19,7 +19,6 @@ from cocon.config.keys_read import (
     running_settings,
 )
 from cocon.errors import CoConError
-from cocon.registry.forms import CLIPS
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
 from cocon.training.source_code import network_code, training_code
 from cocon.versions import STAGES
@@ -154,12 +153,7 @@ def export(project: Project, dataset: str, pretraining: str) -> Job:
     config = project.config
     paths = project.paths
     section = project.config.datasets[dataset]
-    views = config.encoded_views_of(dataset) if section.form == CLIPS else config.views_of(dataset)
-    if not views:
-        raise CoConError(
-            f"of recordings, only encoders of videos are exported, and {dataset} has none",
-            f"`cocon run model_{dataset}` writes a model, which has the others",
-        )
+    views = config.encoded_views_of(dataset)
     evaluated = pretraining in config.recipe_of(dataset).evaluation.pretrainings and not section.pretrain_on
     return project.job(
         f"{paths.dataset(dataset)}/export/{pretraining}",

@@ -95,7 +95,7 @@ def observed_settings(project: Project, dataset: str) -> Document:
     section = project.config.datasets[dataset]
     if not section.observed:
         return {}
-    settings = {"observed": changed_keys(section)["observed"]}
+    settings = {"observed": changed_keys(section)["observed"], "untrimmed": section.form != CLIPS}
     namings = project.lists.listing(dataset).namings
     if namings and not section.legacy_pairing:
         settings["namings"] = {view: changed_keys(naming) for view, naming in namings.items()}
