@@ -19,9 +19,9 @@ from cocon.data.observed import ObservedClips, substitute
 from cocon.data.reader import ClipReader as ClipReader
 from cocon.data.reader import FrameCache as FrameCache
 from cocon.data.signal_clips import SignalClips
+from cocon.data.windows import are_uneven, frames_at, lie_apart, middles_of, nearest_frames, places_of
 from cocon.data.windows import clip_frames as clip_frames
 from cocon.data.windows import eval_windows as eval_windows
-from cocon.data.windows import frames_at, lie_apart, nearest_frames, places_of
 from cocon.data.windows import stride_of as stride_of
 from cocon.errors import ShardError
 from cocon.registry.views import by_origin, view_named
@@ -161,15 +161,16 @@ class ClipDataset(Dataset[Clips]):
         is_random = self.augmentation is not None
         generator = np.random.default_rng([self.seed, epoch, number]) if is_random else None
         middle_of_part = (2 * part + 1, 2 * self.per_video)
-        apart = self._origins_apart(video_id)
+        apart, uneven = self._origins_by_time(video_id)
         common = self._common_frames(video_id, apart) or range(length)
         indices = common.start + clip_frames(len(common), self.clip, generator, middle_of_part)
         views: dict[str, Tensor] = {}
         for origin in self._first_shards:
-            places_T = (
-                self._places_in(origin, video_id, indices) if origin in apart else places_of(indices, length)
-            )
-            views |= self._views_of(origin, video_id, places_T, generator)
+            if origin in apart or origin in uneven:
+                places_T = self._places_in(origin, video_id, indices, is_stretched=origin not in apart)
+            else:
+                places_T = places_of(indices, length)
+            views |= self._views_of(origin, video_id, places_T, generator, is_uneven=origin in uneven)
         for source in self.observed:
             middles_N = times_F[indices[self.clip.frames_per_block // 2 :: self.clip.frames_per_block]]
             blocks = source.blocks(video_id, middles_N, generator)
@@ -186,21 +187,27 @@ class ClipDataset(Dataset[Clips]):
         candidates = list(self._first_shards.values())
         return next((shards for shards in candidates if shards.has(video_id)), candidates[0])
 
-    def _origins_apart(self, video_id: str) -> list[str]:
-        """Return which files of a clip cover another part of it than the leading one."""
+    def _origins_by_time(self, video_id: str) -> tuple[list[str], list[str]]:
+        """Return the files of a clip whose frames cannot simply be counted off against the leading ones.
+
+        Returns:
+            Those that cover another part of the clip, and those for which either side has uneven frames.
+        """
         having = {origin: shards for origin, shards in self._first_shards.items() if shards.has(video_id)}
         if len(having) < 2 or self._leading(video_id).is_range(video_id):
-            return []
+            return [], []
         incomplete = {
             origin for origin in having if origin and having[origin].videos[video_id].status != "ok"
         }
         leader, *others = having
-        times = having[leader].times(video_id)
-        return [
+        times = {origin: shards.times(video_id) for origin, shards in having.items()}
+        apart = [
             origin
             for origin in others
-            if lie_apart(times, having[origin].times(video_id), bool(incomplete & {leader, origin}))
+            if lie_apart(times[leader], times[origin], bool(incomplete & {leader, origin}))
         ]
+        uneven = [origin for origin in others if are_uneven(times[leader]) or are_uneven(times[origin])]
+        return apart, uneven
 
     def _common_frames(self, video_id: str, origins: Sequence[str]) -> range | None:
         """Return the leading frames whose time these files all cover, or None without any file."""
@@ -211,24 +218,32 @@ class ClipDataset(Dataset[Clips]):
         )
         return range(*np.searchsorted(self._times(video_id), [starts.max(), ends.min()]))
 
-    def _places_in(self, origin: str, video_id: str, indices: np.ndarray) -> np.ndarray:
+    def _places_in(self, origin: str, video_id: str, indices: np.ndarray, is_stretched: bool) -> np.ndarray:
         """Return the places of another file that show the seconds of some leading frames."""
         edges = self._leading(video_id).times(video_id)
         own_edges = self._first_shards[origin].times(video_id)
-        middles_T = (edges[indices] + edges[indices + 1]) / 2
-        own_middles_F = (own_edges[:-1] + own_edges[1:]) / 2
+        middles_T = middles_of(edges)[indices]
+        if is_stretched:
+            middles_T = np.interp(middles_T, edges[[0, -1]], own_edges[[0, -1]])
+        own_middles_F = middles_of(own_edges)
         own_places_F = places_of(np.arange(len(own_middles_F)), len(own_middles_F))
         return np.asarray(np.interp(middles_T, own_middles_F, own_places_F))
 
     def _views_of(
-        self, origin: str, video_id: str, places_T: np.ndarray, generator: np.random.Generator | None
+        self,
+        origin: str,
+        video_id: str,
+        places_T: np.ndarray,
+        generator: np.random.Generator | None,
+        is_uneven: bool,
     ) -> dict[str, Tensor]:
         """Read a clip in the views that come from one of the video's files."""
         shards = self._first_shards[origin]
         if origin and not shards.has(video_id):
             video_id = substitute(video_id, self._substitutes[shards.view])
         if isinstance(shards, SignalClips):
-            return {shards.view: torch.from_numpy(shards.blocks(video_id, places_T, self.clip, generator))}
+            x_NKC = shards.blocks(video_id, places_T, self.clip, generator, is_uneven)
+            return {shards.view: torch.from_numpy(x_NKC)}
         if origin and shards.is_range(video_id):  # The cameras of a recording share a clock.
             times_F = self._times(video_id)
             indices = nearest_frames(times_F[frames_at(places_T, len(times_F))], shards.times(video_id))

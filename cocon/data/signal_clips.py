@@ -60,7 +60,12 @@ class SignalClips(ShardSet):
         return self._shard.signal(video_id)
 
     def blocks(
-        self, video_id: str, places_T: np.ndarray, clip: Clip, generator: np.random.Generator | None = None
+        self,
+        video_id: str,
+        places_T: np.ndarray,
+        clip: Clip,
+        generator: np.random.Generator | None = None,
+        is_uneven: bool = False,
     ) -> np.ndarray:
         """Return the input of the encoder for one window, float16 (N, K, C).
 
@@ -69,10 +74,15 @@ class SignalClips(ShardSet):
             places_T: where the frames of the window lie, see :func:`~cocon.data.windows.places_of`.
             clip: has the number of blocks, N.
             generator: draws the augmentation; None: there is none.
+            is_uneven: whether the video has dropped frames, so that its blocks are not equally far apart.
         """
         middles_N = places_T.reshape(clip.blocks, -1).mean(1)
         step = (middles_N[-1] - middles_N[0]) / (clip.blocks - 1) / _HOP
-        places_S = middles_N[0] + step * np.arange(-_HOP, clip.blocks * _HOP + 1)
+        samples_S = np.arange(-_HOP, clip.blocks * _HOP + 1)
+        places_S = middles_N[0] + step * samples_S
+        if is_uneven:
+            shifts_N = middles_N - np.linspace(middles_N[0], middles_N[-1], clip.blocks)
+            places_S += np.interp(samples_S, _HOP * np.arange(clip.blocks), shifts_N)
         x_S2M = self._trajectory(video_id).sample(places_S, generator)
         x_SC = in_channels(x_S2M.swapaxes(1, 2).reshape(len(x_S2M), -1), view_named(self.view).channels)
         return x_SC.take(_HOP * np.arange(clip.blocks)[:, None] + np.arange(TCN_STEPS), axis=0)

@@ -66,7 +66,7 @@ def places_of(indices: np.ndarray, length: int) -> np.ndarray:
     """Return the middles of some frames as shares of a video of ``length`` frames, between 0 and 1.
 
     The observed views of a clip have their own rates and lengths. The same place counts as the same moment,
-    unless :func:`lie_apart`.
+    unless they :func:`lie_apart` or their frames :func:`are_uneven`.
     """
     return (indices + 0.5) / length
 
@@ -86,6 +86,18 @@ def lie_apart(times: np.ndarray, other_times: np.ndarray, is_incomplete: bool) -
     """
     longer_frame = max(times[1] - times[0], other_times[1] - other_times[0])
     return bool(is_incomplete or abs(times[0] - other_times[0]) > 1.5 * longer_frame)
+
+
+def are_uneven(times: np.ndarray) -> bool:
+    """Return whether dropped frames or a changing rate put a frame far from its :func:`places_of` in time."""
+    even_times, interval = np.linspace(times[0], times[-1], len(times), retstep=True)
+    return bool(np.abs(times - even_times).max() > 1.5 * interval)
+
+
+def middles_of(times: np.ndarray) -> np.ndarray:
+    """Return the second in the middle of each frame. The time of dropped frames belongs to none."""
+    durations_F = np.diff(times)
+    return np.asarray(times[:-1] + np.minimum(durations_F, np.median(durations_F)) / 2)
 
 
 def nearest_frames(seconds_T: np.ndarray, times: np.ndarray) -> np.ndarray:

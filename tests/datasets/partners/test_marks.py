@@ -40,10 +40,11 @@ class Take(NamedTuple):
     files: dict[str, Path]
 
 
-def film(path: Path, greys: np.ndarray, fps: int = 10) -> None:
+def film(path: Path, greys: np.ndarray, fps: int = 10, dropped: range = range(0)) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
-    frames = [np.full((32, 32, 3), round(grey), np.uint8) for grey in greys]
-    write(path, frames, times=[1000 * number // fps for number in range(len(frames))])
+    numbers = [number for number in range(len(greys)) if number not in dropped]
+    frames = [np.full((32, 32, 3), round(greys[number]), np.uint8) for number in numbers]
+    write(path, frames, times=[1000 * number // fps for number in numbers])
 
 
 def log(path: Path, times: np.ndarray, values: np.ndarray) -> None:
@@ -82,7 +83,8 @@ def plant(seed: int) -> dict[str, Take]:
             side_offset = times[0] or ""
             film(files["side"], 200 * (times > mark), fps=8)
         if number not in lacking["clips"]:
-            film(Path(f"clips/{clip}.mp4"), GREY_PER_SECOND * np.arange(0, SECONDS, 0.1))
+            dropped = chance.choice([range(0), range(3, 15), range(40, 55)])
+            film(Path(f"clips/{clip}.mp4"), GREY_PER_SECOND * np.arange(0, SECONDS, 0.1), dropped=dropped)
             takes[clip] = Take(mark, files)
             offsets.append(f"{clip}.mp4,{imu_offset},{side_offset}")
     Path("clips/layout.csv").write_text("\n".join(offsets))
