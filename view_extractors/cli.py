@@ -191,6 +191,7 @@ def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
 def _add_reading(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("--frame-rate", type=float, metavar="F", help="frames per second of folders of pictures (default 25)")
+    add("--timestamps", action="store_true", help="place pictures by the Unix times in their names")
     add("--series", metavar="WORD", help="of a folder, read the pictures with this word in their names")
     about = "one scale for all videos in grey of more than 8 bit, as 16-bit values"
     add("--grey-levels", type=int, nargs=2, metavar=("BLACK", "WHITE"), help=about)
@@ -202,7 +203,7 @@ def _reading(options: argparse.Namespace) -> Reading:
     levels = tuple(options.grey_levels or ()) or None
     if levels and levels[0] >= levels[1]:
         raise CoConError("--grey-levels needs a lower value for black than for white")
-    return Reading(options.frame_rate, options.series, levels)
+    return Reading(options.frame_rate, options.series, levels, options.timestamps)
 
 
 def _add_fps(parser: argparse.ArgumentParser) -> None:

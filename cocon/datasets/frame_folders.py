@@ -3,11 +3,12 @@
 import logging
 import statistics
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import cache
-from itertools import pairwise
+from itertools import islice, pairwise
 from pathlib import Path
 
-from cocon.config.schema.datasets import Dataset, OwnDataset
+from cocon.config.schema.datasets import Dataset, FolderDataset, OwnDataset
 from cocon.errors import DatasetError
 from cocon.files.videos import videos_below
 from cocon.text.terminal import printable
@@ -15,6 +16,7 @@ from cocon.text.words import counted, listed
 from cocon.video import Footage
 from cocon.video.precomputed import patterns_of
 from cocon.video.reading import FIRST_SERIES, Reading
+from cocon.video.sequence import has_timestamps
 from cocon.video.series import chosen_pattern, clock_times, counts_of, has_word, numbered_pictures, series_in
 from cocon.video.whole import USUAL_FPS
 
@@ -28,8 +30,21 @@ _NOTICEABLE = 0.03
 
 def reading_of(settings: Dataset, origin: str = "") -> Reading:
     """Return the rate and the series of a data set's videos, or of its second videos of this name."""
-    main = Reading(settings.frame_rate, settings.series) if isinstance(settings, OwnDataset) else Reading()
-    return Reading(settings.observed[origin].rate or main.rate, origin) if origin else main
+    main = Reading()
+    if isinstance(settings, OwnDataset):
+        main = Reading(settings.frame_rate, settings.series, timestamps=settings.timestamps)
+    return replace(main, rate=settings.observed[origin].rate or main.rate, series=origin) if origin else main
+
+
+def are_named_by_time(settings: FolderDataset) -> bool:
+    """Return whether the pictures of any camera have Unix times as names, and were given no rate."""
+    for origin, root in {"": settings.videos, **settings.second_cameras}.items():
+        reading = replace(reading_of(settings, origin), timestamps=True)
+        if root.is_dir() and not reading.rate:
+            with reading.applied():
+                if any(map(has_timestamps, [root, *islice(videos_below(root), _SAMPLE)])):
+                    return True
+    return False
 
 
 def holds_frame_folders(folder: Path) -> bool:
@@ -60,6 +75,11 @@ def _pictures(folder: Path, reading: Reading) -> list[Path]:
         return numbered_pictures(folder)
 
 
+def _has_timestamps(folder: Path, reading: Reading) -> bool:
+    with reading.applied():
+        return has_timestamps(folder)
+
+
 def review_frame_folders(settings: Dataset, paths: Sequence[Path | str]) -> None:
     """Warn of what is assumed about the folders of frames among a data set's videos.
 
@@ -83,7 +103,11 @@ def review_numbering(settings: Dataset, paths: Sequence[Path | str], origin: str
     reading = reading_of(settings, origin)
     for path in paths[:: 1 + len(paths) // _SAMPLE]:
         folder = Footage.of(path).files[0]
+        if _has_timestamps(folder, reading):
+            continue
         if doubt := _doubt_about_numbering(_pictures(folder, reading), reading.rate or USUAL_FPS, origin):
+            if settings.own and _has_timestamps(folder, replace(reading, timestamps=True)):
+                doubt += "; `timestamps: true` places them by their names"
             _warn_once(folder.absolute(), f"by their names, the pictures of {folder} {doubt}")
             return
 
@@ -111,7 +135,7 @@ def _warn_once(folder: Path, sentence: str) -> None:
 
 def _assumptions(folder: Path, settings: Dataset) -> Iterator[str]:
     reading = reading_of(settings)
-    if not reading.rate:
+    if not reading.rate and not _has_timestamps(folder, reading):
         has_signals = not all(view.is_video for view in settings.observed.values())
         option = "--rate video=30" if has_signals else "--rate 30"
         yield (

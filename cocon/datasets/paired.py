@@ -24,7 +24,7 @@ def list_with_observed_views(settings: Dataset, list_clips: Callable[[Dataset], 
     with with_own_files(settings):
         videos = list_clips(settings)
         for name, folder in settings.second_cameras.items():
-            videos = without_second_videos(videos, name, folder)
+            videos = without_second_videos(videos, name, folder, legacy=settings.legacy_pairing)
         if settings.legacy_pairing:
             videos = [replace(video, stretch="always") for video in videos]
         observed, partners = observed_files(settings, videos, {video.label for video in videos})

@@ -11,6 +11,7 @@ from cocon.errors import ConfigError
 from cocon.inference.saved_model.config import ModelConfig
 from cocon.registry.views import SECOND_VIDEO, by_origin
 from cocon.video.reading import Reading
+from cocon.video.sequence import has_timestamps
 from cocon.video.whole import USUAL_FPS
 
 log = logging.getLogger(__name__)
@@ -26,9 +27,11 @@ def reading_for(config: ModelConfig, given: GivenViews, origin: str = "") -> Rea
     views = by_origin(config.extraction).get(origin)
     trained = Reading.of(config.extraction_as_read[views[0]]) if views else Reading()
     rate, _ = split_frame_rate(config, given)
+    is_overruled = given.rates.get(origin) if origin else rate
+    timestamps = trained.timestamps and not is_overruled
     if origin:
         rate = given.rates.get(origin) or config.observed[origin].rate or rate
-    return replace(trained, rate=rate or trained.rate, series=origin or trained.series)
+    return replace(trained, rate=rate or trained.rate, series=origin or trained.series, timestamps=timestamps)
 
 
 def with_readings(videos: Sequence[Video], config: ModelConfig, given: GivenViews) -> list[Video]:
@@ -38,7 +41,10 @@ def with_readings(videos: Sequence[Video], config: ModelConfig, given: GivenView
     rate, _ = split_frame_rate(config, given)
     if rate and not any(example_folder(video.files) for video in videos):
         raise ConfigError("a rate is for tracks and sensors or folders of frames, and these are only videos")
-    if not rate and example_folder([video.path for video in videos]):
+    folder = example_folder([video.path for video in videos])
+    with readings[""].applied():
+        is_assumed = folder and not rate and not has_timestamps(folder)
+    if is_assumed:
         assumed = readings[""].rate or USUAL_FPS
         log.info("folders of pictures are taken to have %g frames per second, or --rate video=HZ", assumed)
     return [replace(video, readings=readings) for video in videos]

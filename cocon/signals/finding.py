@@ -49,14 +49,19 @@ def recording_name(path: PurePath) -> str:
 
 def without_additions(path: PurePath) -> str:
     """Return a file's name without what trackers add: ``aDLC_resnet50_miceshuffle1_5.csv`` gives ``a``."""
-    suffixes = *VIDEO_SUFFIXES, *RARE_SUFFIXES, *readable_suffixes(), *EXPORTS
-    name = path.stem if path.suffix.lower() in suffixes else path.name
+    name = without_type(path)
     if name == "trajectories":  # idtracker.ai names the folder
         sessions = [part for part in path.parts if part.startswith("session_")]
         return sessions[-1].removeprefix("session_") if sessions else name
     for added in _ADDED:
         name = added.sub("", name)
     return name
+
+
+def without_type(path: PurePath) -> str:
+    """Return a file's name without its suffix, if that is one of videos, tracks or sensors."""
+    suffixes = *VIDEO_SUFFIXES, *RARE_SUFFIXES, *readable_suffixes(), *EXPORTS
+    return path.stem if path.suffix.lower() in suffixes else path.name
 
 
 def is_overlay(video: PurePath) -> bool:

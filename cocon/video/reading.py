@@ -29,18 +29,25 @@ class Reading:
         series: of several series in a folder, the one with this word in its names; otherwise that in colour.
             Of several tracks in a file, the one with this title.
         levels: the 16-bit values that become black and white; None gives each video its own.
+        timestamps: whether pictures that are named by the Unix time are shown at those times.
     """
 
     rate: float | None = None
     series: str | None = None
     levels: tuple[int, int] | None = None
+    timestamps: bool = False
 
     @classmethod
     def of(cls, parameters: Mapping[str, Any]) -> Self:
         """Return the reading that a shard with these parameters was made with."""
         keys = parameters.get(READING) or {}
         levels = keys.get("levels")
-        return cls(keys.get("rate"), keys.get("series"), tuple(levels) if levels else None)
+        return cls(
+            keys.get("rate"),
+            keys.get("series"),
+            tuple(levels) if levels else None,
+            bool(keys.get("timestamps")),
+        )
 
     def parameters(self) -> dict[str, Any]:
         """Return what a shard notes of it, which is nothing for the reading of an earlier release."""

@@ -20,7 +20,7 @@ from cocon.video.joined import JoinedFrames
 from cocon.video.matroska import part_before
 from cocon.video.opening import VideoError, check_file, of_each_file, opened
 from cocon.video.opening import per_file as per_file
-from cocon.video.sequence import PictureFrames, picture_rate
+from cocon.video.sequence import PictureFrames, picture_times
 from cocon.video.series import numbered_pictures
 from cocon.video.whole import MAX_PIXELS, WholeFrames
 
@@ -233,7 +233,7 @@ def frame_times(path: Path) -> np.ndarray:
         last_end = times[-1][-1:]
         return np.concatenate([*frame_starts, last_end])
     if pictures := numbered_pictures(path):
-        return np.arange(len(pictures) + 1) / picture_rate()
+        return picture_times(pictures)[0]
     return index_of(path).times.copy()
 
 

@@ -32,6 +32,7 @@ _CHOSEN_SINCE = {
     "clips_of_signals": "0.12.0",
     "video_model": "0.13.0",
     "ensemble_untrained": "0.13.0",
+    "timestamps": "0.13.0",
     "float16": "0.13.0",
 }
 

@@ -32,7 +32,7 @@ from cocon.datasets.own.labels import check_one_label
 from cocon.datasets.own.ranges import with_ranges
 from cocon.datasets.own.unlabelled import with_unlabelled
 from cocon.datasets.partners.cameras import without_other_media
-from cocon.datasets.partners.compat import BY_PATHS
+from cocon.datasets.partners.compat import pair_by_words
 from cocon.datasets.partners.pairing import pair_files
 from cocon.datasets.published import Source
 from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
@@ -93,12 +93,15 @@ def _naming_files(settings: FolderDataset, rows: list[Row]) -> list[Row]:
     places = {cell: place_of(folder, cell)[1] for cell in cells if view or not os.path.splitext(cell)[1]}
     exists = os.path.isfile if view else os.path.lexists
     takes = [path for cell, path in places.items() if cell and not (exists(path) or signal_at(path))]
-    if not takes:
+    if not takes or (settings.legacy_pairing and not view):
         return rows
     present = signals_below(folder) if view else without_other_media(list(videos_below(folder)))
     unnamed = sorted(set(present) - {place_of(folder, cell)[1] for cell in cells})
-    legacy = BY_PATHS if view and settings.legacy_pairing else ""
-    files, _ = pair_files(takes, unnamed, folder, view or "color", home=folder, legacy=legacy)
+    if settings.legacy_pairing:
+        paths = {os.path.relpath(path, folder): path for path in takes}
+        files = {paths[name]: file for name, file in pair_by_words(paths, unnamed, folder, view).items()}
+    else:
+        files, _ = pair_files(takes, unnamed, folder, view or "color", home=folder)
     names = {
         cell: files[path].relative_to(folder).as_posix() for cell, path in places.items() if path in files
     }

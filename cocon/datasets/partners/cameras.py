@@ -10,15 +10,16 @@ from pathlib import Path
 from cocon.datasets.chunks import extent_of, within
 from cocon.datasets.frame_folders import has_second_series
 from cocon.datasets.manifest import Video
+from cocon.datasets.partners.compat import is_named_after
 from cocon.datasets.partners.names import BESIDE_COLOUR, Naming, Words, is_medium, words_in, words_of
-from cocon.datasets.partners.stretching import last_alike
+from cocon.datasets.partners.stretching import last_alike, negligible_seconds
 from cocon.errors import DatasetError
 from cocon.files.videos import is_picture_folder, videos_below
 from cocon.signals.clock import MISCOUNTED_FRAMES
 from cocon.video import Footage, Span, VideoError, frame_times
 from cocon.video.opening import has_second_track
 from cocon.video.reading import Reading, current_reading
-from cocon.video.sequence import picture_rate
+from cocon.video.sequence import has_guessed_times, has_timestamps, picture_rate
 from cocon.video.series import clock_times, counts_of, numbered_pictures
 
 #: A chunk lacks a second video that shows less than this many seconds of it.
@@ -42,7 +43,7 @@ def holds_view(video: Path, view: str) -> bool:
 
 
 def without_second_videos(
-    videos: Sequence[Video], view: str, folder: Path, naming: Naming | None = None
+    videos: Sequence[Video], view: str, folder: Path, naming: Naming | None = None, *, legacy: bool = False
 ) -> list[Video]:
     """Leave out the files of a second camera that were listed because they lie among the videos.
 
@@ -54,10 +55,13 @@ def without_second_videos(
         view: the name of the view.
         folder: where its files lie.
         naming: that of the training, which may know them by other words.
+        legacy: whether to leave out only those that releases up to 0.12.0 did.
     """
     prefix = os.path.join(os.path.abspath(folder), "")
     if outside := [video for video in videos if not os.path.abspath(video.location).startswith(prefix)]:
         return outside
+    if legacy:
+        return [video for video in videos if not is_named_after(video.path, view)] or list(videos)
 
     def is_second(video: Video) -> bool:
         *folders, name = Path(os.path.relpath(video.location, folder)).parts
@@ -84,7 +88,8 @@ def without_other_media(paths: Sequence[Path]) -> list[Path]:
 
 def extent_at_rate(file: Path, rate: float | None) -> Span | None:
     """Return the extent of a second video. A folder of frames has this rate, or else its recording's."""
-    with Reading(rate or current_reading().rate).applied():
+    main = current_reading()
+    with Reading(rate or main.rate, timestamps=main.timestamps).applied():
         return extent_of(file)
 
 
@@ -109,6 +114,8 @@ def offset_by_names(file: Path, video: Path, view: str) -> float | None:
         are_comparable = bool(stamps) and set(stamps) <= set(own_stamps)
     if not are_comparable:
         return None
+    if has_timestamps(video) and clock_times(pictures):
+        return stamps[0] - own_stamps[0]
     frames = (stamps[0] - own_stamps[0]) * (len(own_stamps) - 1) / (own_stamps[-1] - own_stamps[0])
     return frames / picture_rate() if abs(frames) > MISCOUNTED_FRAMES else None
 
@@ -175,8 +182,10 @@ def second_clip(clip: Video, file: Path, rate: float | None) -> Video:
 
 def _shows_same_action(clip: Path, whole: Span, file: Path, rate: float | None) -> bool:
     """Return whether a second video lasts about as long as its clip, as far as their rates are known."""
-    is_guessed = not current_reading().rate and (clip.is_dir() or (file.is_dir() and not rate))
+    is_guessed = has_guessed_times(clip) or (has_guessed_times(file) and not rate)
     shown = extent_at_rate(file, rate)
+    if shown and not is_guessed and has_timestamps(file):
+        return abs(shown.end - whole.end) <= negligible_seconds(whole.end)
     if is_guessed or not shown or last_alike(shown.end, whole.end):
         return True
     with contextlib.suppress(VideoError):  # With as many frames, the rate of one file is only nominal.

@@ -3,7 +3,7 @@
 import re
 import unicodedata
 from collections import Counter
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from functools import cache
 from pathlib import PurePath
 from string import digits
@@ -12,7 +12,7 @@ from pydantic import BaseModel
 
 from cocon.signals.finding import without_additions
 from cocon.signals.formats.points import SENSORS
-from cocon.text.words import look_alike
+from cocon.text.words import listed, look_alike
 
 Words = tuple[str, ...]
 
@@ -42,7 +42,7 @@ class Naming(BaseModel, frozen=True):
         file_words: those that only the files have, as ``watch`` in ``a_watch.csv``.
         take_words: words that seem to name a medium, but tell takes apart, as ``side`` in ``side_kick``.
         foreign_words: those of other views in the same folder, as ``ir`` beside ``depth``.
-        own_folders: whether the files are sorted into folders that their videos do not have.
+        own_folders: whether the files and their videos are sorted into different folders.
     """
 
     video_words: Words = ()
@@ -50,6 +50,13 @@ class Naming(BaseModel, frozen=True):
     take_words: Words = ()
     foreign_words: Words = ()
     own_folders: bool = False
+
+    def guesses(self) -> Iterator[str]:
+        """Yield what the names cannot prove. If that is wrong, videos get the files of other takes."""
+        if unknown := [word for word in (*self.video_words, *self.file_words) if not is_medium(word)]:
+            yield f"taken for devices, and not for persons or days: {listed(unknown)}"
+        if self.own_folders:
+            yield "the folders differ from those of the videos, and are taken to name no persons or days"
 
 
 def words_in(text: str, phrases: Words = ()) -> Words:

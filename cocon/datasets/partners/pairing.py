@@ -13,7 +13,6 @@ from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
-from cocon.datasets.partners.compat import former_owners
 from cocon.datasets.partners.names import (
     PLACES,
     Naming,
@@ -78,7 +77,6 @@ def pair_files(
     *,
     home: Path | None = None,
     naming: Naming | None = None,
-    legacy: str = "",
 ) -> Pairs:
     """Return the file of each video that has one. The cameras of one take may share a file.
 
@@ -89,7 +87,6 @@ def pair_files(
         view: the name of the view.
         home: the folder of the videos. By default, it begins where their path and the view's part.
         naming: that of the training; None learns it from these names.
-        legacy: one of the rules in :mod:`.compat`, for a project of an earlier release.
 
     Raises:
         DatasetError: a file fits the videos of several takes, or two files fit one video.
@@ -103,9 +100,6 @@ def pair_files(
         video_names = [entry.name for entry in video_entries]
         naming = learn_words(video_names, [entry.name for entry in file_entries], titles)
     video_entries, file_entries = _without_media(video_entries, file_entries, naming, titles)
-    if legacy:
-        owners = _former_owners(video_entries, file_entries, folder, home, legacy)
-        return Pairs(_best_pairs(owners, view), naming)
 
     if is_training:
         naming = naming.model_copy(update={"foreign_words": _foreign_words(file_entries, view)})
@@ -245,22 +239,11 @@ def _lie_apart(video: _Entry, file: _Entry) -> bool:
 
 
 def _have_own_folders(owners: _Owners) -> bool:
-    """Return whether most videos find a file only in a folder that they do not have themselves."""
+    """Return whether most videos and their files are sorted differently, as by class and by day."""
     pairs = [(video, file) for file, videos in owners.items() for video in videos]
     paired = {video for video, _ in pairs}
-    mirrored = {video for video, file in pairs if not _has_other_folder(file, video)}
+    mirrored = {video for video, file in pairs if not _lie_apart(video, file)}
     return 2 * len(mirrored) < len(paired)
-
-
-def _former_owners(
-    videos: Sequence[_Entry], files: Sequence[_Entry], folder: Path, home: Path | None, rule: str
-) -> _Owners:
-    by_take = defaultdict(list)
-    for video in videos:
-        by_take[video.take].append(video.path)
-    by_path = {video.path: video for video in videos}
-    owners = former_owners({file.path: by_take[file.take] for file in files}, folder, home, rule)
-    return {file: [by_path[path] for path in owners[file.path]] for file in files}
 
 
 def _best_pairs(owners: _Owners, view: str) -> dict[Path, Path]:

@@ -17,6 +17,7 @@ from cocon.errors import DatasetError
 from cocon.signals.clock import MISCOUNTED_FRAMES, SignalFile
 from cocon.signals.signal import Signal
 from cocon.video import Span, VideoError, frame_times
+from cocon.video.sequence import has_guessed_times
 
 #: Rows per second of a file that has no clock, and whose video cannot be read.
 _ASSUMED_RATE = 30
@@ -176,8 +177,9 @@ class ClipFile(SignalFile):
             return True
         if self.stretch == "never":
             return False
-        if self.video and self.video.is_dir() and not (self.reading.rate or self.has_row_per_frame):
-            return True  # the length of the clip is only a guess
+        with self.reading.applied():
+            if self.video and has_guessed_times(self.video) and not self.has_row_per_frame:
+                return True
         clip_seconds = self.whole.end - self.whole.start
         if self.outline.clock or self.has_row_per_frame:
             return bool(np.abs(np.subtract(self.covered, self.whole)).max() <= self._tolerance(self.whole))
@@ -234,7 +236,7 @@ class ClipFile(SignalFile):
         ]
         if self.stretch == "always":  # what a project of release 0.12.0 has recorded
             return identity
-        return [*identity, self.offset, self.reading.rate, str(self.origin)]
+        return [*identity, self.offset, self.reading.rate, self.reading.timestamps, str(self.origin)]
 
 
 def _ends(file: SignalFile) -> Span:

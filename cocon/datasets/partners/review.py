@@ -54,6 +54,7 @@ def describe_pairing(name: str, settings: Dataset, listing: Listing) -> Iterator
     first = next(video for video in listing.videos if video.id in files)
     example = _below(home_of(settings), first.path)
     yield f"  paired by name, as {example} with {_below(folder, files[first.id])}"
+    yield from (f"  {guess}" for guess in listing.namings[name].guesses())
     yield f"  aligned {_alignment(name, settings, listing)}"
     used = {path for view in settings.observed for path in files_by_video(view, listing).values()}
     used.update(video.path for video in listing.videos)

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.layout import layout_to_train
 from cocon.datasets.partners.cameras import holds_view, offset_by_names, video_files, with_offset
-from cocon.datasets.partners.compat import BY_IDS, BY_PATHS
+from cocon.datasets.partners.compat import pair_by_spellings, pair_by_words
 from cocon.datasets.partners.names import Naming
 from cocon.datasets.partners.pairing import Pairs, pair_files
 from cocon.datasets.partners.placing import FilesByView
@@ -144,7 +144,8 @@ class PartnerSearch:
         }
         paired, naming = self._pair(source, folder, list(in_table.values()) or self._besides_videos(files))
         # The camera's own layout may give its regions the ids of the recordings.
-        layout = {} if among_files else {video.id: video.path for video in layout_to_train(folder)}
+        ignores_layout = among_files or (self.legacy and not self.strict)
+        layout = {} if ignores_layout else {video.id: video.path for video in layout_to_train(folder)}
         laid_out = {video.path: layout[_id_of(video)] for video in self.videos if _id_of(video) in layout}
         return Pairs(paired | in_table | laid_out, naming)
 
@@ -162,15 +163,9 @@ class PartnerSearch:
             if len(names) == 1:
                 return Pairs(dict.fromkeys(names, folder), Naming())
             folder = folder.parent
-        former_rule = BY_IDS if self.strict and not source.is_video else BY_PATHS
-        pair = partial(
-            pair_files,
-            folder=folder,
-            view=source.name,
-            home=self.home,
-            naming=source.naming,
-            legacy=former_rule if self.legacy else "",
-        )
+        if self.legacy:
+            return Pairs(self._former_pairs(source, folder, files), Naming())
+        pair = partial(pair_files, folder=folder, view=source.name, home=self.home, naming=source.naming)
         by_name, naming = pair(names.values(), files)
         paired = {path: by_name[name] for path, name in names.items() if name in by_name}
         if source.is_video:
@@ -183,6 +178,31 @@ class PartnerSearch:
             if name in by_other_name:  # An arena takes its own animals from the file of the whole picture.
                 paired[path] = Footage((by_other_name[name],), Footage.of(path).region).path
         return Pairs(paired, naming if by_name else other_naming)
+
+    def _former_pairs(self, source: ViewSource, folder: Path, files: Sequence[Path]) -> dict[Path, Path]:
+        """Pair as releases up to 0.12.0 did, in which only recordings were ``strict``."""
+        if source.is_video or not self.strict:
+            paths = {
+                video.id
+                if self.strict and not Footage.of(video.path).is_file
+                else str(video.path): video.path
+                for video in self.videos
+            }
+            return {
+                paths[name]: file for name, file in pair_by_words(paths, files, folder, source.name).items()
+            }
+
+        by_id = pair_by_spellings([video.id for video in self.videos], files, folder)
+        paired = {video.path: by_id[video.id] for video in self.videos if video.id in by_id}
+        footages = {video.path: Footage.of(video.path) for video in self.videos}
+        arenas = {
+            path: os.path.relpath(footage.files[0]) for path, footage in footages.items() if footage.region
+        }
+        by_video = pair_by_spellings(arenas.values(), sorted(set(files) - set(by_id.values())), folder)
+        for path, name in arenas.items():
+            if name in by_video:
+                paired.setdefault(path, Footage((by_video[name],), footages[path].region).path)
+        return paired
 
     def _other_name(self, video: Video) -> Path | None:
         """Return the file of an arena, or the id that a layout gives to a whole file."""

@@ -40,8 +40,9 @@ def describe_view(view: str, settings: FolderDataset, listing: Untrimmed) -> lis
         settings: its data set.
         listing: the recordings of that data set.
     """
+    guesses = [f"  {guess}" for guess in listing.namings[view].guesses()] if view in listing.namings else []
     if view in listing.second_videos:
-        return list(_describe_camera(view, settings.second_cameras[view], listing))
+        return [*_describe_camera(view, settings.second_cameras[view], listing), *guesses]
     files, layout = listing.observed[view]
     rate = statistics.median(file.usual_rate for file in files.values())
     head = f"View {view}: {describe_columns(layout)} at {rate:.4g} Hz, in {counted(len(files), 'file')}"
@@ -57,7 +58,7 @@ def describe_view(view: str, settings: FolderDataset, listing: Untrimmed) -> lis
         lines.append(f"columns left out: {listed(columns, MOST_COLUMNS)} (--read-as changes this)")
     if paths := _files_left_out(view, settings, listing):
         lines.append(f"files left out: {listed((path.name for path in paths), _MOST_FILES, quoted=False)}")
-    return [head, *(f"  {line}" for line in lines)]
+    return [head, *(f"  {line}" for line in lines), *guesses]
 
 
 def doubts_about_view(view: str, settings: FolderDataset, listing: Untrimmed) -> list[str]:

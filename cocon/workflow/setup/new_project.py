@@ -5,8 +5,9 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from cocon.config.compat.releases import is_chosen
 from cocon.config.schema import Columns, Config, FolderDataset
-from cocon.datasets.frame_folders import reading_of
+from cocon.datasets.frame_folders import are_named_by_time, reading_of
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TRAIN, Video
@@ -109,6 +110,10 @@ def start_project(
             raise ConfigError(f"there is no recipe '{new.recipe}'", f"there are: {', '.join(config.recipes)}")
         if views and not is_signals:
             new.choose_for_dataset("You have given these views.", **views.keys_on_top_of(new.section))
+        if is_chosen("timestamps", settings.parent / config.results / name) and are_named_by_time(
+            new.section
+        ):
+            new.choose_for_dataset("Pictures are named by the time.", timestamps=True)
         for form in all_forms():
             chooser = code_or(form.chooser, Chooser)(config, new, settings, tell, download)
             with reading_of(new.section).applied():

@@ -37,7 +37,12 @@ _Levels = tuple[int, int]
 def reading_options(project: Project, dataset: str, origin: str = "") -> dict[str, Any]:
     """Return the options of ``view-extractors`` for the videos, or for the second ones of this name."""
     reading = _reading(project, project.config.original_of(dataset), origin)
-    return {"frame_rate": reading.rate, "series": reading.series, "grey_levels": list(reading.levels or ())}
+    return {
+        "frame_rate": reading.rate,
+        "timestamps": reading.timestamps,
+        "series": reading.series,
+        "grey_levels": list(reading.levels or ()),
+    }
 
 
 def reading_settings(project: Project, dataset: str, origin: str = "") -> dict[str, Any]:

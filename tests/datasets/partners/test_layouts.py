@@ -3,21 +3,29 @@
 from pathlib import Path
 
 import av
+import cv2
 import numpy as np
 import pytest
 
+from cocon.cli import main
 from cocon.config import PROGRAM
 from cocon.config.compat.defaults import with_kept_defaults
 from cocon.config.compat.releases import keep_release
 from cocon.config.load import load_config
 from cocon.datasets.frame_folders import review_numbering
+from cocon.datasets.given_views import GivenViews
 from cocon.datasets.partners.misread import first_misreading
 from cocon.datasets.partners.review import doubts_about_pairing, files_by_video
 from cocon.datasets.registry import listing_of
-from cocon.video import Footage, decode, numbered_pictures
+from cocon.shards import ShardSet
+from cocon.video import Footage, Span, decode, frame_times, numbered_pictures, open_video
 from cocon.video.reading import Reading
+from cocon.workflow.project import Project
+from cocon.workflow.setup.new_project import start_project
+from cocon.workflow.stages import extraction
 from tests.datasets.partners.test_marks import dataset, film, log
 from tests.signals.test_finding import folder_with
+from view_extractors.cli import main as extract
 
 IMU = {"imu": {"files": "imu"}}
 DEPTH = {"depth": {"files": "clips"}}
@@ -150,6 +158,52 @@ def test_pictures_follow_the_times_in_their_names(names: str) -> None:
 def test_names_reveal_dropped_frames_and_the_rate(numbers, doubt: str, caplog) -> None:
     review_numbering(dataset(), [folder_with(Path("a"), *(f"{number}.png" for number in numbers))])
     assert doubt in caplog.text if doubt else not caplog.text
+
+
+def photograph(folder: str, seconds: np.ndarray) -> Path:
+    """Write pictures that are named by the time, and whose grey is 50 times their second."""
+    Path(folder).mkdir(parents=True)
+    for second in seconds:
+        cv2.imwrite(f"{folder}/{1.7e9 + second:.3f}.png", np.full((32, 32, 3), round(50 * second), np.uint8))
+    return Path(folder)
+
+
+def test_a_new_project_stores_pictures_at_the_times_of_their_names() -> None:
+    for take in "abc":
+        photograph(f"clips/{take}", np.r_[0:1:0.1, 2:4:0.1])
+        photograph(f"side/{take}", np.r_[0.5:1.5:0.05, 2.5:3.5:0.05])
+    config = load_config(PROGRAM / "config.yaml")
+    views = GivenViews.of({"side": "side"}, None)
+    start_project(config, "own", Path("clips"), Path("own.yaml"), print, published_models=[], views=views)
+    # A mere change of brightness would count as an unchanged picture.
+    Path("all.yaml").write_text("recipes: {observed: {extraction: {skip_unchanged: false}}}")
+    project = Project(load_config(PROGRAM / "config.yaml", Path("own.yaml"), Path("all.yaml")))
+    for view in ("rgb", "side.video"):
+        assert main(["index", *extraction.listing(project, "own", "00000", view), "--output=list.csv"]) == 0
+        options = extraction.extract(project, "own", "00000", view).options
+        assert extract(["rgb", "--manifest=list.csv", f"--output={view}/00000.h5", *options]) == 0
+        shards = ShardSet.of_folder(Path(view))
+        seconds_T = shards.times("a")[:-1]
+        greys_T = shards.read("a", range(len(seconds_T))).mean((1, 2, 3))
+        np.testing.assert_allclose(greys_T / 50, seconds_T, atol=0.06)
+
+
+def test_a_range_begins_behind_dropped_pictures_and_a_time_lapse_keeps_its_rate() -> None:
+    camera = photograph("camera", np.r_[0:1:0.1, 2:4:0.1])
+    with Reading(timestamps=True).applied():
+        with open_video(camera, Span(3, 3.2)) as video:
+            assert [frame.mean() for frame in video] == [150, 155]
+        assert frame_times(photograph("lapse", np.arange(5)))[-1] == pytest.approx(5 / 25)
+
+
+def test_an_earlier_project_finds_no_further_partners_and_keeps_all_its_videos() -> None:
+    record("jump1.mp4 jump2.mp4 side_kick1.mp4", "jump1/imu.csv jump02/imu.csv side_kick1/imu.csv")
+    assert len(files_by_video("imu", listing_of(dataset(observed=IMU)))) == 3
+    assert list(files_by_video("imu", listing_of(dataset(observed=IMU, legacy_pairing=True)))) == ["jump1"]
+    record("jump1_depth.mp4 jump2_ir.mp4")
+    assert "jump2_ir" in [
+        video.id for video in listing_of(dataset(observed=DEPTH, legacy_pairing=True)).videos
+    ]
 
 
 @pytest.mark.parametrize(

@@ -53,6 +53,7 @@ def test_names_may_differ_by_their_medium(clips: str, files: str) -> None:
         ("a1.mp4 a2.mp4", "a1.avi calibration.avi", "a1.avi -"),
         ("ann/day1/1.mp4 ann/day1/2.mp4", "ann/day1/1.csv ben/day1/2.csv", "ann/day1/1.csv -"),
         ("ann/1.mp4 cleo/2.mp4", "ann/1.csv ben/2.csv", "ann/1.csv -"),
+        ("ann/1.mp4 cleo/2.mp4", "export/ann/1.csv export/ben/2.csv", "export/ann/1.csv -"),
         ("cam1/a.mp4 cam1/b.mp4", "cam1/a.csv cam2/b.csv", "cam1/a.csv -"),
         ("a_cam1.mp4 b_cam3.mp4", "a_cam1.csv b_cam2.csv", "a_cam1.csv -"),
     ],
@@ -72,6 +73,19 @@ def test_a_prediction_follows_the_naming_of_its_training_however_many_files_it_h
     assert paired("side_kick/9.mp4", "front_kick/9.csv", naming=naming) == "-"
     assert paired("ann/9_chest.mp4", "ben/9_watch.csv", naming=naming) == "-"
     assert paired("ann_1.mp4 ann_2.mp4 ann_3.mp4", "ben_1.csv ben_2.csv ben_3.csv", naming=naming) == "- - -"
+
+
+@pytest.mark.parametrize(
+    ("clips", "files", "guess"),
+    [
+        ("1_color.avi 2_color.avi 3_color.avi", "1_depth.avi 2_depth.avi 3_depth.avi", ""),
+        ("ann_1.mp4 ann_2.mp4 ann_3.mp4", "ben_1.csv ben_2.csv ben_3.csv", "persons or days: 'ann', 'ben'"),
+        ("ann/1.mp4", "ben/1.csv", "taken to name no persons"),
+    ],
+)
+def test_what_the_names_cannot_prove_is_said(clips: str, files: str, guess: str) -> None:
+    said = " ".join(pairs_of(clips, files).naming.guesses())
+    assert guess in said if guess else not said
 
 
 def test_another_medium_does_not_replace_a_missing_file() -> None:
