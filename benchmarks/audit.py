@@ -27,7 +27,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from cocon.commands.ensemble import parse_inputs
+from cocon.commands.arguments import parse_inputs
 from cocon.datasets.labelled_split import Split, labelled_split
 from cocon.datasets.manifest import read_manifest, splits_of
 from cocon.datasets.own.copies import FRAMES, find_copies, signature

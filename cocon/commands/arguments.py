@@ -293,3 +293,20 @@ def views_of(args: argparse.Namespace) -> GivenViews:
         column, _, role = given.rpartition("=")
         roles[column] = role
     return GivenViews(folders("view"), folders("training-view"), rates, roles)
+
+
+def parse_inputs(pairs: list[str], option: str = "--inputs") -> dict[str, Path]:
+    """Parse the values of an option, such as ``["rgb=a.npz"]``, into the files by view.
+
+    Raises:
+        ConfigError: A pair has no ``=``, or a view is given twice.
+    """
+    inputs: dict[str, Path] = {}
+    for pair in pairs:
+        view, equals, path = pair.partition("=")
+        if not (view and equals and path):
+            raise ConfigError(f"{option}: '{pair}' is not of the form VIEW=FILE", "for instance rgb=rgb.npz")
+        if view in inputs:
+            raise ConfigError(f"{option}: the view {view} is given twice", "keep one of the two")
+        inputs[view] = Path(path)
+    return inputs

@@ -8,8 +8,7 @@ import argparse
 from pathlib import Path
 
 from cocon.classifiers.clips.self_training import unlabelled_ids
-from cocon.commands.arguments import EncodedViews, add_shards
-from cocon.commands.ensemble import parse_inputs
+from cocon.commands.arguments import EncodedViews, add_shards, parse_inputs
 from cocon.config.load import parse_settings
 from cocon.data.signal_clips import open_view
 from cocon.datasets.labelled_split import labelled_split

@@ -6,6 +6,7 @@ import logging
 from cocon.config.load import parse_settings
 from cocon.config.schema import AnyDataset, Dataset
 from cocon.datasets.frame_folders import reading_of
+from cocon.datasets.identity import as_text, members_of, states_of, table_of, tracked
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video, glance, write_manifest
 from cocon.datasets.partners.cameras import second_clip
@@ -15,7 +16,6 @@ from cocon.datasets.splits import limited_to
 from cocon.errors import DatasetError
 from cocon.files import output_file
 from cocon.registry.forms import CLIPS
-from cocon.workflow.records.lists import as_text, members_of, states_of, table_of, tracked
 
 log = logging.getLogger(__name__)
 

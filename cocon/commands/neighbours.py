@@ -2,8 +2,7 @@
 
 import argparse
 
-from cocon.commands.arguments import add_views_of_split
-from cocon.commands.ensemble import parse_inputs
+from cocon.commands.arguments import add_views_of_split, parse_inputs
 from cocon.commands.relations import head_of
 from cocon.datasets.labelled_split import groups_in
 from cocon.evaluation.relations import likeness

@@ -3,8 +3,7 @@
 import argparse
 from collections.abc import Mapping
 
-from cocon.commands.arguments import add_views_of_split
-from cocon.commands.ensemble import parse_inputs
+from cocon.commands.arguments import add_views_of_split, parse_inputs
 from cocon.config.load import parse_settings
 from cocon.datasets.labelled_split import dataset_name
 from cocon.evaluation.relations import relate

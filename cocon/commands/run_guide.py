@@ -15,13 +15,13 @@ from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TRAIN, Video, read_manifest
 from cocon.datasets.own.folder_table import unlisted
 from cocon.datasets.own.likely_files import with_likely_file
+from cocon.datasets.own.subjects import Subjects
 from cocon.datasets.own.unlabelled import takes_any_table, uses_unlabelled
 from cocon.datasets.own.unobeyed import refuse_unobeyed
 from cocon.errors import ConfigError, DatasetError
 from cocon.registry.forms import code_or, form_named
 from cocon.text.terminal import say
 from cocon.workflow.setup.chooser import refuse_motifs
-from cocon.workflow.setup.subjects import Subjects
 
 log = logging.getLogger(__name__)
 

@@ -2,16 +2,14 @@
 
 import argparse
 import json
-from collections import Counter
 from collections.abc import Iterable, Sequence
-from dataclasses import asdict
 from pathlib import Path
-from typing import Any
 
 from cocon.errors import ShardError
 from cocon.files import output_file
-from cocon.registry.views import VIEWS, view_named
-from cocon.shards import Shard, VideoInfo, nobody
+from cocon.registry.views import view_named
+from cocon.shards import Shard
+from cocon.shards.describe import count_statuses, description_lines, document_of, status_lines
 from cocon.shards.format import DamagedShardError
 from cocon.shards.reader import verify
 from cocon.text.terminal import printable, say
@@ -77,12 +75,12 @@ def run(args: argparse.Namespace) -> None:
     if args.action == "verify":
         verify_all(paths)
     elif args.action == "info" and args.json:
-        say(json.dumps([_document(Shard(path)) for path in paths], indent=2))
+        say(json.dumps([document_of(Shard(path)) for path in paths], indent=2))
     elif args.action == "info":
         for path in paths:
-            _describe(Shard(path))
+            say("\n".join(description_lines(Shard(path))))
     elif args.status:
-        status(paths)
+        say("\n".join(status_lines(paths)))
     else:
         _draw_sheet(args, paths)
 
@@ -141,7 +139,7 @@ def verify_all(paths: Sequence[Path]) -> None:
             unread += 1
             say(f"?      {error.message}{f' ({error.hint})' if error.hint else ''}")
         else:
-            say(f"whole  {printable(path)}: {_count(rows)}")
+            say(f"whole  {printable(path)}: {count_statuses(rows)}")
     if unread:
         also = f", and {bad} are bad" if bad else ""
         raise ShardError(
@@ -154,88 +152,3 @@ def verify_all(paths: Sequence[Path]) -> None:
             "delete them and run the workflow again; it extracts them again",
         )
     say(f"{counted(len(paths), 'shard')}, all whole")
-
-
-def _count(rows: Sequence[VideoInfo]) -> str:
-    """Return the number of videos of each status, in words."""
-    statuses = Counter(row.status for row in rows)
-    parts = [f"{statuses[name]} {name}" for name in ("ok", "repaired", "skipped") if statuses[name]]
-    return f"{len(rows)} videos ({', '.join(parts) or 'none'})"
-
-
-def _sources(rows: Sequence[VideoInfo]) -> str:
-    """Return the number and size of the files that a shard was made from, in words."""
-    known = [row.source for row in rows if row.source.known]
-    if not known:
-        return "files that it does not describe"
-    total = sum(source.size for source in known)
-    read = sum(bool(source.sha256) for source in known)
-    return f"{len(known)} files of {total:,} bytes" + (f", {read} with a sha256" if read else "")
-
-
-def _document(shard: Shard) -> dict[str, Any]:
-    """Return what ``info --json`` prints about a shard."""
-    return {
-        "path": str(shard.path),
-        "view": shard.view,
-        "codec": shard.codec,
-        "version": shard.version,
-        "bytes": shard.path.stat().st_size,
-        "frames": sum(row.frames for row in shard.videos.values()),
-        "parameters": shard.parameters,
-        "videos": [asdict(row) for row in shard.videos.values()],
-    }
-
-
-def _describe(shard: Shard) -> None:
-    """Print what ``info`` says about a shard."""
-    rows = list(shard.videos.values())
-    frames = sum(row.frames for row in rows)
-    size = shard.path.stat().st_size
-    say(printable(shard.path))
-    say(f"  view        {printable(shard.view)}, coded as {shard.codec}\n  videos      {_count(rows)}")
-    unchecked = ", frames without checksums" if shard.version == 2 else ""
-    say(f"  format      version {shard.version}{unchecked}")
-    say(f"  made from   {_sources(rows)}")
-    if shard.codec == "samples":
-        names = (" ".join(column).strip() for column in shard.parameters["layout"][0])
-        say(f"  samples     {size:,} bytes of {printable(', '.join(names))}")
-        return
-    if (share := nobody.share(rows)) is not None:
-        backend = shard.parameters.get("backend")
-        say(f"  {nobody.looked_for(backend):<12}{nobody.sentence(shard.view, share, backend)}")
-    say(f"  frames      {frames:,}, {size / max(frames, 1):,.0f} bytes each")
-    say(f"  size        {size:,} bytes")
-    for key, value in sorted(shard.parameters.items()):
-        say(f"  {printable(key):<11} {printable(value if isinstance(value, str) else json.dumps(value))}")
-    for row in rows:
-        if row.status != "ok":
-            say(f"  {row.status:<11} {printable(row.id)}: {printable(row.reason)}")
-
-
-def status(paths: Sequence[Path]) -> None:
-    """Print a line per video: length, size and status in every view."""
-    shards = [Shard(path) for path in paths]
-    stored = {shard.view for shard in shards}
-    views = [view for view in VIEWS if view in stored] + sorted(stored - {*VIEWS})
-    signals = {shard.view for shard in shards if shard.codec == "samples"}
-    table: dict[str, dict[str, VideoInfo]] = {}
-    for shard in shards:
-        for row in shard.videos.values():
-            table.setdefault(row.id, {})[shard.view] = row
-    width = max(len("video"), *(len(printable(video_id)) for video_id in table), 0)
-    names = "  ".join(f"{printable(view):<8}" for view in views)
-    say(f"{'video':<{width}}  {'frames':>6}  {'fps':>6}  {'size':>9}  {names}")
-    for video_id, rows in table.items():
-        leading = max((view for view in views if view in rows), key=lambda view: rows[view].usable)
-        first = rows[leading]
-        frames = str(first.frames)
-        size = f"{first.source_width}x{first.source_height}"
-        if leading in signals:
-            frames = size = "-"
-        states = "  ".join(
-            f"{rows[view].status if view in rows else '-':<{max(8, len(view))}}" for view in views
-        )
-        reasons = "; ".join(dict.fromkeys(row.reason for row in rows.values() if row.reason))
-        about = f"{frames:>6}  {first.fps:>6.2f}  {size:>9}  {states}  {reasons}"
-        say(printable(f"{printable(video_id):<{width}}  {about}".rstrip()))

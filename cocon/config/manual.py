@@ -6,6 +6,7 @@ The text is ``config/config.default.yaml``; ``docs/configuration.md`` has it bel
 import json
 import textwrap
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any, NamedTuple
 
 import yaml
@@ -37,85 +38,7 @@ _HEAD_OF_FILE = """\
 # and "as in" names the keys that a section has as well, with the same defaults.
 """
 
-_HEAD_OF_PAGE = """\
-<!-- Written by `make schema` from cocon/config/schema/ and cocon/config/manual.py: change it there. -->
-
-# Configuration
-
-`config.yaml` says what a run does. Put your settings into a file that overrides it, for instance `mine.yaml`:
-
-```yaml
-# yaml-language-server: $schema=workflow/schemas/config.schema.json
-datasets:
-  mine:
-    kind: folder
-    recipe: small
-    shards: 1
-    videos: ~/videos
-    table: table.csv
-```
-
-```
-cocon data check mine --configfile mine.yaml
-cocon run eval_mine --configfile mine.yaml
-```
-
-## Where a setting comes from
-
-`snakemake`, `cocon run` and `fit` use the same order. A key has the value of the last row that sets it.
-
-| | source | what it holds |
-| --- | --- | --- |
-| 1 | the defaults on this page | the paper's values |
-| 2 | the files under `include` | the public data sets and their recipes |
-| 3 | `config.yaml` of the working folder, or else the program's | [the other recipes](../config.yaml) |
-| 4 | `NAME.yaml` of a folder `NAME`, or `fit.yaml` of `fit` | what was chosen for your videos, and why |
-| 5 | the files after `--configfile`, in their order | your settings |
-| 6 | `--config seed=1`, or `settings` of `VideoClassifier` | your settings |
-
-An existing project [keeps the defaults and recipes](reruns.md#a-project-keeps-its-defaults) that it was made
-with. The three ways to start differ only in what they choose for you in row 4:
-
-| | a data set that you write | `cocon run DIR`, `fit(DIR)` | `fit(paths, y)` |
-| --- | --- | --- | --- |
-| recipe | the one you name | `small` for clips, else by the subject's size | `small` |
-| pretrained models | none | two for clips, none for recordings | two |
-| videos that the table lacks | ignored | used without a label | ignored |
-| a table with times gives | clips | whole recordings | |
-| persons are looked for | no | yes | yes |
-
-If you have changed a key of `small` and name no recipe, recordings get `small` too, and a warning says so.
-
-## Files
-
-- Files are merged key by key, and a list replaces a list.
-- To [change one setting](own_videos.md#change-one-setting), name it with the sections that it is in. A recipe
-  changes for all data sets that use it; one with a new name starts from the defaults below, the paper's.
-- `include` names files whose keys apply unless another file sets them. `config.yaml` includes
-  `config/paper.yaml`: the public data sets, and the recipes of the paper.
-- An unknown key is an error with its line and the nearest known name. Keys that a run does not read
-  (`momentum` with `optimiser: adam`) are named when the configuration is read.
-- Editors that know YAML schemas complete and check the keys, by `workflow/schemas/config.schema.json`.
-
-## Values
-
-| what | can be written |
-| --- | --- |
-| path | `~/videos`, `$SCRATCH/videos`; a relative one starts from the working folder |
-| list | `[rgb, flow]`, or `rgb, flow` |
-| number | `10000`, `1e4`; no comma |
-| minutes | `2880`, `48:00:00`, `2-00:00:00` |
-| switch | `true`, `yes`, `on`; `false`, `no`, `off` |
-| name | 1 to 40 of A-Z, a-z, 0-9, `_`, `-` and `.`, a letter or a digit first; `no` and `2024`, too |
-
-You name data sets, recipes, ablations, protocols and splits; the names become parts of targets and files.
-
-## All keys
-
-Each key has its default, or an example where a value must be given. Brackets give the allowed values,
-except for switches and free text. A repeated key is explained once, and "as in" names the keys that a section
-has as well, with the same defaults. `config/config.default.yaml` is the same as a file.
-"""
+_INTRODUCTION = Path(__file__).with_suffix(".md")
 
 
 def json_schema() -> Node:
@@ -157,7 +80,8 @@ def default_file() -> str:
 def page() -> str:
     """Return the content of ``docs/configuration.md``."""
     parts = zip(_TITLES, _all_keys_as_yaml().split("\n\n"), strict=True)
-    return _HEAD_OF_PAGE + "".join(f"\n## {title}\n\n```yaml\n{part}\n```\n" for title, part in parts)
+    keys = "".join(f"\n## {title}\n\n```yaml\n{part}\n```\n" for title, part in parts)
+    return _INTRODUCTION.read_text(encoding="utf-8") + keys
 
 
 def _all_keys_as_yaml() -> str:

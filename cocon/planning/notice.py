@@ -14,6 +14,7 @@ from cocon.datasets.registry import source
 from cocon.errors import ConfigError, OutputError
 from cocon.evaluation import authors_code
 from cocon.evaluation.paper import TESTED_ON
+from cocon.evaluation.paper_differences import paper_differences, splits_seen_in_pretraining
 from cocon.files.hub import is_cached
 from cocon.files.weights import WEIGHTS
 from cocon.planning.costs import Measured
@@ -24,7 +25,6 @@ from cocon.registry.published_models import published_model
 from cocon.workflow.setup.backend_choice import conda_python, explain_choice
 from cocon.workflow.stages.downloads import is_awaited, new_to
 from cocon.workflow.stages.extraction import backend_of, weights_of
-from cocon.workflow.stages.paper_differences import paper_differences, splits_seen_in_pretraining
 
 #: A run does not start without room for this share of the estimated results.
 _REQUIRED_SHARE = 0.5

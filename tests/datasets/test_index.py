@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 
 from cocon.cli import main
+from cocon.datasets.identity import as_text, members_of, states_of
 from cocon.datasets.registry import list_videos
 from cocon.shards import shard_of
 from cocon.video.reading import Reading
-from cocon.workflow.records.lists import as_text, members_of, states_of
 from tests.datasets.cases import put, rows_in, section
 
 NAMES = [f"v{number}" for number in range(12)]

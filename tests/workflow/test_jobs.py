@@ -11,12 +11,13 @@ from cocon.config import keys_read
 from cocon.config.ignored import moved_keys
 from cocon.config.keys_read import defaults_of, running_settings, shown_in_report
 from cocon.config.schema import Config, Recipe, RgbExtraction
+from cocon.datasets.identity import table_of
 from cocon.datasets.manifest import TEST, TRAIN, Video
 from cocon.errors import CoConError
 from cocon.evaluation.settings import FinetuneSettings
 from cocon.training.pretrain import PretrainSettings
 from cocon.workflow.project import Paths, Project
-from cocon.workflow.records.lists import VideoLists, table_of
+from cocon.workflow.records.lists import VideoLists
 from cocon.workflow.stages import encoders, evaluation, extraction
 from tests.workflow.conftest import DEMO, MINE, VIEWS, config_with, write_table, write_video
 

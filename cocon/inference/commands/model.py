@@ -8,8 +8,7 @@ import argparse
 import logging
 from pathlib import Path
 
-from cocon.commands.arguments import add_device, add_shards, warn_if_given
-from cocon.commands.ensemble import parse_inputs
+from cocon.commands.arguments import add_device, add_shards, parse_inputs, warn_if_given
 from cocon.config.load import parse_settings
 from cocon.errors import ConfigError
 from cocon.files import output_folder

@@ -232,7 +232,7 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
 
 def _classifiers(args: argparse.Namespace) -> tuple[dict[str, Path], dict[str, float]]:
     """Return the files of the fine-tuned classifiers, and the weights of their views."""
-    from cocon.commands.ensemble import parse_inputs
+    from cocon.commands.arguments import parse_inputs
     from cocon.config.load import parse_settings
     from cocon.evaluation.settings import EnsembleSettings
 

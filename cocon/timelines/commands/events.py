@@ -4,7 +4,7 @@ import argparse
 import logging
 from pathlib import Path
 
-from cocon.commands.ensemble import parse_inputs
+from cocon.commands.arguments import parse_inputs
 from cocon.config.load import parse_settings
 from cocon.config.schema import FolderDataset
 from cocon.files import output_folder

@@ -3,8 +3,7 @@
 import argparse
 from pathlib import Path
 
-from cocon.commands.arguments import motif_count
-from cocon.commands.ensemble import parse_inputs
+from cocon.commands.arguments import motif_count, parse_inputs
 from cocon.config.load import parse_settings
 from cocon.config.schema import FolderDataset
 from cocon.files import output_file

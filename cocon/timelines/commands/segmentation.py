@@ -3,7 +3,7 @@
 import argparse
 from pathlib import Path
 
-from cocon.commands.ensemble import parse_inputs
+from cocon.commands.arguments import parse_inputs
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import write_result
 from cocon.files import output_file

@@ -10,13 +10,13 @@ from cocon.config.compat.releases import is_chosen, number, release_for
 from cocon.config.reading import read_file
 from cocon.config.schema import Config
 from cocon.datasets.manifest import TRAIN
+from cocon.datasets.own.subjects import Subjects, share_of_subject
 from cocon.registry.protocols import STEP
 from cocon.registry.views import WHOLE
 from cocon.timelines.recordings.events import NONE, Event
 from cocon.timelines.recordings.listing import Untrimmed
 from cocon.timelines.workflow.recipe_choice import OF_RECORDINGS, choice_for
 from cocon.workflow.setup.recipe_choice import Choice, without_persons
-from cocon.workflow.setup.subjects import Subjects, share_of_subject
 
 _CROPPED = "recordings_cropped"
 #: share of the picture below which animals and persons, respectively, were cropped

@@ -12,6 +12,8 @@ from cocon.config.schema.observed import ObservedView
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.listing import Listing
 from cocon.datasets.own.observed import with_own_files
+from cocon.datasets.own.signal_folders import name_of_view
+from cocon.datasets.own.subjects import Subjects, share_of_subject
 from cocon.errors import ConfigError
 from cocon.registry.protocols import STEP
 from cocon.registry.views import SWAY, WHOLE
@@ -30,8 +32,6 @@ from cocon.timelines.workflow.time_step import keys_of_step, step_for
 from cocon.workflow.setup.chooser import Chooser, Given
 from cocon.workflow.setup.new_settings import NewSettings
 from cocon.workflow.setup.recipe_choice import RECIPE
-from cocon.workflow.setup.signal_folders import name_of_view
-from cocon.workflow.setup.subjects import Subjects, share_of_subject
 
 
 class RecordingsChooser(Chooser):

@@ -6,6 +6,7 @@ from pathlib import PurePath
 
 from cocon.config.keys_read import clip_settings, mirror_settings
 from cocon.config.schema import Config, FolderDataset
+from cocon.datasets.identity import as_text, digest_of
 from cocon.datasets.manifest import TEST
 from cocon.datasets.own.unlabelled import is_untrimmed
 from cocon.errors import ConfigError
@@ -27,7 +28,6 @@ from cocon.timelines.workflow.time_step import frame_of, step_of_timelines
 from cocon.versions import STAGES, version_of
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Paths, Project
-from cocon.workflow.records.lists import as_text, digest_of
 from cocon.workflow.stages.evaluated import cells_of, joined_views
 
 #: If less than this share of the recordings is stored, ``max_hours`` has limited them.

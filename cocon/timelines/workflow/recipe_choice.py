@@ -13,13 +13,13 @@ from cocon.config.schema import Config, FolderDataset
 from cocon.datasets.chunks import extent_of
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.observed import with_own_files
+from cocon.datasets.own.subjects import Subjects
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
 from cocon.signals.recordings import signals_below
 from cocon.timelines.recordings.recording import length
 from cocon.timelines.recordings.rows import has_times
 from cocon.workflow.setup.recipe_choice import RECIPE, Choice, keys_of_crops
-from cocon.workflow.setup.subjects import Subjects
 
 log = logging.getLogger(__name__)
 

@@ -12,26 +12,19 @@ from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
-import xxhash
-
 from cocon.datasets.frame_folders import reading_of
+from cocon.datasets.identity import tracked
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import CoConError
 from cocon.files import original_times, write_json
+from cocon.files.sampled_hash import sampled_hash
 from cocon.registry.views import SECOND_VIDEO
 from cocon.shards import ShardSet
 from cocon.shards.format import FileState
-from cocon.video import Footage, numbered_pictures
-from cocon.workflow.records.lists import VideoLists, tracked
+from cocon.workflow.records.lists import VideoLists
 from cocon.workflow.records.store import read
 
 log = logging.getLogger(__name__)
-
-#: A file of up to 4 MiB is read whole. Of a larger one, so many evenly spaced blocks are read.
-_BLOCKS = 64
-_BLOCK_BYTES = 1 << 16
-#: Of a folder of frames, about so many evenly spaced pictures are read.
-_PICTURES = 8
 
 
 class _Note(NamedTuple):
@@ -57,7 +50,7 @@ class Fingerprints:
         self._settings = lists.config.datasets[dataset]
         self._folder = lists.config.results / dataset
         self._file = self._folder / "fingerprints.json"
-        self._fingerprint = cache(_fingerprint_of)  # many ranges share a file
+        self._fingerprint = cache(sampled_hash)  # many ranges share a file
 
     def note_new_files(self) -> None:
         """Store the fingerprints of the files that are new or have changed since the last run."""
@@ -151,25 +144,3 @@ class Fingerprints:
 def _times_of(notes: dict[str, _Note]) -> original_times.Times:
     copies = (note for note in notes.values() if note.time != note.original_time)
     return {(note.path, note.size, note.time): note.original_time for note in copies}
-
-
-def _fingerprint_of(path: str) -> str:
-    """Hash a video's file, its files or its folder of frames. What cannot be read is left out."""
-    digest = xxhash.xxh3_64()
-    with suppress(CoConError, OSError):
-        for part in Footage.of(Path(path)).files:
-            files = numbered_pictures(part) if part.is_dir() else [part]
-            for file in files[:: max(1, len(files) // _PICTURES)]:
-                for block in _sampled_blocks(file):
-                    digest.update(block)
-    return digest.hexdigest()
-
-
-def _sampled_blocks(file: Path) -> Iterator[bytes]:
-    size = file.stat().st_size
-    if not size:  # it may be a pipe, which would block
-        return
-    with file.open("rb") as handle:
-        for start in range(0, size, max(_BLOCK_BYTES, size // _BLOCKS)):
-            handle.seek(start)
-            yield handle.read(_BLOCK_BYTES)

@@ -1,16 +1,14 @@
-"""Lists the videos of the data sets, and computes fingerprints that show when they have changed.
+"""Lists the videos of the data sets, and gives each job the identity of those that it reads.
 
 A shard depends on the ids of its videos and on the size and time of each file; labels, splits and groups
-belong to the tables that training and evaluation read. Times count in whole seconds: archives keep no more.
+belong to the tables that training and evaluation read.
 """
 
 import contextlib
 import gc
-import hashlib
 import logging
 from collections.abc import Iterable, Iterator, Mapping
 from functools import cache
-from operator import lt
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +17,17 @@ from cocon.config.schema.extraction import DECODING, Extraction
 from cocon.data.training_videos import check_batches
 from cocon.datasets.findings import check_videos
 from cocon.datasets.frame_folders import reading_of, review_frame_folders, review_numbering
+from cocon.datasets.identity import (
+    Identity,
+    digest_of,
+    if_known,
+    members_named,
+    members_of,
+    states_of,
+    table_of,
+    tracked,
+    training_of,
+)
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
 from cocon.datasets.precomputed import review_precomputed, with_precomputed
@@ -29,7 +38,6 @@ from cocon.datasets.splits import (
     limited_to,
     pretraining_splits,
     pretraining_videos,
-    role_in,
     seen_in_pretraining,
     stand_apart,
     with_labels_to_choose_by,
@@ -48,8 +56,6 @@ log = logging.getLogger(__name__)
 
 #: how many changed files a message names
 _NAMED = 3
-Identity = dict[str, Any]
-"""What identifies some videos: their number, and fingerprints of their rows and of their files."""
 
 
 class VideoLists:
@@ -194,7 +200,7 @@ class VideoLists:
             states = None
             if settings.track_videos:
                 states = {name: self._state_of_pictures(view, folders[name]) for name in ids}
-            identities[f"pictures of {view}"] = _members_named(ids, states)
+            identities[f"pictures of {view}"] = members_named(ids, states)
         return identities
 
     def _find_precomputed(self, dataset: str) -> dict[Path, Mapping[str, Path | None]]:
@@ -358,92 +364,13 @@ def _difference(then: FileState, now: FileState) -> str:
     return "has another time" if now.size == then.size else "has another size"
 
 
-def tracked(settings: Dataset) -> bool:
-    """Return whether the sizes and times of a data set's files count; a demo's follow from its settings."""
-    return settings.track_videos and not settings.rendered
-
-
-def states_of(videos: Iterable[Video], reading: Reading) -> dict[str, FileState]:
-    """Return the size and time of each video's file, by its id."""
-    with reading.applied():
-        return {video.id: FileState.of(video.path) for video in videos}
-
-
-def members_of(videos: Iterable[Video], files: Mapping[str, FileState] | None) -> Identity:
-    """Return the identity of a shard's videos: their ids and, if tracked, their files."""
-    return _members_named([video.id for video in videos], files)
-
-
-def _members_named(ids: Iterable[str], files: Mapping[str, FileState] | None) -> Identity:
-    ids = sorted(dict.fromkeys(ids))
-    return _identity(ids, [f"{name}\t" for name in ids], files)
-
-
-def table_of(
-    videos: Iterable[Video], files: Mapping[str, FileState] | None, *, labels: bool, split: str = ""
-) -> Identity:
-    """Return the identity of a table of videos.
-
-    Args:
-        videos: its rows.
-        files: the size and time of each video's file by id, or None if these do not count.
-        labels: whether the labels count.
-        split: the only split whose roles count, or "" for all. Without labels, only the role train counts.
-    """
-    text_by_roles: dict[tuple[tuple[str, str], ...], str] = {}  # a table has few combinations of roles
-
-    def roles(video: Video) -> str:
-        if (key := tuple(video.splits.items())) not in text_by_roles:
-            role_by_split = video.splits if not split else {split: role_in(video, split)}
-            all_roles_count = labels or not split
-            counted = [(name, role) for name, role in role_by_split.items() if role]
-            if not all_roles_count:
-                counted = [(name, role) for name, role in counted if role == TRAIN]
-            text_by_roles[key] = str(sorted(counted))
-        return text_by_roles[key]
-
-    ids, videos = _by_id(videos)
-    rows = []
-    splits = None
-    text = ""
-    for video in videos:
-        if video.splits != splits:  # most have the roles of the one before
-            splits = video.splits
-            text = roles(video)
-        rows.append(f"{video.id}\t{video.group}\t{text}\t{video.label if labels else ''}")
-    return _identity(ids, rows, files)
-
-
-def identity_of_table(path: Path | str, *, labels: bool, split: str = "") -> Identity:
-    """Return :func:`table_of` for a manifest file, or {} if it is missing."""
-    if not Path(path).is_file():
-        return {}
-    videos = read_manifest(Path(path))
-    files = {video.id: video.source for video in videos}
-    return table_of(videos, _if_known(files), labels=labels, split=split)
-
-
-def training_of(videos: Iterable[Video], files: Mapping[str, FileState] | None, split: str) -> Identity:
-    """Return the identity of a split's training videos: ids, groups and, if tracked, files."""
-    ids, trained = _by_id(video for video in videos if role_in(video, split) == TRAIN)
-    return _identity(ids, [f"{video.id}\t{video.group}" for video in trained], files)
-
-
-def identity_of_training(path: Path | str, split: str) -> Identity:
-    """Return :func:`training_of` for a manifest file, or {} if it is missing."""
-    if not Path(path).is_file():
-        return {}
-    videos = read_manifest(Path(path))
-    return training_of(videos, _if_known({video.id: video.source for video in videos}), split)
-
-
 def said_by_shard(path: Path | str) -> dict[str, Any]:
     """Read a shard's settings and videos, in the form of its record; {} if it is missing."""
     if not Path(path).is_file():
         return {}
     shard = Shard(Path(path))
     files = {name: info.source for name, info in shard.videos.items()}
-    videos = _members_named(shard.videos, _if_known(files))
+    videos = members_named(shard.videos, if_known(files))
     decoding = {key: shard.parameters.get(key, Extraction.model_fields[key].default) for key in DECODING}
     if READING in shard.parameters:
         decoding |= reading_in_record(Reading.of(shard.parameters), view_named(shard.view).origin)
@@ -454,40 +381,3 @@ def reading_in_record(reading: Reading, origin: str) -> dict[str, Any]:
     """Return what a record notes under ``extraction`` about the reading of the videos, or of second ones."""
     keys = dict.fromkeys(vars(reading)) | reading.parameters().get(READING, {})
     return {f"{READING} of {origin or 'video'}": keys}
-
-
-def _if_known(files: Mapping[str, FileState]) -> Mapping[str, FileState] | None:
-    """Return the states of files, or None if the release that wrote them noted none."""
-    return files if any(state.known for state in files.values()) else None
-
-
-def _by_id(videos: Iterable[Video]) -> tuple[list[str], list[Video]]:
-    """Return the sorted distinct ids of some videos, and the videos in that order."""
-    videos = list(videos)
-    ids = [video.id for video in videos]
-    # Listings are sorted already, and looking up 240,000 ids would take longer than their fingerprint.
-    if all(map(lt, ids, ids[1:])):
-        return ids, videos
-    named = dict(zip(ids, videos, strict=True))
-    ids = sorted(named)
-    return ids, [named[name] for name in ids]
-
-
-def _identity(ids: list[str], rows: list[str], files: Mapping[str, FileState] | None) -> Identity:
-    """Return the number of videos, and fingerprints of their sorted rows and of their files."""
-    identity: Identity = {"number": len(ids), "rows": digest_of(rows)}
-    if files is not None:
-        states = ((name, files[name]) for name in ids)
-        identity["files"] = digest_of(f"{n}\t{state.size}\t{state.modified // 10**9}" for n, state in states)
-    return identity
-
-
-def as_text(identity: Identity) -> str:
-    """Return an identity as one word, for a command line."""
-    return "-".join(str(part) for part in identity.values())
-
-
-def digest_of(lines: Iterable[str]) -> str:
-    """Return 16 hexadecimal digits that identify some lines."""
-    text = "\n".join([*lines, ""])
-    return hashlib.sha256(text.encode("utf-8", "surrogateescape")).hexdigest()[:16]

@@ -15,6 +15,8 @@ from cocon.config.schema.observed import ObservedView
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TRAIN
+from cocon.datasets.own.signal_folders import name_of_view
+from cocon.datasets.own.subjects import Subjects, has_colours, subjects_in
 from cocon.errors import ConfigError
 from cocon.files.hub import check_available
 from cocon.machine.gpu import find_gpus
@@ -31,8 +33,6 @@ from cocon.workflow.setup.recipe_choice import (
     VIDEO_MODEL,
     without_persons,
 )
-from cocon.workflow.setup.signal_folders import name_of_view
-from cocon.workflow.setup.subjects import Subjects, has_colours, subjects_in
 
 #: The pretraining of a data set that has only one tracker or sensor.
 _OF_SINGLE_VIEW = "nce"

@@ -12,6 +12,8 @@ from cocon.datasets.given_views import GivenViews
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TRAIN, Video
 from cocon.datasets.own.folder_table import FolderTable, table_from_folder, table_from_videos
+from cocon.datasets.own.signal_folders import OF_SIGNALS, holds_signals
+from cocon.datasets.own.subjects import Subjects
 from cocon.datasets.precomputed import with_precomputed
 from cocon.datasets.registry import listing_of
 from cocon.errors import ConfigError
@@ -23,8 +25,6 @@ from cocon.workflow.setup.new_settings import NewSettings
 from cocon.workflow.setup.recipe_choice import (
     RECIPE,
 )
-from cocon.workflow.setup.signal_folders import OF_SIGNALS, holds_signals
-from cocon.workflow.setup.subjects import Subjects
 
 
 def start_project(

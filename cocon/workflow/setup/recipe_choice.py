@@ -6,7 +6,7 @@ from typing import Any
 from cocon.config import merged
 from cocon.config.schema import Config, Recipe
 from cocon.datasets.manifest import Video
-from cocon.workflow.setup.subjects import short_side
+from cocon.datasets.own.subjects import short_side
 
 RECIPE = "small"
 OF_OBSERVED_VIEWS = "observed"

@@ -15,6 +15,7 @@ from cocon.config import merged
 from cocon.config.keys_read import Document
 from cocon.config.schema import Config, Recipe
 from cocon.config.schema.extraction import DECODING
+from cocon.datasets.identity import as_text, identity_of_table
 from cocon.datasets.splits import ANY
 from cocon.errors import CoConError, ConfigError
 from cocon.files import weights
@@ -27,7 +28,7 @@ from cocon.training.source_code import extraction_code
 from cocon.versions import STAGES, extraction_version
 from cocon.workflow.jobs import Job, as_json, changed_keys, chosen_keys, cli_options
 from cocon.workflow.project import Project, split_of_suffix
-from cocon.workflow.records.lists import as_text, identity_of_table, said_by_shard
+from cocon.workflow.records.lists import said_by_shard
 from cocon.workflow.setup.backend_choice import uses_conda
 from cocon.workflow.stages.readings import reading_options, reading_settings
 

@@ -9,6 +9,7 @@ from cocon.config.keys_read import protocol_settings, shown_in_report
 from cocon.datasets.own.unlabelled import why_no_accuracy
 from cocon.errors import DatasetError
 from cocon.evaluation.paper import TESTED_ON
+from cocon.evaluation.paper_differences import paper_differences
 from cocon.registry.protocols import FEATURES, PROTOCOLS
 from cocon.registry.views import PHOTOGRAPH
 from cocon.versions import STAGES
@@ -16,7 +17,6 @@ from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
 from cocon.workflow.stages.encoders import check_training
 from cocon.workflow.stages.evaluated import Cell, cells_of, cells_of_paper, joined_views, setting_of
-from cocon.workflow.stages.paper_differences import paper_differences
 
 
 def audit(project: Project, dataset: str) -> Job:

@@ -12,11 +12,11 @@ from functools import partial
 
 from cocon.config import merged
 from cocon.config.keys_read import Document
+from cocon.datasets.identity import identity_of_training
 from cocon.datasets.splits import pretraining_videos
 from cocon.registry.views import SECOND_VIDEO, by_origin, view_named
 from cocon.workflow.jobs import IsForced, Job
 from cocon.workflow.project import Project
-from cocon.workflow.records.lists import identity_of_training
 from cocon.workflow.stages import extraction, observed
 from cocon.workflow.stages.readings import reading_settings
 

@@ -107,7 +107,7 @@ def test_the_subject_alone_chooses_the_views_but_in_projects_of_earlier_releases
 ) -> None:
     """The recipe, the views beside rgb and flow, the framing, and whether motion is a view."""
     found = {"frames": 4, "convincing": 4, "persons": True}
-    monkeypatch.setattr("cocon.workflow.setup.subjects._look_at", lambda *_: found)
+    monkeypatch.setattr("cocon.datasets.own.subjects._look_at", lambda *_: found)
     (videos, events), settings = recorded(tmp_path, side, milliseconds=40), tmp_path / "x.yaml"
     events.write_text(f"video,start,end,label\n{table}")
     keep_release(tmp_path / "results" / "x", release)

@@ -12,12 +12,12 @@ from cocon.config.load import load_config
 from cocon.config.schema import Config
 from cocon.config.under_snakemake import as_snakemake_reads
 from cocon.datasets.manifest import Video
+from cocon.datasets.own.subjects import subjects_in
 from cocon.errors import AssetError
 from cocon.files import assets
 from cocon.workflow.project import Paths
 from cocon.workflow.setup.new_project import start_project
 from cocon.workflow.setup.recipe_choice import without_persons
-from cocon.workflow.setup.subjects import subjects_in
 from view_extractors.pose.presence import CONVINCING, agreement
 
 

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from cocon.config.schema import Config
-from cocon.workflow.stages.paper_differences import paper_differences, splits_seen_in_pretraining
+from cocon.evaluation.paper_differences import paper_differences, splits_seen_in_pretraining
 from tests.workflow.conftest import shipped_with_few_shards, with_keys
 
 RECIPE = "recipes.r18_128"

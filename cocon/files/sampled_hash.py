@@ -1,0 +1,38 @@
+"""Recognises a video by a sample of its bytes, which is quick also for hours of footage."""
+
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+
+import xxhash
+
+from cocon.errors import CoConError
+from cocon.video import Footage, numbered_pictures
+
+#: A file of up to 4 MiB is read whole. Of a larger one, so many evenly spaced blocks are read.
+_BLOCKS = 64
+_BLOCK_BYTES = 1 << 16
+#: Of a folder of frames, about so many evenly spaced pictures are read.
+_PICTURES = 8
+
+
+def sampled_hash(path: str) -> str:
+    """Hash a video's file, its files or its folder of frames. What cannot be read is left out."""
+    digest = xxhash.xxh3_64()
+    with suppress(CoConError, OSError):
+        for part in Footage.of(Path(path)).files:
+            files = numbered_pictures(part) if part.is_dir() else [part]
+            for file in files[:: max(1, len(files) // _PICTURES)]:
+                for block in _sampled_blocks(file):
+                    digest.update(block)
+    return digest.hexdigest()
+
+
+def _sampled_blocks(file: Path) -> Iterator[bytes]:
+    size = file.stat().st_size
+    if not size:  # it may be a pipe, which would block
+        return
+    with file.open("rb") as handle:
+        for start in range(0, size, max(_BLOCK_BYTES, size // _BLOCKS)):
+            handle.seek(start)
+            yield handle.read(_BLOCK_BYTES)
