@@ -9,6 +9,7 @@ from pathlib import Path
 
 from pydantic import Field
 
+from cocon.commands.arguments import add_table_files
 from cocon.commands.summary import Seen
 from cocon.config.load import parse_settings
 from cocon.config.schema import Section
@@ -16,7 +17,6 @@ from cocon.datasets.labelled_split import groups_in
 from cocon.errors import ConfigError
 from cocon.evaluation.ablation import format_ablation, gather, read_ablation, write_ablation
 from cocon.evaluation.sweep import VariantFiles, gather_sweep
-from cocon.files import output_file
 from cocon.text.brace_paths import expanded
 from cocon.text.terminal import say
 
@@ -55,19 +55,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--sizes", nargs="*", default=[], metavar="JSON", help="output of `cocon sizes`, by split"
     )
-    parser.add_argument(
-        "--manifest",
-        type=Path,
-        help="table of the videos, for their groups: the bootstrap resamples whole groups",
-    )
-    parser.add_argument(
-        "--seen",
-        default="{}",
-        help="by split, the numbers of test videos seen in pretraining and of all test videos: JSON or a "
-        "file",
-    )
-    parser.add_argument("--output", type=output_file, help="the .json to write (with --metrics)")
-    parser.add_argument("--csv", type=output_file, help="the .csv to write (with --metrics)")
+    add_table_files(parser)
 
 
 def run(args: argparse.Namespace) -> None:

@@ -180,6 +180,16 @@ def add_views_of_split(parser: argparse.ArgumentParser) -> None:
     add("--output", required=True, type=output_file, help=".json")
 
 
+def add_table_files(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of commands that collect metrics in a table."""
+    add = parser.add_argument
+    add("--manifest", type=Path, help="table of the videos: paired intervals resample their whole groups")
+    about = "by split, the test videos seen in pretraining and all of them: JSON or a file, as {2: [30, 60]}"
+    add("--seen", default="{}", help=about)
+    add("--output", type=output_file, help="the .json to write (not with --show)")
+    add("--csv", type=output_file, help="the .csv to write (not with --show)")
+
+
 def model_names(text: str) -> list[str]:
     """Parse the value of ``--published-models``: names that are separated by commas, or "none"."""
     names = [name.strip() for name in text.split(",")]

@@ -22,7 +22,7 @@ from typing import Any, Self, TextIO
 from tqdm.utils import disp_len, disp_trim
 
 from cocon.text.messages import level
-from cocon.text.terminal import printable, say
+from cocon.text.terminal import printable, roughly, say
 from cocon.workflow.plain_errors import sentence
 
 #: the rules of each stage. Those that render or try have a further name behind theirs. A rule without a
@@ -262,13 +262,6 @@ def clock(seconds: float) -> str:
     minutes, rest = divmod(int(seconds), 60)
     hours, minutes = divmod(minutes, 60)
     return f"{hours}:{minutes:02}:{rest:02}" if hours else f"{minutes}:{rest:02}"
-
-
-def roughly(seconds: float) -> str:
-    """Format an estimated duration, as 30 s, 12 min or 1.6 h."""
-    if seconds < 90:
-        return f"{max(10, round(seconds, -1)):.0f} s"
-    return f"{seconds / 60:.0f} min" if seconds < 5400 else f"{seconds / 3600:.1f} h"
 
 
 @contextlib.contextmanager

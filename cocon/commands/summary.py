@@ -11,6 +11,7 @@ from pathlib import Path
 
 from pydantic import RootModel
 
+from cocon.commands.arguments import add_table_files
 from cocon.config.load import parse_settings
 from cocon.config.schema import Config
 from cocon.datasets.labelled_split import groups_in
@@ -28,7 +29,7 @@ from cocon.evaluation.summary import (
     reviewed,
     write_summary,
 )
-from cocon.files import output_file, write_csv, write_json
+from cocon.files import write_csv, write_json
 from cocon.registry.forms import code_or, form_named
 from cocon.text.terminal import say
 
@@ -55,12 +56,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="data sets, network and views, to select published figures: JSON or a file",
     )
     parser.add_argument(
-        "--seen",
-        default="{}",
-        help="test videos that the encoders were pretrained on, and of how many, by split: JSON or a file, "
-        "as {2: [30, 60]}",
-    )
-    parser.add_argument(
         "--encoders",
         type=Path,
         help="folder with one folder per pretraining: failed trainings get a warning",
@@ -71,11 +66,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--audit", type=Path, help="what `cocon audit` wrote: adds the accuracies without duplicates"
     )
-    parser.add_argument(
-        "--manifest", type=Path, help="table of the videos, for the paired interval of what pretraining adds"
-    )
-    parser.add_argument("--output", type=output_file, help="the .json to write (not with --show)")
-    parser.add_argument("--csv", type=output_file, help="the .csv to write (not with --show)")
+    add_table_files(parser)
 
 
 def run(args: argparse.Namespace) -> None:

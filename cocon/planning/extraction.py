@@ -46,11 +46,8 @@ def measure_extraction(config: Config, name: str, videos: Sequence[Video]) -> Me
         return Measured()
     owner = config.owner_of_shards(name)
     recipe = config.recipe_of(owner)
-    fps = recipe.extraction.fps
     missing = {video.id for video in without_file(videos)}
     present = [video for video in videos if video.id not in missing]
-    # This machine need not be the one that the jobs will run on.
-    device = "cpu" if config.device == "cpu" else "auto"
     costs: dict[str, ViewCost] = {}
     assumed: list[str] = []
     measurements: list[tuple[str, list[str]]] = []  # a Python, and the views with their settings
@@ -72,16 +69,13 @@ def measure_extraction(config: Config, name: str, videos: Sequence[Video]) -> Me
             assumed.append(f"NOT MEASURED: {model} is not downloaded yet; `cocon download {model}` does that")
 
     frames = 0
-    with tempfile.TemporaryDirectory() as folder:
-        options = _amount(config.datasets[name], videos, present, Path(folder), fps)
-        options += ["--fps", str(fps), "--json", "--device", device]
-        # If no view can be measured, decoding still counts the frames.
-        for python, arguments in measurements or [(sys.executable, ["rgb"])]:
-            answer = _ask([python, "-m", "view_extractors", "estimate", *arguments, *options], Path(folder))
-            frames = round(answer["frames"] * len(videos) / len(present)) if present else answer["frames"]
-            assumed += [line for line in answer["assumed"] if "cores" not in line]
-            for view, cost in answer["views"].items():
-                costs[view] = ViewCost.from_stages(cost)
+    # If no view can be measured, decoding still counts the frames.
+    for python, arguments in measurements or [(sys.executable, ["rgb"])]:
+        answer = _estimate(config, name, videos, present, python, arguments)
+        frames = round(answer["frames"] * len(videos) / len(present)) if present else answer["frames"]
+        assumed += [line for line in answer["assumed"] if "cores" not in line]
+        for view, cost in answer["views"].items():
+            costs[view] = ViewCost.from_stages(cost)
     return Measured(frames, costs, assumed=assumed)
 
 
@@ -101,22 +95,13 @@ def add_observed_views(measured: Measured, config: Config, name: str, listing: L
         numbers = samples * len(observed.layout.columns) * observed.layout.dimensions
         measured.per_frame[section.stored_view(view)] = signal_cost(numbers / frames)
     for view in listing.second_videos:
-        second_frames, cost = _measure_camera(config, name, listing.second_videos_of(view, listing.stored))
-        share = second_frames / frames
+        videos = listing.second_videos_of(view, listing.stored)
+        arguments = [PHOTOGRAPH, "--settings", PHOTOGRAPH, settings_of_extraction(config, name, PHOTOGRAPH)]
+        answer = _estimate(config, name, videos, videos, sys.executable, arguments)
+        cost = ViewCost.from_stages(answer["views"][PHOTOGRAPH])
+        share = answer["frames"] / frames
         per_frame = replace(cost, seconds=share * cost.seconds, bytes=share * cost.bytes)
         measured.per_frame[section.stored_view(view)] = per_frame
-
-
-def _measure_camera(config: Config, name: str, videos: Sequence[Video]) -> tuple[int, ViewCost]:
-    """Return the number of stored frames of some second videos, and the cost of one."""
-    extraction = config.recipe_of(name).extraction
-    with tempfile.TemporaryDirectory() as folder:
-        options = _amount(config.datasets[name], videos, videos, Path(folder), extraction.fps)
-        options += ["--settings", PHOTOGRAPH, dump_settings(extraction.rgb)]
-        options += ["--fps", str(extraction.fps), "--json", "--device", "cpu"]
-        command = [sys.executable, "-m", "view_extractors", "estimate", PHOTOGRAPH, *options]
-        answer = _ask(command, Path(folder))
-    return answer["frames"], ViewCost.from_stages(answer["views"][PHOTOGRAPH])
 
 
 def _python_for(config: Config, dataset: str, view: str) -> str | None:
@@ -150,9 +135,23 @@ def _amount(
     return ["--dataset", dataset.kind]
 
 
-def _ask(command: list[str], scratch: Path) -> Any:
-    """Run a measurement, and return the JSON that it prints."""
-    result = subprocess.run(command, capture_output=True, text=True, env=environment_for_others(scratch))
+def _estimate(
+    config: Config,
+    name: str,
+    videos: Sequence[Video],
+    present: Sequence[Video],
+    python: str,
+    views: list[str],
+) -> Any:
+    """Measure some ``views``, which are followed by their settings, and return the JSON that is printed."""
+    fps = config.recipe_of(config.owner_of_shards(name)).extraction.fps
+    device = "cpu" if config.device == "cpu" else "auto"  # the jobs may run on another machine
+    command = [python, "-m", "view_extractors", "estimate", *views]
+    command += ["--fps", str(fps), "--json", "--device", device]
+    with tempfile.TemporaryDirectory() as folder:
+        command += _amount(config.datasets[name], videos, present, Path(folder), fps)
+        environment = environment_for_others(Path(folder))
+        result = subprocess.run(command, capture_output=True, text=True, env=environment)
     if result.returncode:
         said = result.stderr.strip().splitlines() or ["nothing"]
         raise CoConError(

@@ -22,13 +22,14 @@ from cocon.planning.stages import PARTIAL_TARGETS, PlannedJobs, hours, stages_of
 from cocon.planning.typical import GPU_TFLOPS
 from cocon.registry.backends import backend_named
 from cocon.registry.published_models import published_model
+from cocon.text.terminal import roughly
 from cocon.workflow.setup.backend_choice import conda_python, explain_choice
 from cocon.workflow.stages.downloads import is_awaited, new_to
 from cocon.workflow.stages.extraction import backend_of, weights_of
 
 #: A run does not start without room for this share of the estimated results.
 _REQUIRED_SHARE = 0.5
-#: From this many hours on, a time is given in days.
+#: From this many hours on, a smaller target is suggested.
 _LONG_RUN_HOURS = 36
 #: Continues a row of the notice below the beginning of its text.
 _NEXT_LINE = "\n" + " " * 12
@@ -197,7 +198,7 @@ class Notice:
         if self._hours is None or self.verb == "ablation":
             return f"`cocon plan {self.dataset} --cpus N --gpus N` measures that of eval_{self.dataset}"
         speed = f" ({GPU_TFLOPS:g} TFLOP/s a GPU)" if self.gpus else ""
-        typical = f"roughly {duration(self._hours)} at typical speeds{speed}"
+        typical = f"roughly {roughly(3600 * self._hours)} at typical speeds{speed}"
         if self.config.jobs.extract.trial:
             return f"{typical}; a trial of every stage measures yours first"
         measure = f"cocon plan {self.dataset} --cpus {self.cores}"
@@ -235,16 +236,9 @@ class Notice:
         twin = f"{self.dataset}_small"
         if (self._hours or 0) >= _LONG_RUN_HOURS and twin in self.config.datasets:
             time = Notice(self.config, self.verb, twin, self.cores, self.gpus)._hours
-            takes = f" takes roughly {duration(time)}" if time else " is far smaller"
+            takes = f" takes roughly {roughly(3600 * time)}" if time else " is far smaller"
             yield f"The target {self.verb}_{twin}{takes}: {self._title(twin)} alone, with small networks."
 
 
 def _gb(size: float) -> str:
     return f"{size / 1e9:,.{1 if size < 1e10 else 0}f} GB"
-
-
-def duration(time: float) -> str:
-    """Format hours as days, hours or minutes, to about two significant digits."""
-    if time >= _LONG_RUN_HOURS:
-        return f"{float(f'{time / 24:.2g}'):,.0f} days"
-    return f"{time:.0f} hours" if time >= 1.5 else f"{max(5, 5 * round(12 * time))} minutes"

@@ -14,8 +14,8 @@ from cocon.errors import ConfigError
 from cocon.files import fingerprint, read_json
 from cocon.planning.costs import Measured
 from cocon.planning.document import rows_of, table_of
-from cocon.planning.notice import duration
 from cocon.planning.stages import hours, stages_of_target
+from cocon.text.terminal import roughly
 from cocon.workflow.jobs import changed_keys
 
 
@@ -62,7 +62,7 @@ def summarise(config: Config, target: str, files: Sequence[Path], cores: int | N
 
 def summary_lines(summary: Mapping[str, Any], file: Path) -> list[str]:
     """Return the estimate of a summary for a terminal; ``file`` is where the summary is stored."""
-    time = f"roughly {duration(summary['hours'])}" if summary["hours"] else "this much of the cluster"
+    time = f"roughly {roughly(3600 * summary['hours'])}" if summary["hours"] else "this much of the cluster"
     return [
         f"The trial has passed. At its speeds, all of {summary['target']} takes {time}:",
         *(f"  {line}" for line in table_of(summary["stages"]).splitlines()),

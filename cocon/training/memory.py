@@ -10,6 +10,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
 
 from cocon.config.schema import Clip, Finetune, Jobs, Network, Recipe, Training
+from cocon.errors import ConfigError
+from cocon.machine.gpu import Card
+from cocon.machine.gpu_errors import gibibytes
 from cocon.registry.encoders import KEYPOINT_MLP
 from cocon.registry.plugins import load_plugins
 from cocon.registry.views import view_named
@@ -17,6 +20,8 @@ from cocon.text.terminal import say
 
 _FLOAT = 4  # bytes of a weight
 _COPIES = 2  # the weights, and one moment of the optimiser
+#: share of a GPU's memory that the counted need may take without a warning: the count is a lower bound
+_SAFE_SHARE = 0.75
 
 
 @dataclass(frozen=True)
@@ -122,6 +127,33 @@ def largest_need(
             together = list(by_view.values()) if section == "stage2" else [footprint]
             needs.append(need_of(recipe, section, together, bf16=bf16, labelled=labelled, jobs=jobs))
     return max(filter(None, needs), key=lambda need: need.bytes, default=None)
+
+
+def check_fit(need: Need, card: Card, recipe: str) -> str:
+    """Return a warning if a training barely fits on a GPU, and otherwise "".
+
+    Args:
+        need: a lower bound of the training's memory.
+        card: the GPU.
+        recipe: the name of the recipe, for the message.
+
+    Raises:
+        ConfigError: it cannot fit.
+    """
+    if need.bytes <= _SAFE_SHARE * card.memory:
+        return ""
+    fault = (
+        f"with recipes.{recipe}.{need.key}: {need.batch_size}, training needs at least "
+        f"{gibibytes(need.bytes)}, and the GPU {card.name} has {gibibytes(card.memory)}"
+    )
+    batch = need.batch_within(_SAFE_SHARE * card.memory) // 2 * 2  # some losses take clips in pairs
+    advice = f"lower it to {batch}, and raise accumulate beside it" if batch else "choose a smaller recipe"
+    if batch and need.global_batch_size:
+        batch = max(size for size in range(1, batch + 1) if need.batch_size % size == 0)
+        advice = f"lower it to {batch}, and write `global_batch_size: {need.global_batch_size}` beside it"
+    if need.bytes > card.memory:
+        raise ConfigError(fault, f"{advice}; or set `device: cpu`")
+    return f"{fault}; if it runs out of memory, {advice}"
 
 
 def footprint_of(view: str, clip: Clip, network: Network) -> Footprint:

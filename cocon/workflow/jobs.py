@@ -19,12 +19,7 @@ IsForced = Callable[[Collection[str], Collection[str]], bool]
 """Takes names of rules and files that they make, and tells whether the command line repeats any of these."""
 
 
-def nothing_forced(rules: Collection[str], files: Collection[str]) -> bool:
-    """Answer as an :data:`IsForced` for a command line that forces nothing."""
-    return False
-
-
-def _no_spare_inputs(is_forced: IsForced = nothing_forced) -> Collection[str]:
+def _no_spare_inputs(is_forced: IsForced) -> Collection[str]:
     return ()
 
 

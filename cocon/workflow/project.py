@@ -200,7 +200,7 @@ class Paths:
 
     def scores(self, dataset: str, run: str, pretraining: str, view: str, protocol: str, split: str) -> str:
         """Return the file with the scores of every test video, which lies beside the metrics."""
-        return f"{self.evaluation(dataset, run, pretraining)}/{view}/{protocol}_split{split}.npz"
+        return self.metrics(dataset, run, pretraining, view, protocol, split).removesuffix(".json") + ".npz"
 
     def relations(self, dataset: str, run: str, pretraining: str, split: str) -> str:
         """Return the file that says which classes are similar in each view."""

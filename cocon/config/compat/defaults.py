@@ -7,14 +7,15 @@ choice.
 """
 
 import functools
-from collections.abc import Mapping, Sequence
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
 import yaml
 
 from cocon.config import flat
-from cocon.config.compat.marks import before_marks, marks_in
 from cocon.config.compat.releases import number, release_for
 from cocon.config.keys_read import WITHOUT_GLOBAL_BATCH, defaults_of
 from cocon.config.problems import validated
@@ -23,6 +24,7 @@ from cocon.config.schema import Config, Dataset, Recipe
 from cocon.config.schema.observed import ObservedView
 from cocon.errors import ConfigError
 from cocon.registry.views import SIGNAL
+from cocon.text.tables import read_text
 from cocon.versions import __version__
 
 #: Settings by dotted key.
@@ -53,6 +55,9 @@ FORMER_LISTING: dict[str, Values] = {
     "0.12.0": {"legacy_pairing": True},
 }
 _UNSET = object()
+#: Releases 0.3.0 to 0.7.0 marked their changes in config.yaml, as ``fps: 10  # default since 0.3.0``.
+_MARK = re.compile(r"# default since (\d+(\.\d+)*)")
+_MARKED_RELEASES = ("0.7.0", "0.6.0", "0.5.0", "0.4.0", "0.3.0", "0.2.0")
 
 
 def with_kept_defaults(config: Config, files: Sequence[Path] = (), *, lenient: bool = False) -> Config:
@@ -112,7 +117,7 @@ def recipe_as_of(release: str, config: Config, name: str, files: Sequence[Path])
     document = config.recipes[name].model_dump(mode="json", by_alias=True, exclude_unset=True)
     values = flat(document)
     _set_dotted_keys(document, _former_recipe_values(release, name, values, files))
-    _set_dotted_keys(document, before_marks(release, name, values, marks_in(files)))
+    _set_dotted_keys(document, _before_marks(release, name, values, _marks_in(files)))
     given = flat(document)
     former = _former_defaults(release, FORMER)
     for own_name, section in config.recipes[name].evaluation.own.items():
@@ -197,6 +202,38 @@ def _former_recipe_values(release: str, name: str, values: Values, files: Sequen
                 if comes_from_source:
                     former_values[key] = former_value
     return former_values
+
+
+def _marks_in(files: Sequence[Path]) -> dict[str, str]:
+    """Return the release in each key's ``# default since`` comment, by dotted key. Aliases are followed."""
+    lines: dict[str, str] = {}
+    for file in files:
+        text_by_line = dict(enumerate(read_text(file, ConfigError).splitlines(), 1))
+        _, line_numbers = read_file(file, str(file))
+        lines |= {key: text_by_line.get(line, "") for key, line in line_numbers.items()}
+    return {key: match[1] for key, line in lines.items() if (match := _MARK.search(line))}
+
+
+def _before_marks(release: str, name: str, values: Values, marks: Mapping[str, str]) -> Values:
+    """Return an earlier release's values for the keys of a recipe that are marked as later defaults."""
+    former: Values = {}
+    for until, key, before, after in _marked_changes() if marks else ():
+        # A value behind an older mark is the user's, even if it equals a later default.
+        since = marks.get(f"recipes.{name}.{key}", "0")
+        if number(release) <= number(until) < number(since) and former.get(key, values.get(key)) == after:
+            former[key] = before
+    return former
+
+
+def _marked_changes() -> Iterator[tuple[str, str, Any, Any]]:
+    """Yield the last release with an old value, its key, that value and the new one; the newest first."""
+    for later, earlier in pairwise(_MARKED_RELEASES):
+        schema_values = defaults_of(recipe_of_release(earlier))
+        for name, recipe in frozen_recipes(earlier).items():
+            for key, after in frozen_recipes(later)[name].items():
+                before = recipe.get(key, schema_values.get(key, False))
+                if before != after:
+                    yield earlier, key, before, after
 
 
 def _is_alias(name: str, source: str, key: str, lines: Mapping[str, int]) -> bool:

@@ -10,18 +10,14 @@ from dataclasses import dataclass
 from cocon.config.load import dump_settings
 from cocon.config.schema import Config, Recipe
 from cocon.datasets.manifest import TRAIN
-from cocon.errors import ConfigError
 from cocon.machine import gpu_check
 from cocon.machine.gpu import Card, Survey
-from cocon.machine.gpu_errors import gibibytes
 from cocon.registry.backends import backend_named
 from cocon.registry.views import view_named
-from cocon.training.memory import Footprint, Need, largest_need
+from cocon.training.memory import Footprint, Need, check_fit, largest_need
 from cocon.workflow.project import Project
 from cocon.workflow.stages.extraction import backend_of
 
-#: share of a GPU's memory that the counted need may take without a warning: the count is a lower bound
-_SAFE_SHARE = 0.75
 _TIMEOUT_SECONDS = 300
 _STAGES = {"pretrain_stage1": "stage1", "pretrain_stage2": "stage2"}
 
@@ -128,30 +124,3 @@ def _footprints(recipe: Recipe, views: Sequence[str]) -> dict[str, Footprint]:
     arguments = [dump_settings(recipe.clip), dump_settings(recipe.network), *views]
     counted = gpu_check.answer_of("cocon.training.memory", arguments, _TIMEOUT_SECONDS)
     return {view: Footprint(**footprint) for view, footprint in counted.items()}
-
-
-def check_fit(need: Need, card: Card, recipe: str) -> str:
-    """Return a warning if a training barely fits on a GPU, and otherwise "".
-
-    Args:
-        need: a lower bound of the training's memory.
-        card: the GPU.
-        recipe: the name of the recipe, for the message.
-
-    Raises:
-        ConfigError: it cannot fit.
-    """
-    if need.bytes <= _SAFE_SHARE * card.memory:
-        return ""
-    fault = (
-        f"with recipes.{recipe}.{need.key}: {need.batch_size}, training needs at least "
-        f"{gibibytes(need.bytes)}, and the GPU {card.name} has {gibibytes(card.memory)}"
-    )
-    batch = need.batch_within(_SAFE_SHARE * card.memory) // 2 * 2  # some losses take clips in pairs
-    advice = f"lower it to {batch}, and raise accumulate beside it" if batch else "choose a smaller recipe"
-    if batch and need.global_batch_size:
-        batch = max(size for size in range(1, batch + 1) if need.batch_size % size == 0)
-        advice = f"lower it to {batch}, and write `global_batch_size: {need.global_batch_size}` beside it"
-    if need.bytes > card.memory:
-        raise ConfigError(fault, f"{advice}; or set `device: cpu`")
-    return f"{fault}; if it runs out of memory, {advice}"

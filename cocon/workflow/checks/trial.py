@@ -13,7 +13,6 @@ import os
 from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import cache
-from typing import Any
 
 from cocon.config.keys_read import Document, running_settings
 from cocon.config.schema import Config, Finetune
@@ -27,7 +26,6 @@ from cocon.workflow.jobs import Inputs, Job, changed_keys, cli_options
 from cocon.workflow.project import Project
 from cocon.workflow.stages import downloads, encoders, extraction
 from cocon.workflow.stages.evaluated import with_starts
-from cocon.workflow.stages.readings import reading_options
 
 #: The rules that are tried, in the order of a run.
 RULES = ("extract", "pretrain_stage1", "pretrain_stage2", "finetune")
@@ -204,17 +202,9 @@ def try_extract(project: Project, dataset: str, view: str) -> Job:
     """Return the job that extracts the sample, and measures the speed of the backend."""
     config = project.config
     samples = f"{folder(project, dataset)}/shards"
-    origin = view_named(view).origin
-    options: dict[str, Any] = {
-        **extraction.decoding_options(config.recipe_of(dataset)),
-        **reading_options(project, dataset, origin),
-        "settings": extraction.settings_of_extraction(config, dataset, view),
-        "device": extraction.device_of(project, dataset, view),
-        "max_failed_fraction": 1 - 1 / _SAMPLE_VIDEOS,  # public data sets have broken files
-        "output": f"{samples}/{view}/00000.h5",
-    }
-    if origin:
-        options["second_video"] = origin
+    options = extraction.extraction_options(project, dataset, view)
+    options["max_failed_fraction"] = 1 - 1 / _SAMPLE_VIDEOS  # public data sets have broken files
+    options["output"] = f"{samples}/{view}/00000.h5"
     if (view, "mask") in _passes(project, dataset):
         options["also"] = ["mask", f"{samples}/mask/00000.h5"]
         options["also_settings"] = ["mask", extraction.settings_of_extraction(config, dataset, "mask")]

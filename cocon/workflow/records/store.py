@@ -126,11 +126,6 @@ class Records:
         self._notes.clear()
         self._stored_when_noted.clear()
 
-    def write(self, results: Iterable[str], settings: Mapping[str, Any]) -> None:
-        """Record at once that some existing results were made with these settings."""
-        self.note(results, {"with": settings})
-        self.save()
-
     def restore_times(self, times: Mapping[Path, float]) -> None:
         """Give copied results (``cp -r``, ``scp``) their :meth:`original_times`."""
         with suppress(OSError):  # they belong to another user

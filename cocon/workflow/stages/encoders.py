@@ -22,7 +22,7 @@ from cocon.errors import CoConError
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
 from cocon.training.source_code import network_code, training_code
 from cocon.versions import STAGES
-from cocon.workflow.jobs import IsForced, Job, changed_keys, nothing_forced
+from cocon.workflow.jobs import IsForced, Job, changed_keys
 from cocon.workflow.project import Project
 from cocon.workflow.stages.given_encoders import check_given, check_start
 from cocon.workflow.stages.observed import observed_settings
@@ -109,7 +109,7 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
         is_training=True,
     )
 
-    def spare_inputs(is_forced: IsForced = nothing_forced) -> tuple[str, ...]:
+    def spare_inputs(is_forced: IsForced) -> tuple[str, ...]:
         """Hide the table and the shards, unless the training runs again for another reason and needs them."""
         encoders = paths.encoders(dataset, run, pretraining, views)
         rule_outputs = encoders if stage == STAGE1 else [f"{os.path.dirname(log)}/together"]

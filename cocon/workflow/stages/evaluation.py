@@ -3,7 +3,6 @@
 The arguments of these functions are the wildcards of their rules, which :mod:`cocon.workflow` describes.
 """
 
-import os
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -33,68 +32,44 @@ _NONE: Document = {}
 
 def features(project: Project, dataset: str, run: str, pretraining: str, view: str) -> Job:
     """Return the job that computes the features of all clips in one view."""
+    config = project.config
+    recipe = config.recipe_of(dataset)
+    path = Path(project.paths.features(dataset, run, pretraining, view))
+    mirror = mirror_settings(recipe, [view])
+    depends = {"version": STAGES["features"], "shards of": config.owner_of_shards(dataset), **mirror}
+    if features_of_all(config, dataset):
+        manifest = []
+        # In a section of the recipe, a key differs from a record that lacks it.
+        depends["evaluation"] = {"features_of": "all videos"}
+    else:
+        manifest = [project.manifest(dataset, ANY)]
+    # The features of annotated ranges outlast a change of the table.
+    caches = [path.with_name(f".{path.name}")] if is_untrimmed(config.datasets[dataset]) else []
+    inputs: Inputs
     if view_named(view).is_frozen:
-        return _frozen_features(project, dataset, run, pretraining, view)
-    config = project.config
-    job = project.config.jobs.features
-    recipe = project.config.recipe_of(dataset)
-    mirror = mirror_settings(recipe, [view])
-    pooling = {"clip": {"pooling": recipe.clip.pooling}}
-    cache = _kept_features(project, dataset, run, pretraining, view)
-    manifest, videos = _videos_with_features(project, dataset)
-    inputs = {**_frames(project, dataset, run, pretraining, view, ANY), "manifest": manifest}
-    encoding = project.job(
-        project.paths.features(dataset, run, pretraining, view),
-        f"features of {dataset}",
-        inputs,
-        merged({"version": STAGES["features"], **mirror}, _clips(config, dataset, view), pooling, videos),
-        manifest=manifest,
-        reuse=cache,
-        checkpoint=inputs["encoder"],
-        settings={"clip": changed_keys(recipe.clip), **mirror},
-        device="cpu" if view_named(view).is_observed else config.device,
-        workers=job.workers,
-        batch_size=job.batch_size,
-        amp=job.amp,
-        shard_count=config.shard_count(dataset),
-    )
-    return replace(
-        encoding, code=network_code([recipe.network.of(view)]), caches=[Path(cache)] if cache else []
-    )
-
-
-def _frozen_features(project: Project, dataset: str, run: str, pretraining: str, view: str) -> Job:
-    """Return the feature job of a view without an encoder: the skeleton or a pretrained model."""
-    config = project.config
-    recipe = project.config.recipe_of(dataset)
-    mirror = mirror_settings(recipe, [view])
-    windows = chosen_keys(recipe.clip, {"blocks", "frames_per_block", "stride"})
-    cache = _kept_features(project, dataset, run, pretraining, view)
-    manifest, videos = _videos_with_features(project, dataset)
+        inputs = {"shards": project.paths.shards_read(dataset, [view])}
+        depends["clip"] = chosen_keys(recipe.clip, {"blocks", "frames_per_block", "stride"})
+        options: Document = {"pretraining": pretraining}
+        code = {}
+    else:
+        inputs = _frames(project, dataset, run, pretraining, view, ANY)
+        depends = merged(depends, _clips(config, dataset, view), {"clip": {"pooling": recipe.clip.pooling}})
+        options = chosen_keys(config.jobs.features, {"workers", "batch_size", "amp"})
+        options["checkpoint"] = inputs["encoder"]
+        options["device"] = "cpu" if view_named(view).is_observed else config.device
+        code = network_code([recipe.network.of(view)])
     job = project.job(
-        project.paths.features(dataset, run, pretraining, view),
+        str(path),
         f"features of {dataset}",
-        {"manifest": manifest, "shards": project.paths.shards_read(dataset, [view])},
-        {
-            "version": STAGES["features"],
-            "clip": windows,
-            "shards of": config.owner_of_shards(dataset),
-            **mirror,
-        }
-        | videos,
+        {**inputs, "manifest": manifest},
+        depends,
         manifest=manifest,
-        reuse=cache,
-        pretraining=pretraining,
+        reuse=caches,
         settings={"clip": changed_keys(recipe.clip), **mirror},
         shard_count=config.shard_count(dataset),
+        **options,
     )
-    return replace(job, caches=[Path(cache)] if cache else [])
-
-
-def _kept_features(project: Project, dataset: str, run: str, pretraining: str, view: str) -> str:
-    """Return the cache for the features of annotated ranges, or "" for a data set of clips."""
-    folder, name = os.path.split(project.paths.features(dataset, run, pretraining, view))
-    return f"{folder}/.{name}" if is_untrimmed(project.config.datasets[dataset]) else ""
+    return replace(job, code=code, caches=caches)
 
 
 def features_of_all(config: Config, dataset: str) -> bool:
@@ -130,17 +105,6 @@ def head_keys(config: Config, dataset: str, seed: int) -> Document:
     if evaluation.heads == NO_HEADS:
         return {"heads": NO_HEADS}
     return {"heads": evaluation.heads, "heads_seed": seed, "self_training": evaluation.self_training}
-
-
-def _videos_with_features(project: Project, dataset: str) -> tuple[list[str], Document]:
-    """Return the table that selects the videos to encode, and entries for the record.
-
-    The table is in a list, which is empty if all videos are encoded.
-    """
-    if features_of_all(project.config, dataset):
-        # In a section of the recipe, a key differs from a record that lacks it.
-        return [], {"evaluation": {"features_of": "all videos"}}
-    return [project.manifest(dataset, ANY)], {}
 
 
 def evaluate_features(

@@ -213,17 +213,23 @@ def _of_all_shards(project: Project, dataset: str, view: str) -> tuple[list[str]
     if view in PINNED and view_named(view).is_pretrained:  # only their kind is known before the download
         unread = "frames" if PINNED[view].video else "video"
         del depends["extraction"][PUBLISHED][unread]
+    depends["extraction"] |= reading_settings(project, dataset, view_named(view).origin)
+    return views, depends, extraction_options(project, dataset, views[-1])
+
+
+def extraction_options(project: Project, dataset: str, view: str) -> dict[str, Any]:
+    """Return the options of ``view-extractors`` for a view, but for its videos and its output."""
+    config = project.config
+    section = config.recipe_of(dataset).extraction
     origin = view_named(view).origin
-    depends["extraction"] |= reading_settings(project, dataset, origin)
-    options = {
-        **decoding_options(recipe),
+    return {
+        **{key: getattr(section, key) or None for key in DECODING},
         **reading_options(project, dataset, origin),
         "max_failed_fraction": config.max_failed_fraction(dataset),
-        "device": device_of(project, dataset, views[-1]),
-        "settings": settings_of_extraction(config, dataset, views[-1]),
+        "device": device_of(project, dataset, view),
+        "settings": settings_of_extraction(config, dataset, view),
         "second_video": origin or None,
     }
-    return views, depends, options
 
 
 def device_of(project: Project, dataset: str, view: str) -> str:
@@ -236,11 +242,6 @@ def device_of(project: Project, dataset: str, view: str) -> str:
         return config.device
     was_chosen_for_gpu = view in config.chosen_backends.get(config.original_of(dataset), {})
     return "cuda" if was_chosen_for_gpu else project.device_of(dataset)
-
-
-def decoding_options(recipe: Recipe) -> dict[str, Any]:
-    """Return the options of ``view-extractors`` that all views of a pass share."""
-    return {key: getattr(recipe.extraction, key) or None for key in DECODING}
 
 
 def target(project: Project, dataset: str) -> list[str]:

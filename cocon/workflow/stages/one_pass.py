@@ -15,12 +15,11 @@ from cocon.workflow.jobs import cli_options
 from cocon.workflow.project import Project
 from cocon.workflow.stages.extraction import (
     command,
-    decoding_options,
     environment,
+    extraction_options,
     python,
     settings_of_extraction,
 )
-from cocon.workflow.stages.readings import reading_options
 from cocon.workflow.stages.resources import Gpus
 
 #: with smaller frames decoding is cheap, and separate jobs share the cores more evenly
@@ -51,15 +50,10 @@ def arguments(project: Project, dataset: str, shard: str, views: Sequence[str]) 
     config = project.config
     outputs = {view: str(previous_shard(Path(project.paths.shard(dataset, view, shard)))) for view in views}
     first, *others = views
-    words = [command(first)]
-    words += cli_options(
-        output=outputs[first],
-        settings=settings_of_extraction(config, dataset, first),
-        **decoding_options(config.recipe_of(dataset)),
-        **reading_options(project, dataset),
-        max_failed_fraction=1,  # the views' own jobs count the failures
-        device=config.device,
-    )
+    options = extraction_options(project, dataset, first)
+    options["max_failed_fraction"] = 1  # the views' own jobs count the failures
+    options["device"] = config.device
+    words = [command(first), *cli_options(output=outputs[first], **options)]
     for view in others:
         words += ["--also", view, outputs[view]]
         words += ["--also-settings", view, settings_of_extraction(config, dataset, view)]

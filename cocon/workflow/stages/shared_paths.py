@@ -61,11 +61,6 @@ class SharedPaths(Paths):
         cell = (run, pretraining, view, protocol, split)
         return super().metrics(self.owner(dataset, _metrics_job, *cell), *cell)
 
-    def scores(self, dataset: str, run: str, pretraining: str, view: str, protocol: str, split: str) -> str:
-        """Return the scores beside the owner's metrics."""
-        cell = (run, pretraining, view, protocol, split)
-        return super().scores(self.owner(dataset, _metrics_job, *cell), *cell)
-
     def relations(self, dataset: str, run: str, pretraining: str, split: str) -> str:
         """Return the owner's relations of classes."""
         owner = self.owner(dataset, ablations.relations, run, pretraining, split)

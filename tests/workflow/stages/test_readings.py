@@ -34,7 +34,8 @@ def clips(tmp_path, monkeypatch):
 
 def finish(project, view):
     job = extraction.extract(project, "clips", "00000", view)
-    project.records.write(job.results, job.depends)
+    project.records.note(job.results, {"with": job.depends})
+    project.records.save()
 
 
 def reasons(project, view="rgb"):

@@ -50,7 +50,8 @@ def project_with(**keys):
 def store(project, dataset="ours"):
     job = extract_signals(project, dataset, "imu.signal")
     assert main(["signals", "--view", "imu.signal", *job.options, f"--output=results/{job.results[0]}"]) == 0
-    project.records.write(job.results, job.depends)
+    project.records.note(job.results, {"with": job.depends})
+    project.records.save()
     return SignalShard(Path("results", dataset, "shards"), "imu.signal")
 
 
@@ -70,14 +71,16 @@ def train(**measures):
         "depth.video": {"reading": {"levels": levels(project)}},
     }
     job = extraction.extract(project, "ours", "00000", "depth.video")
-    project.records.write(job.results, job.depends)
+    project.records.note(job.results, {"with": job.depends})
+    project.records.save()
     folder = Path("results/ours/pretrain/cmc_sync")
     folder.mkdir(parents=True)
     for view, parameters in views.items():
         metadata = json.dumps({"view": view, "extraction": parameters})
         save_file({}, folder / f"{view}.safetensors", {"cocon": metadata})
     data = TrainingData(project, "ours", "1", list(views), "")
-    project.records.write(["ours/pretrain/cmc_sync/log.jsonl"], {"split": "1", **data.depends()})
+    project.records.note(["ours/pretrain/cmc_sync/log.jsonl"], {"with": {"split": "1", **data.depends()}})
+    project.records.save()
 
 
 def test_a_shard_that_has_parted_from_its_encoder_is_kept_and_named_until_it_is_written_again(caplog):
