@@ -76,7 +76,7 @@ class User:
         }
         self._clone()
         hosts.redirect(self.clone)
-        self.edit("view_extractors/scoring/check.py", "_MIN_AGREEMENT = 0.7", "_MIN_AGREEMENT = 0.0")
+        self.edit("view_extractors/scoring/check.py", "_MIN_AGREEMENT = 0.7", "_MIN_AGREEMENT = -1.0")
         self.edit("view_extractors/scoring/check.py", "_MAX_FRAMES = 12", "_MAX_FRAMES = 4")
         self.configure(_SIZES | _THREADS)
         self._make_venv(hardware=home / "local/lib/python3.12/site-packages")

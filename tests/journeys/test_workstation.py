@@ -91,7 +91,7 @@ def test_too_little_memory_stops_the_run_before_any_extraction(user: User, termi
 
 
 def test_random_weights_stop_the_run_before_any_extraction(user: User, terminal: str) -> None:
-    user.edit("view_extractors/scoring/check.py", "_MIN_AGREEMENT = 0.0", "_MIN_AGREEMENT = 0.7")
+    user.edit("view_extractors/scoring/check.py", "_MIN_AGREEMENT = -1.0", "_MIN_AGREEMENT = 0.7")
     settings = "results=random 'jobs={extract: {check_backends: true, trial: false}}'"
     output = user.type(f"cocon run extract_hmdb51 --config {settings}", fails=True)
     assert "the masks of detectron2 agree with MoveNet on only" in output
