@@ -33,6 +33,7 @@ SHOWN_BY = {
     "cocon/datasets/own/ranges.py": "run predict",  # embed reads no tracks, so it never advises --rate
     "cocon/datasets/public/": "data",
     "cocon/datasets/time_columns.py": "run predict embed",
+    "cocon/evaluation/fuse_files.py": "ensemble",
     "cocon/export/": "export",
     "cocon/features/clips/": "features",
     "cocon/files/written.py": "run predict embed",

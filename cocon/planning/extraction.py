@@ -143,15 +143,19 @@ def _estimate(
     python: str,
     views: list[str],
 ) -> Any:
-    """Measure some ``views``, which are followed by their settings, and return the JSON that is printed."""
+    """Measure some ``views``, which are followed by their settings, on the videos that are present."""
     fps = config.recipe_of(config.owner_of_shards(name)).extraction.fps
     device = "cpu" if config.device == "cpu" else "auto"  # the jobs may run on another machine
     command = [python, "-m", "view_extractors", "estimate", *views]
     command += ["--fps", str(fps), "--json", "--device", device]
     with tempfile.TemporaryDirectory() as folder:
         command += _amount(config.datasets[name], videos, present, Path(folder), fps)
-        environment = environment_for_others(Path(folder))
-        result = subprocess.run(command, capture_output=True, text=True, env=environment)
+        return _ask(command, Path(folder))
+
+
+def _ask(command: list[str], scratch: Path) -> Any:
+    """Run a measurement, and return the JSON that it prints."""
+    result = subprocess.run(command, capture_output=True, text=True, env=environment_for_others(scratch))
     if result.returncode:
         said = result.stderr.strip().splitlines() or ["nothing"]
         raise CoConError(

@@ -79,12 +79,12 @@ def duration(seconds: float) -> str:
 
 
 def roughly(seconds: float) -> str:
-    """Format an estimated duration to about two digits, as 30 s, 12 min, 1.6 h or 3 days."""
+    """Format an estimated duration to about two digits, as 30 s, 12 min, 1.6 hours or 3 days."""
     if seconds < 90:
         return f"{max(10, round(seconds, -1)):.0f} s"
     if seconds < 5400:
         return f"{seconds / 60:.0f} min"
     if seconds < 36 * 3600:
-        return f"{seconds / 3600:.2g} h"
+        return f"{seconds / 3600:.2g} hours"
     days = float(f"{seconds / 86400:.2g}")
     return f"{days:,.0f} days"
