@@ -14,7 +14,7 @@ from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError
 from cocon.export.embeddings import Embeddings, VideoStatus
-from cocon.inference.observed import own_files, with_signals
+from cocon.inference.observed import own_files, with_files_to_embed
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import AT_ONCE, FeatureExtractor
@@ -66,8 +66,6 @@ class EmbeddingSpace:
         Raises:
             CoConError: the extraction failed as a whole.
         """
-        if self.features.untrimmed:
-            videos = [replace(video, stretch="never") for video in videos]
         with own_files(videos):
             embeddings = self.gather(
                 self.features.of_videos(videos, self.widths, at_once=at_once), per_window
@@ -134,7 +132,7 @@ def space_of_model(model: Model, given: GivenViews, observed: bool | None = None
     description = {"model": str(model.folder), "views": views, "observed": observed}
     space = EmbeddingSpace(model.features, widths, description, project, reads_signals=config.reads_signals)
     if given or observed:
-        return replace(space, with_files=partial(with_signals, model=model, given=given))
+        return replace(space, with_files=partial(with_files_to_embed, model=model, given=given))
     return space
 
 

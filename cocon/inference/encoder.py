@@ -28,7 +28,7 @@ from cocon.export.embeddings import Embeddings
 from cocon.features.clips.encode import apply_to_windows
 from cocon.files.checked import check_finite, parse_object, reading
 from cocon.inference.embedding import EmbeddingSpace
-from cocon.inference.observed import with_signals
+from cocon.inference.observed import with_files_to_embed
 from cocon.inference.saved_model.config import ModelConfig
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor, borrowed_torch
@@ -224,7 +224,7 @@ def space_of_encoder(
         {view: encoder.config.width_of(view) for view in chosen},
         encoder.config.model_dump(mode="json", by_alias=True),
         span=_span_of_windows,
-        with_files=partial(with_signals, model=model, given=given) if has_further_files else list,
+        with_files=partial(with_files_to_embed, model=model, given=given) if has_further_files else list,
         reads_signals=model.config.reads_signals,
     )
 

@@ -73,6 +73,17 @@ def with_signals(
     return with_readings(videos, model.config, given)
 
 
+def with_files_to_embed(videos: Sequence[Video], model: Trained, given: GivenViews) -> list[Video]:
+    """Return :func:`with_signals` for search and embeddings, which compare recordings second by second."""
+    videos = with_signals(videos, model, given)
+    if not model.untrimmed:
+        return videos
+    for name, view in model.config.observed.items():
+        if view.role == "view":
+            _warn_of_lacking(videos, name, given)
+    return [replace(video, stretch="never") for video in videos]
+
+
 def _with_observed_views(
     videos: Sequence[Video], model: Trained, given: GivenViews, table: Path | None
 ) -> list[Video]:

@@ -12,8 +12,8 @@ is also in ``depends``. The stages are ``extraction``, ``encoders``, ``evaluatio
 
 **A record** is the small file in ``made/`` in which a finished job has noted its ``depends``. Data that no
 rule makes, such as a list of videos or the file of a sensor, is noted by its *identity*: a fingerprint of
-just those parts that matter to this job. Users keep their records across releases, so the way in which an
-identity is computed must not change.
+just those parts that matter to this job, as in :mod:`cocon.datasets.identity`. Users keep their records
+across releases, so the way in which an identity is computed must not change.
 
 **A result is kept** while its record agrees with today's ``depends``, none of its inputs is newer or about to
 be made again, and the command line does not force it. A new version of a stage is noted, but repeats nothing.

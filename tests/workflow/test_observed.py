@@ -174,10 +174,19 @@ def test_the_benchmark_has_a_forest_that_works(
 
 
 def assert_search_and_export_have_all_views(model: cocon.VideoClassifier, views: dict[str, str]) -> None:
-    for given in (None, views):  # from the shards, and from the files
-        hums = sorted(model.search("rec/day0.mp4@13-16", k=3, views=given))
-        assert [hit.video for hit in hums] == [f"rec/day{day}.mp4" for day in range(3)]
-        assert [hit.start for hit in hums] == pytest.approx([13, 11, 9], abs=1.1)
+    (from_shards,) = model.search("rec/day0.mp4@12-16", k=1)
+    (from_files,) = model.search("rec/day0.mp4@12-16", k=1, views=views)
+    assert from_shards[:3] == from_files[:3] == pytest.approx(("rec/day0.mp4", 12.1, 15.3))
+    assert min(from_shards.score, from_files.score) > 0.7, "each of the three sources adds at most a third"
+
+    options = "--model run/results/videos --view acc=acc --view side=side --per-window --output two.npz"
+    assert main(["embed", "rec/day0.mp4", "rec/day2.mp4", *options.split()]) == 0
+    with np.load("two.npz") as arrays:
+        starts_W, _ = np.split(arrays["start"], 2)
+        day0_WD, day2_WD = np.split(arrays["acc.measures"], 2)
+    hum_D = day0_WD[np.abs(starts_W - 13).argmin()]
+    assert starts_W[np.argmax(day2_WD @ hum_D)] == pytest.approx(9, abs=1.5)
+
     with contextlib.chdir("run"):
         cocon_run("export_videos", "--configfile", "fit.yaml", "--cores", "1")
     encoder = cocon.load_encoder("run/results/videos/export/cmc")
@@ -192,7 +201,7 @@ def assert_search_and_export_have_all_views(model: cocon.VideoClassifier, views:
 
 
 def test_sensors_and_a_camera_beside_videos_of_which_one_lacks_them(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     """The video shows the jumps, only the sensor the hum, and only the second camera the turns."""
     monkeypatch.chdir(tmp_path)
@@ -218,6 +227,7 @@ def test_sensors_and_a_camera_beside_videos_of_which_one_lacks_them(
         model.fit("rec", table="events.csv", views=views, training_views={"emg": "emg"}, rate={"acc": 50})
         both, alone = model.annotate(["rec/day0.mp4", "rec/day3.mp4"], timeline=True, views=views)
         assert_search_and_export_have_all_views(model, views)
+    assert "the view acc has no file for 'rec/day3.mp4'" in caplog.text
     np.testing.assert_allclose(found(both.segments, "hum"), [[13, 16]], atol=0.9)
     np.testing.assert_allclose(found(alone.segments, "jump"), [[5, 8], [19, 22]], atol=0.9)
     np.testing.assert_allclose(found(both.segments, "turn"), [[7, 10]], atol=0.9)
@@ -240,6 +250,7 @@ def test_sensors_and_a_camera_beside_videos_of_which_one_lacks_them(
     ("command", "message"),
     [
         ("search shaking --in results/tracks", "a search by text needs videos"),
+        ("search typo.csv@1-2 --in results/tracks", "typo.csv"),
         ("data check tracks --configfile tracks.yaml", "this checks videos"),
         ("predict tracks --in results/tracks --timeline --output a.json", "which needs videos"),
         ("shards show", "tracks, sensors and embeddings cannot be drawn"),

@@ -209,7 +209,8 @@ def doubt_about_second_video(
     whole = extent_of(recording)
     if not shown:
         return f"{Footage.of(file).files[0]} cannot be read, so {recording.name} lacks the view {view}"
-    if offset is None and whole and abs(shown.end - whole.end) > _SAME_END:
+    is_placed = offset is not None or Footage.of(file).offset
+    if not is_placed and whole and abs(shown.end - whole.end) > _SAME_END:
         return (
             f"{file} lasts {shown.end:.1f} s and its recording {whole.end:.1f} s; they are taken to begin "
             f"together, unless layout.csv beside the recordings has video,{view}_offset"

@@ -15,9 +15,11 @@ from cocon.datasets.manifest import Video
 from cocon.datasets.partners.stretching import Stretch, last_alike, negligible_seconds
 from cocon.errors import DatasetError
 from cocon.signals.clock import MISCOUNTED_FRAMES, SignalFile
+from cocon.signals.dates import Moment
 from cocon.signals.signal import Signal
 from cocon.video import Span, VideoError, frame_times
-from cocon.video.sequence import has_guessed_times
+from cocon.video.sequence import has_guessed_times, has_timestamps
+from cocon.video.series import clock_times, numbered_pictures
 
 #: Rows per second of a file that has no clock, and whose video cannot be read.
 _ASSUMED_RATE = 30
@@ -44,11 +46,26 @@ def place_signals(by_view: FilesByView, videos: Sequence[Video], *, are_clips: b
         files = {view: of_view[video.id] for view, of_view in by_view.items() if video.id in of_view}
         main = next((file for file in files.values() if file.path == video.path), None)
         if not main:
-            files = {view: replace(file, video=video.path) for view, file in files.items()}
+            files = {view: _beside_video(file, video.path) for view, file in files.items()}
         place = _on_clip if are_clips else _on_recording
         for view, file in place(files, video, main).items():
             placed[view][video.id] = file
     return placed
+
+
+def _beside_video(file: SignalFile, video: Path) -> SignalFile:
+    """Give a file its video, and its offset if both have Unix times or dates that overlap."""
+    file = replace(file, video=video)
+    if file.offset is not None or not has_timestamps(video):
+        return file
+    with contextlib.suppress(DatasetError):  # it is reported when it is read
+        if file.origin and file.outline.clock:
+            first_picture, *_, last_picture = clock_times(numbered_pictures(video))
+            first_row, last_row, _ = file.outline.clock
+            shift = file.origin.seconds_since(Moment.from_unix(first_picture))
+            if last_row + shift > 0 and first_row + shift < last_picture - first_picture:
+                return replace(file, offset=round(first_row + shift, 6))
+    return file
 
 
 def _on_clip(files: Mapping[str, SignalFile], clip: Video, main: SignalFile | None) -> dict[str, SignalFile]:

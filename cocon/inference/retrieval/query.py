@@ -10,6 +10,7 @@ from cocon.export.embeddings import Embeddings
 from cocon.files import VIDEO_SUFFIXES
 from cocon.files.videos import refuse_url
 from cocon.inference.embedding import EmbeddingSpace
+from cocon.signals.read import readable_suffixes
 from cocon.text.times import parse_time
 from cocon.video import Span
 
@@ -42,10 +43,11 @@ def parse_query(text: str) -> Query:
 
 
 def names_video(text: str) -> bool:
-    """Return whether a query is the path of a video or of a folder of frames."""
+    """Return whether a query is the path of a video, of a folder of frames, or of tracks or channels."""
     # A bare word stays a text even if a folder, such as that of a class, has this name.
     is_folder = os.sep in text and os.path.isdir(text)
-    return is_folder or os.path.isfile(text) or Path(text).suffix.lower() in VIDEO_SUFFIXES
+    has_suffix = Path(text).suffix.lower() in (*VIDEO_SUFFIXES, *readable_suffixes())
+    return is_folder or has_suffix or os.path.isfile(text)
 
 
 def check_exists(query: Video, hint: str) -> None:

@@ -21,7 +21,7 @@ from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.observed import ObservedModel
 from cocon.inference.views.reference import Reference
 from cocon.inference.views.signal_windows import windows_of_shard
-from cocon.registry.views import by_origin, shards_of, view_named, views_of_observed
+from cocon.registry.views import by_origin, view_named, views_of_observed
 from cocon.shards.compare import common_parameters
 from cocon.shards.ranges import range_of
 from cocon.shards.signals import SignalShard
@@ -124,9 +124,6 @@ class Ingredients:
                 )
             rows = dict(zip(table.ids, table.vectors(table.ids), strict=True))
         lacking = [video for video in ids if video not in rows]
-        stored = self.stored[shards_of(view)]
-        if not any(map(stored.has, ids)):  # a sample has missed the few recordings of a second camera
-            lacking += islice(filter(stored.has, stored.videos), 1)
         for video in self._extractor.of_shards(self._shards, lacking, [view], self._shard_count):
             if video.usable:
                 rows[video.id] = video.mean()[view][0]

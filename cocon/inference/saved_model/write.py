@@ -14,14 +14,15 @@ from cocon.classifiers.clips.model import Examples, fit_weighted
 from cocon.config.schema import Clip, Linear, PositiveInt, Retrieval
 from cocon.config.schema.evaluation import NO_HEADS, ClassifierSwitches, EnsembleViews
 from cocon.datasets.labelled_split import dataset_name
-from cocon.datasets.manifest import read_manifest
+from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import CheckpointError, DatasetError
 from cocon.evaluation.fusion import fit_classifier, fit_similarity
+from cocon.evaluation.retrieval import fit_scaler
 from cocon.evaluation.summary import read_results, read_summary
 from cocon.export.observed import ObservedSettings
 from cocon.export.write import replaced_folder
 from cocon.features.clips.table import Features, in_all
-from cocon.files import sha256_of, write_text
+from cocon.files import fingerprint, sha256_of, write_text
 from cocon.inference.saved_model.card import model_card
 from cocon.inference.saved_model.config import (
     CARD,
@@ -40,7 +41,7 @@ from cocon.inference.saved_model.config import (
 from cocon.inference.saved_model.ingredients import Ingredients
 from cocon.inference.saved_model.onnx_export import write_onnx
 from cocon.inference.views.extraction import Machine
-from cocon.registry.views import by_origin
+from cocon.registry.views import SECOND_VIDEO, by_origin
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
 from cocon.timelines.evaluation.result import Evaluation, read_evaluation
 from cocon.timelines.motifs.result import Motifs, read_motifs
@@ -122,10 +123,9 @@ def write_model(
     examples = _examples(manifest, ingredients, split, settings, step_result)
     kept = output.with_name(f".{output.name}.features") if step_result and not examples.labelled else None
     tables = _features(ingredients, examples, features or {}, kept)
-    similarities = _similarities(examples, tables, settings)
-    if ingredients.observed:
-        of_cameras = similarities.get(OBSERVED_SIMILARITY) or similarities.get(SIMILARITY)
-        similarities[OBSERVED_SIMILARITY] = _with_signals(of_cameras, ingredients, examples)
+    similarities = _similarities(examples, tables, settings, of_clips=not step_result)
+    if step_result and (ingredients.observed or any(by_origin(tables))):
+        similarities[OBSERVED_SIMILARITY] = _similarity_of_recordings(examples, tables, ingredients)
     classifiers = _classifiers(examples, tables, settings, ingredients.clip)
     thresholds = {name: examples.threshold_of(classifier) for name, classifier in classifiers.items()}
     evaluated = read_summary(summary) if summary else None
@@ -208,8 +208,21 @@ def _examples(
     self_training = settings.self_training and settings.ensemble_views == "weighted"
     examples = Examples.of(videos, split, settings.sample, self_training)
     if timelines and examples.classes != timelines.classes:  # a classifier of clips would lack some
-        return Examples([], examples.gallery)
+        return Examples([], _with_each_camera(examples.gallery, videos, ingredients))
     return examples
+
+
+def _with_each_camera(
+    sample: Sequence[Video], videos: Sequence[Video], ingredients: Ingredients
+) -> list[Video]:
+    """Fill up a sample with videos of second cameras, which may have filmed only a few recordings."""
+    chosen = {video.id: video for video in sample}
+    shuffled = sorted(videos, key=lambda video: fingerprint(video.id))
+    for view, shards in ingredients.stored.items():
+        if view.endswith(SECOND_VIDEO):
+            filmed = [video for video in shuffled if shards.has(video.id)]
+            chosen |= {video.id: video for video in filmed[: len(sample)]}
+    return list(chosen.values())
 
 
 def _features(
@@ -227,14 +240,14 @@ def _features(
 
 
 def _similarities(
-    examples: Examples, features: Mapping[str, Features], settings: ModelSettings
+    examples: Examples, features: Mapping[str, Features], settings: ModelSettings, *, of_clips: bool
 ) -> dict[str, Similarity]:
     """Fit the similarities, by their file names. An example may come with its observed views, or alone."""
     fusion = examples.groups, settings.ensemble_views, settings.ensemble
     gallery = [video.id for video in examples.gallery]
     of_video = {view: features[view] for view in by_origin(features).get("", ())}
     compared = {SIMILARITY: of_video}
-    if len(of_video) < len(features):
+    if of_clips and len(of_video) < len(features):
         compared[OBSERVED_SIMILARITY] = dict(features)
     return {
         name: fit_similarity(
@@ -251,16 +264,18 @@ def _similarities(
     }
 
 
-def _with_signals(of_cameras: Similarity | None, ingredients: Ingredients, examples: Examples) -> Similarity:
-    """Add the tracks and sensors of recordings to a similarity. Each of them counts as much as a camera."""
-    pictures = of_cameras.views if of_cameras else {}
-    cameras = len(by_origin(pictures))
-    sources = cameras + len(ingredients.observed)
-    views = {view: (share * cameras / sources, scaler) for view, (share, scaler) in pictures.items()}
+def _similarity_of_recordings(
+    examples: Examples, features: Mapping[str, Features], ingredients: Ingredients
+) -> Similarity:
+    """Fit the similarity of recordings in all views. Each camera, tracker and sensor counts alike."""
+    # The plain cosines of a fixed camera are all near 1, so any sensor would drown them.
+    standardised = Retrieval(standardise=True)
+    scalers = {view: fit_scaler(table, list(table.ids), standardised) for view, table in features.items()}
     for name in ingredients.observed:
-        scalers = ingredients.signal_scalers(name, examples.groups)
-        views |= {view: (1 / sources / len(scalers), scaler) for view, scaler in scalers.items()}
-    return Similarity(views)
+        scalers |= ingredients.signal_scalers(name, examples.groups)
+    sources = by_origin(scalers).values()
+    shares = {view: 1 / len(sources) / len(views) for views in sources for view in views}
+    return Similarity({view: (share, scalers[view]) for view, share in shares.items()})
 
 
 def _classifiers(

@@ -62,7 +62,7 @@ class FeatureExtractor:
         subject: the size and contrast of the subject in training, if the model remembers them.
         reference: the training data, with which new videos are compared.
         observed: the tracks and sensors of recordings, by name.
-        untrimmed: whether the videos are recordings, whose views are compared second by second.
+        untrimmed: whether stored videos are recordings, whose views are joined second by second.
     """
 
     def __init__(

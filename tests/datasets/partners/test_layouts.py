@@ -188,6 +188,17 @@ def test_a_new_project_stores_pictures_at_the_times_of_their_names() -> None:
         np.testing.assert_allclose(greys_T / 50, seconds_T, atol=0.06)
 
 
+@pytest.mark.parametrize(("first_row", "start"), [(1.5, 1.5), (-3, -3), (3600, 0)])
+def test_a_sensor_shares_the_clock_of_pictures_unless_they_never_overlap(
+    first_row: float, start: float
+) -> None:
+    for take in "abc":
+        photograph(f"clips/{take}", np.r_[0:4:0.5])
+        record("", f"{take}.csv", 1.7e9 + first_row, 1.7e9 + first_row + 4)
+    listing = listing_of(dataset(observed=IMU, timestamps=True))
+    assert listing.observed["imu"].files["a"].covered.start == pytest.approx(start)
+
+
 def test_a_range_begins_behind_dropped_pictures_and_a_time_lapse_keeps_its_rate() -> None:
     camera = photograph("camera", np.r_[0:1:0.1, 2:4:0.1])
     with Reading(timestamps=True).applied():
