@@ -156,7 +156,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # share one pretraining with common (the videos that train in every split), with all, or with the name of a split
     pretrain_split: each
     frame_rate: null  # frames per second of folders of pictures; null: 25 [number > 0, ≤ 1e+06 or null]
-    timestamps: false  # place pictures by the Unix times in their names, if any
+    timestamps: false  # Unix times in the names of pictures overrule frame_rate
     series: null  # a word in the names of the pictures to read; null: the colour frames [text or null]
     # [black, white] in 16-bit levels; null: measured once; each: per video [list of 2, each integer or each or null]
     grey_levels: null

@@ -27,11 +27,9 @@ def reading_for(config: ModelConfig, given: GivenViews, origin: str = "") -> Rea
     views = by_origin(config.extraction).get(origin)
     trained = Reading.of(config.extraction_as_read[views[0]]) if views else Reading()
     rate, _ = split_frame_rate(config, given)
-    is_overruled = given.rates.get(origin) if origin else rate
-    timestamps = trained.timestamps and not is_overruled
     if origin:
         rate = given.rates.get(origin) or config.observed[origin].rate or rate
-    return replace(trained, rate=rate or trained.rate, series=origin or trained.series, timestamps=timestamps)
+    return replace(trained, rate=rate or trained.rate, series=origin or trained.series)
 
 
 def with_readings(videos: Sequence[Video], config: ModelConfig, given: GivenViews) -> list[Video]:

@@ -335,7 +335,7 @@ class OwnDataset(_Dataset):
     frame_rate: PositiveFloat | None = Field(
         None, le=1e6, description="frames per second of folders of pictures; null: 25"
     )
-    timestamps: bool = Field(False, description="place pictures by the Unix times in their names, if any")
+    timestamps: bool = Field(False, description="Unix times in the names of pictures overrule frame_rate")
     series: str | None = Field(
         None, description="a word in the names of the pictures to read; null: the colour frames"
     )

@@ -10,10 +10,12 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from pathlib import Path, PurePath
 
+from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
 from cocon.signals.finding import recording_name, without_type
 from cocon.signals.formats.points import SENSORS
 from cocon.text.words import listed, look_alike
+from cocon.video import Footage
 
 _WORD = re.compile(r"[^\W\d_]+\d*|\d+")
 _CONTENT = (
@@ -66,8 +68,22 @@ def pair_by_words(videos: Collection[str], files: Iterable[Path], folder: Path, 
     return pairs
 
 
-def pair_by_spellings(recordings: Collection[str], files: Iterable[Path], folder: Path) -> dict[str, Path]:
-    """Pair the tracks and sensors of recordings, with the arguments and errors of :func:`pair_by_words`."""
+def pair_signals_of_recordings(
+    recordings: Sequence[Video], files: Sequence[Path], folder: Path
+) -> dict[Path, Path]:
+    """Return the tracks or the sensor of each recording by its path. An arena may share its video's file."""
+    by_id = _pair_by_spellings([video.id for video in recordings], files, folder)
+    paired = {video.path: by_id[video.id] for video in recordings if video.id in by_id}
+    arenas = {video.path: Footage.of(video.path) for video in recordings if Footage.of(video.path).region}
+    names = {path: os.path.relpath(arena.files[0]) for path, arena in arenas.items()}
+    by_name = _pair_by_spellings(names.values(), sorted(set(files) - set(by_id.values())), folder)
+    for path, name in names.items():
+        if name in by_name:
+            paired.setdefault(path, Footage((by_name[name],), arenas[path].region).path)
+    return paired
+
+
+def _pair_by_spellings(recordings: Collection[str], files: Iterable[Path], folder: Path) -> dict[str, Path]:
     title = folder.resolve().name
     by_spelling = defaultdict(list)
     for recording in dict.fromkeys(recordings):

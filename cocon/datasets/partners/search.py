@@ -10,7 +10,7 @@ from typing import NamedTuple
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.layout import layout_to_train
 from cocon.datasets.partners.cameras import holds_view, offset_by_names, video_files, with_offset
-from cocon.datasets.partners.compat import pair_by_spellings, pair_by_words
+from cocon.datasets.partners.compat import pair_by_words, pair_signals_of_recordings
 from cocon.datasets.partners.names import Naming
 from cocon.datasets.partners.pairing import Pairs, pair_files
 from cocon.datasets.partners.placing import FilesByView
@@ -181,28 +181,14 @@ class PartnerSearch:
 
     def _former_pairs(self, source: ViewSource, folder: Path, files: Sequence[Path]) -> dict[Path, Path]:
         """Pair as releases up to 0.12.0 did, in which only recordings were ``strict``."""
-        if source.is_video or not self.strict:
-            paths = {
-                video.id
-                if self.strict and not Footage.of(video.path).is_file
-                else str(video.path): video.path
-                for video in self.videos
-            }
-            return {
-                paths[name]: file for name, file in pair_by_words(paths, files, folder, source.name).items()
-            }
-
-        by_id = pair_by_spellings([video.id for video in self.videos], files, folder)
-        paired = {video.path: by_id[video.id] for video in self.videos if video.id in by_id}
-        footages = {video.path: Footage.of(video.path) for video in self.videos}
-        arenas = {
-            path: os.path.relpath(footage.files[0]) for path, footage in footages.items() if footage.region
-        }
-        by_video = pair_by_spellings(arenas.values(), sorted(set(files) - set(by_id.values())), folder)
-        for path, name in arenas.items():
-            if name in by_video:
-                paired.setdefault(path, Footage((by_video[name],), footages[path].region).path)
-        return paired
+        if self.strict and not source.is_video:
+            return pair_signals_of_recordings(self.videos, files, folder)
+        paths = {}
+        for video in self.videos:
+            goes_by_id = self.strict and not Footage.of(video.path).is_file
+            paths[video.id if goes_by_id else str(video.path)] = video.path
+        by_name = pair_by_words(paths, files, folder, source.name)
+        return {paths[name]: file for name, file in by_name.items()}
 
     def _other_name(self, video: Video) -> Path | None:
         """Return the file of an arena, or the id that a layout gives to a whole file."""

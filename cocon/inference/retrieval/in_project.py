@@ -114,10 +114,11 @@ def _stored_example(
         return None
     views = list(model.observed_similarity.weights)
     _shards_for(model, views, folder, shard_count)
-    start, end = span = query.span or Span(0, np.inf)
-    stored_id = range_id(range_of(clip.id)[0], span) if model.untrimmed else clip.id
+    start, end = query.span or (0, np.inf)
+    stored_id = range_id(range_of(clip.id)[0], Span(start, end)) if model.untrimmed else clip.id
     (windows,) = model.features.of_shards(folder, [stored_id], views, shard_count)
-    if model.untrimmed and np.diff(windows.frames).sum() < _STORED_SHARE * (end - start) < np.inf:
+    stored_seconds = np.diff(windows.frames).sum()
+    if model.untrimmed and np.isfinite(end) and stored_seconds < _STORED_SHARE * (end - start):
         return None  # it lies beyond the budget of hours
     middles_W = windows.times.mean(1)
     rows = np.flatnonzero((start <= middles_W) & (middles_W < end))
