@@ -63,7 +63,7 @@ def test_another_rate_extracts_again():
 def test_an_earlier_project_keeps_its_reading_and_is_told(caplog):
     keep_release(Path("results/clips"), "0.11.0")
     options = reading_options(project_with(), "clips")
-    assert options == {"frame_rate": None, "series": "first", "grey_levels": []}
+    assert options == {"frame_rate": None, "timestamps": False, "series": "first", "grey_levels": []}
     assert "like 'depth_0.png', as when the project began; `series: null`" in caplog.text
     assert "25 frames per second" in caplog.text
     assert "no common scale" in caplog.text
