@@ -1,6 +1,7 @@
 """The features of a new recording's tracks or sensor."""
 
 from collections.abc import Iterator, Mapping
+from pathlib import Path
 from typing import NamedTuple, Self
 
 import numpy as np
@@ -10,6 +11,7 @@ from cocon.registry.views import shards_of
 from cocon.signals.clock import SignalFile
 from cocon.signals.measures import Measures
 from cocon.signals.sampling import Parts
+from cocon.signals.signal import Signal
 from cocon.timelines.features.components import Projection
 from cocon.timelines.features.observed import Layers, features_of_view
 
@@ -43,6 +45,24 @@ class ObservedModel(NamedTuple):
         return cls(Measures.model_validate_json(str(arrays["measures"])), encoders)
 
 
+class MeasuredSignal:
+    """The samples of one file in the order of a model's channels, and their measures.
+
+    Raises:
+        DatasetError: the file at ``path`` has other body parts or channels than the model.
+    """
+
+    def __init__(self, model: ObservedModel, signal: Signal, path: Path) -> None:
+        self.model = model
+        self.signal = model.measures.layout.arranged(signal, path, "the model")
+        self.parts = model.measures(self.signal)
+
+    def differences(self, name: str, reference: Reference) -> Iterator[str]:
+        """Yield sentences on how the file is unlike those that the view ``name`` had in the training."""
+        if np.isfinite(self.parts.static[:, 0]).any():
+            yield from reference.about_signal(name, self.signal, self.model.measures, self.parts.static)
+
+
 class MeasuredRecording:
     """The observed views of one recording.
 
@@ -65,12 +85,11 @@ class MeasuredRecording:
         self._files = files
         self._parts: dict[str, Parts] = {}
         self.differences: list[str] = []
-        for name, (measures, _) in models.items():
+        for name, model in models.items():
             if name in files:
-                signal = measures.layout.arranged(files[name].read(), files[name].path, "the model")
-                parts = self._parts[name] = measures(signal)
-                if np.isfinite(parts.static[:, 0]).any():
-                    self.differences += reference.about_signal(name, signal, measures, parts.static)
+                measured = MeasuredSignal(model, files[name].read(), files[name].path)
+                self._parts[name] = measured.parts
+                self.differences += measured.differences(name, reference)
 
     def components(self, projections: Mapping[str, Projection], times_T: np.ndarray) -> dict[str, np.ndarray]:
         """Return the projected features of each observed view at T times, given in seconds.

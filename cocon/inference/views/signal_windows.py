@@ -4,7 +4,6 @@ import math
 from collections.abc import Generator, Iterator, Sequence
 from dataclasses import replace
 from itertools import groupby
-from pathlib import Path
 
 import numpy as np
 
@@ -12,14 +11,13 @@ from cocon.config.schema import Clip
 from cocon.data.windows import eval_windows
 from cocon.datasets.manifest import OK, SKIPPED, Video
 from cocon.errors import DatasetError
-from cocon.inference.views.observed import ObservedModel, about_file
+from cocon.inference.views.observed import MeasuredSignal, ObservedModel, about_file
 from cocon.inference.views.reference import Reference
 from cocon.inference.views.times import frame_times, window_times
 from cocon.inference.views.windows import Windows
 from cocon.registry.views import view_named
 from cocon.shards.ranges import range_of
 from cocon.shards.signals import SignalShard
-from cocon.signals.signal import Signal
 from cocon.text.words import joined_clauses
 from cocon.timelines.features.observed import observed_features, times_of_steps
 from cocon.video import Span
@@ -43,15 +41,14 @@ def windows_of_files(
     name = view_named(views[0]).origin
     for file, ranges in groupby(videos, lambda video: video.signals[name]):
         try:
-            measured = _MeasuredSignal(model, file.read(), file.path)
+            measured = MeasuredSignal(model, file.read(), file.path)
         except DatasetError as error:
             yield from (Windows(video.id, SKIPPED, error.message) for video in ranges)
             continue
         doubts = list(about_file(name, file, model.measures))
-        if np.isfinite(measured.parts.static[:, 0]).any():
-            doubts += reference.about_signal(name, measured.signal, model.measures, measured.parts.static)
+        doubts += measured.differences(name, reference)
         for video in ranges:
-            windows = measured.windows(video.id, video.span or Span(0, math.inf), views, clip)
+            windows = _windows(measured, video.id, video.span or Span(0, math.inf), views, clip)
             yield replace(windows, reason=joined_clauses(windows.reason, *doubts))
 
 
@@ -66,45 +63,40 @@ def windows_of_shard(
         if recording not in shard.videos:
             yield from (Windows(video, SKIPPED, "it has no file") for video in ranges)
             continue
-        measured = _MeasuredSignal(model, shard.signal(recording), shard.path)
+        measured = MeasuredSignal(model, shard.signal(recording), shard.path)
         for video in ranges:
             _, start, end = range_of(video)
-            yield measured.windows(video, Span(start, end), views, clip)
+            yield _windows(measured, video, Span(start, end), views, clip)
 
 
-class _MeasuredSignal:
-    """The samples of one recording, and their measures. Raises DatasetError if they do not fit the model."""
+def _windows(
+    measured: MeasuredSignal, video_id: str, wanted: Span, views: Sequence[str], clip: Clip
+) -> Windows:
+    """Return the windows of those wanted seconds that the samples cover."""
+    first_sample, last_sample = np.asarray(measured.signal.times_N)[[0, -1]]
+    covered = Span(max(wanted.start, first_sample), min(wanted.end, last_sample))
+    absent = Windows(video_id, SKIPPED, "it has no values in that time")
+    if covered.end <= covered.start:
+        return absent
+    step = measured.model.measures.step
+    frames_F2 = frame_times(times_of_steps(covered, step))
+    steps_F = np.rint(frames_F2[:, 0] / step).astype(int)
+    ends_W2 = np.array([steps_F[window[[0, -1]]] for window in eval_windows(len(steps_F), clip)])
+    batches = np.array_split(ends_W2, math.ceil(len(ends_W2) / _WINDOWS_AT_ONCE))
+    features = {view: np.concatenate([_means(measured, view, batch) for batch in batches]) for view in views}
+    if np.isnan(features[views[0]]).all():
+        return absent
+    return Windows(video_id, OK, "", frames_F2, window_times(frames_F2, clip), features)
 
-    def __init__(self, model: ObservedModel, signal: Signal, path: Path) -> None:
-        self._model = model
-        self.signal = model.measures.layout.arranged(signal, path, "the model")
-        self.parts = model.measures(self.signal)
 
-    def windows(self, video_id: str, wanted: Span, views: Sequence[str], clip: Clip) -> Windows:
-        """Return the windows of those wanted seconds that the samples cover."""
-        first_sample, last_sample = np.asarray(self.signal.times_N)[[0, -1]]
-        covered = Span(max(wanted.start, first_sample), min(wanted.end, last_sample))
-        absent = Windows(video_id, SKIPPED, "it has no values in that time")
-        if covered.end <= covered.start:
-            return absent
-        step = self._model.measures.step
-        frames_F2 = frame_times(times_of_steps(covered, step))
-        steps_F = np.rint(frames_F2[:, 0] / step).astype(int)
-        ends_W2 = np.array([steps_F[window[[0, -1]]] for window in eval_windows(len(steps_F), clip)])
-        batches = np.array_split(ends_W2, math.ceil(len(ends_W2) / _WINDOWS_AT_ONCE))
-        features = {view: np.concatenate([self._means(view, batch) for batch in batches]) for view in views}
-        if np.isnan(features[views[0]]).all():
-            return absent
-        return Windows(video_id, OK, "", frames_F2, window_times(frames_F2, clip), features)
-
-    def _means(self, view: str, ends_W2: np.ndarray) -> np.ndarray:
-        """Return the mean features from each first to each last time step, (W, D); NaN if all are absent."""
-        steps_T = np.arange(ends_W2.min(), ends_W2.max() + 1)
-        x_TD = observed_features(view, self.parts, steps_T, self._model.encoders.get(view, ()))
-        means_WD = np.full((len(ends_W2), x_TD.shape[1]), np.nan, np.float32)
-        for window, (first, last) in enumerate(ends_W2 - steps_T[0]):
-            x_SD = x_TD[first : last + 1]
-            is_present_S = ~np.isnan(x_SD[:, 0])
-            if is_present_S.any():
-                means_WD[window] = x_SD[is_present_S].mean(0)
-        return means_WD
+def _means(measured: MeasuredSignal, view: str, ends_W2: np.ndarray) -> np.ndarray:
+    """Return the mean features from each first to each last time step, (W, D); NaN if all are absent."""
+    steps_T = np.arange(ends_W2.min(), ends_W2.max() + 1)
+    x_TD = observed_features(view, measured.parts, steps_T, measured.model.encoders.get(view, ()))
+    means_WD = np.full((len(ends_W2), x_TD.shape[1]), np.nan, np.float32)
+    for window, (first, last) in enumerate(ends_W2 - steps_T[0]):
+        x_SD = x_TD[first : last + 1]
+        is_present_S = ~np.isnan(x_SD[:, 0])
+        if is_present_S.any():
+            means_WD[window] = x_SD[is_present_S].mean(0)
+    return means_WD
