@@ -206,8 +206,9 @@ class ClipDataset(Dataset[Clips]):
             for origin in others
             if lie_apart(times[leader], times[origin], bool(incomplete & {leader, origin}))
         ]
-        uneven = [origin for origin in others if are_uneven(times[leader]) or are_uneven(times[origin])]
-        return apart, uneven
+        if are_uneven(times[leader]):
+            return apart, others
+        return apart, [origin for origin in others if are_uneven(times[origin])]
 
     def _common_frames(self, video_id: str, origins: Sequence[str]) -> range | None:
         """Return the leading frames whose time these files all cover, or None without any file."""

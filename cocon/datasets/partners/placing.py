@@ -46,26 +46,34 @@ def place_signals(by_view: FilesByView, videos: Sequence[Video], *, are_clips: b
         files = {view: of_view[video.id] for view, of_view in by_view.items() if video.id in of_view}
         main = next((file for file in files.values() if file.path == video.path), None)
         if not main:
-            files = {view: _beside_video(file, video.path) for view, file in files.items()}
+            files = {view: replace(file, video=video.path) for view, file in files.items()}
+            if files and has_timestamps(video.path):
+                timestamps = clock_times(numbered_pictures(video.path))
+                files = {view: _placed_by_timestamps(file, timestamps) for view, file in files.items()}
         place = _on_clip if are_clips else _on_recording
         for view, file in place(files, video, main).items():
             placed[view][video.id] = file
     return placed
 
 
-def _beside_video(file: SignalFile, video: Path) -> SignalFile:
-    """Give a file its video, and its offset if both have Unix times or dates that overlap."""
-    file = replace(file, video=video)
-    if file.offset is not None or not has_timestamps(video):
+def _placed_by_timestamps(file: SignalFile, timestamps: Sequence[float]) -> SignalFile:
+    """Give a file without an offset the one that follows from the Unix times of its video's pictures."""
+    if file.offset is not None:
         return file
     with contextlib.suppress(DatasetError):  # it is reported when it is read
-        if file.origin and file.outline.clock:
-            first_picture, *_, last_picture = clock_times(numbered_pictures(video))
-            first_row, last_row, _ = file.outline.clock
-            shift = file.origin.seconds_since(Moment.from_unix(first_picture))
-            if last_row + shift > 0 and first_row + shift < last_picture - first_picture:
-                return replace(file, offset=round(first_row + shift, 6))
+        return _placed_by_date(file, Moment.from_unix(timestamps[0]), timestamps[-1] - timestamps[0]) or file
     return file
+
+
+def _placed_by_date(file: SignalFile, start: Moment, seconds: float) -> SignalFile | None:
+    """Give a file its offset in a recording of this start and length; None if it has no date in that time."""
+    if not file.origin or not file.outline.clock:
+        return None
+    first, last, _ = file.outline.clock
+    shift = file.origin.seconds_since(start)
+    if last + shift <= 0 or first + shift >= seconds:
+        return None
+    return replace(file, offset=round(first + shift, 6))
 
 
 def _on_clip(files: Mapping[str, SignalFile], clip: Video, main: SignalFile | None) -> dict[str, SignalFile]:
@@ -307,14 +315,14 @@ def _placed_by_clock(file: SignalFile, anchors: list[SignalFile], view: str, end
     first, last, _ = file.outline.clock
     for anchor in anchors:
         if file.origin and anchor.origin:
-            shift = file.origin.seconds_since(anchor.origin)
-            if last + shift <= 0 or first + shift >= end:
+            placed = _placed_by_date(file, anchor.origin, end)
+            if placed is None:
                 raise DatasetError(
                     f"{file.path} begins at {file.origin} and {anchor.path} at {anchor.origin}, so they have "
                     "no time in common",
                     f"if their clocks or time zones differ, {offset_hint(view)}",
                 )
-            return replace(file, offset=round(first + shift, 6))
+            return placed
         # Two counters are those of one device only if they run through much the same values.
         shift = _counter_at_start(file) - _counter_at_start(anchor)
         if abs(shift) < min(last, end) / 2:
