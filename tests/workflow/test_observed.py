@@ -18,6 +18,7 @@ import yaml
 import cocon
 from benchmarks import signals as benchmark
 from cocon.cli import main
+from cocon.training.class_similarity import unit_rows
 from tests.commands.test_run import cocon_run
 from tests.signals.animals import wandering
 from tests.timelines.workflow.test_events import film
@@ -129,7 +130,9 @@ def test_a_prediction_names_a_lost_point_and_obeys_roles_and_offsets() -> None:
 def test_tracks_are_searched_embedded_and_exported() -> None:
     write_tracks("new/a.csv", [12, 40])
     shakes = {0: [5, 25, 46], 1: [8, 26, 46], 2: [11, 27, 46]}
-    for hit in cocon.search("new/a.csv@12-15", "results/tracks", k=4):
+    hits = cocon.search("new/a.csv@12-15", "results/tracks", k=4)
+    assert len(hits) == 4
+    for hit in hits:
         day = int(hit.video.removeprefix("tracks/day")[0])
         assert min(abs(hit.start - start) for start in shakes[day]) < 2
 
@@ -178,12 +181,15 @@ def assert_search_and_export_have_all_views(model: cocon.VideoClassifier, views:
     (from_files,) = model.search("rec/day0.mp4@12-16", k=1, views=views)
     assert from_shards[:3] == from_files[:3] == pytest.approx(("rec/day0.mp4", 12.1, 15.3))
     assert min(from_shards.score, from_files.score) > 0.7, "each of the three sources adds at most a third"
+    assert [index.stem for index in Path("run/results/videos/search").glob("*.npz")] == ["example_observed"]
 
     options = "--model run/results/videos --view acc=acc --view side=side --per-window --output two.npz"
     assert main(["embed", "rec/day0.mp4", "rec/day2.mp4", *options.split()]) == 0
     with np.load("two.npz") as arrays:
         starts_W, _ = np.split(arrays["start"], 2)
         day0_WD, day2_WD = np.split(arrays["acc.measures"], 2)
+        rgb_WD = unit_rows(arrays["rgb"])
+    assert np.mean(rgb_WD @ rgb_WD.T) < 0.5, "unless it is standardised, a fixed camera has cosines near 1"
     hum_D = day0_WD[np.abs(starts_W - 13).argmin()]
     assert starts_W[np.argmax(day2_WD @ hum_D)] == pytest.approx(9, abs=1.5)
 

@@ -46,6 +46,14 @@ def test_files_without_a_partner_are_named(folder: Path) -> None:
     assert unused.endswith("'left_s9_depth.mp4'")
 
 
+def test_the_plan_names_a_word_that_may_be_a_person(folder: Path) -> None:
+    for file in list((folder / "camera2").iterdir()):
+        file.rename(file.with_name(file.name.replace("depth", "ben")))
+    settings = dataset(folder, side={"files": folder / "camera2"})
+    plan = describe_pairing("side", settings, listing_of(settings))
+    assert "  taken for devices, and not for persons or days: 'ben'" in plan
+
+
 @pytest.mark.parametrize(("rate", "is_doubted"), [(50, False), (500, True), (5, True)])
 def test_a_wrong_rate_gets_a_warning(folder: Path, rate: float, is_doubted: bool) -> None:
     settings = dataset(folder, imu={"files": folder / "imu", "rate": rate})
