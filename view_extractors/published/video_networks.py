@@ -144,14 +144,14 @@ class _CachedRotation:
             is_second_11ND = (torch.arange(features, device=x_BHND.device) % 2).expand(1, 1, tokens, -1) == 1
             of_first_11ND = self._rotate((~is_second_11ND).float(), positions).to(x_BHND.dtype)
             of_second_11ND = self._rotate(is_second_11ND.float(), positions).to(x_BHND.dtype)
-            own_11ND = torch.where(is_second_11ND, of_second_11ND, of_first_11ND)
-            partner_11ND = torch.where(is_second_11ND, of_first_11ND, of_second_11ND)
-            self._tables[tokens] = own_11ND, partner_11ND
-        own_11ND, partner_11ND = self._tables[tokens]
+            diagonal_11ND = torch.where(is_second_11ND, of_second_11ND, of_first_11ND)
+            off_diagonal_11ND = torch.where(is_second_11ND, of_first_11ND, of_second_11ND)
+            self._tables[tokens] = diagonal_11ND, off_diagonal_11ND
+        diagonal_11ND, off_diagonal_11ND = self._tables[tokens]
         swapped_BHND = torch.empty_like(x_BHND)
         swapped_BHND[..., 0::2] = x_BHND[..., 1::2]
         swapped_BHND[..., 1::2] = x_BHND[..., 0::2]
-        return swapped_BHND.mul_(partner_11ND).addcmul_(x_BHND, own_11ND)
+        return swapped_BHND.mul_(off_diagonal_11ND).addcmul_(x_BHND, diagonal_11ND)
 
 
 def arithmetic_of(precision: str, device: torch.device) -> torch.dtype:

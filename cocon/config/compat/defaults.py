@@ -217,23 +217,24 @@ def _marks_in(files: Sequence[Path]) -> dict[str, str]:
 def _before_marks(release: str, name: str, values: Values, marks: Mapping[str, str]) -> Values:
     """Return an earlier release's values for the keys of a recipe that are marked as later defaults."""
     former: Values = {}
-    for until, key, before, after in _marked_changes() if marks else ():
+    for last_release, key, old_default, new_default in _marked_changes() if marks else ():
         # A value behind an older mark is the user's, even if it equals a later default.
-        since = marks.get(f"recipes.{name}.{key}", "0")
-        if number(release) <= number(until) < number(since) and former.get(key, values.get(key)) == after:
-            former[key] = before
+        marked_release = marks.get(f"recipes.{name}.{key}", "0")
+        is_between = number(release) <= number(last_release) < number(marked_release)
+        if is_between and former.get(key, values.get(key)) == new_default:
+            former[key] = old_default
     return former
 
 
 def _marked_changes() -> Iterator[tuple[str, str, Any, Any]]:
     """Yield the last release with an old value, its key, that value and the new one; the newest first."""
-    for later, earlier in pairwise(_MARKED_RELEASES):
-        schema_values = defaults_of(recipe_of_release(earlier))
-        for name, recipe in frozen_recipes(earlier).items():
-            for key, after in frozen_recipes(later)[name].items():
-                before = recipe.get(key, schema_values.get(key, False))
-                if before != after:
-                    yield earlier, key, before, after
+    for next_release, release in pairwise(_MARKED_RELEASES):
+        schema_values = defaults_of(recipe_of_release(release))
+        for name, recipe in frozen_recipes(release).items():
+            for key, new_default in frozen_recipes(next_release)[name].items():
+                old_default = recipe.get(key, schema_values.get(key, False))
+                if old_default != new_default:
+                    yield release, key, old_default, new_default
 
 
 def _is_alias(name: str, source: str, key: str, lines: Mapping[str, int]) -> bool:

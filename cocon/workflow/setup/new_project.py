@@ -110,9 +110,8 @@ def start_project(
             raise ConfigError(f"there is no recipe '{new.recipe}'", f"there are: {', '.join(config.recipes)}")
         if views and not is_signals:
             new.choose_for_dataset("You have given these views.", **views.keys_on_top_of(new.section))
-        if is_chosen("timestamps", settings.parent / config.results / name) and are_named_by_time(
-            new.section
-        ):
+        results = settings.parent / config.results / name
+        if is_chosen("timestamps", results) and are_named_by_time(new.section):
             new.choose_for_dataset("Pictures are named by the time.", timestamps=True)
         for form in all_forms():
             chooser = code_or(form.chooser, Chooser)(config, new, settings, tell, download)
