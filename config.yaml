@@ -57,7 +57,7 @@ ablations:
   demo_validation: {dataset: demo_validation, seeds: 3}
 
 # ------------------------------------------------------------------------------------------ recipes
-release: 0.13.0  # whose recipes these are; an existing project keeps those that it was made with (docs/reruns.md)
+release: 0.14.0  # whose recipes these are; an existing project keeps those that it was made with (docs/reruns.md)
 recipes:
   # ---- For a few dozen to a few hundred videos, small enough for two cores: a pretraining takes about three minutes. What
   # it does: docs/method.md. Contrast and cooperation between views.

@@ -32,6 +32,9 @@
     The same four projects with smaller pictures and models of format 6, and one of paired clips made by
     ``cocon run paired/ --view side=side/ --view imu=imu/ --configfile paired_short.yaml``. Its encoder of rgb
     comes from the plugin ``mine.py``, and ``predicted.csv`` is what its model gave.
+0.13.0
+    The project of clips alone, with a model of format 7 and the fingerprints of its videos. ``labels.csv`` is
+    what its model gave.
 
 The landmarks of a classifier of recordings would be most of an archive. So their number was lowered in the
 code of 0.7.0, 0.8.0 and 0.12.0 before it made these projects, as were the steps of the temporal network's
@@ -45,7 +48,10 @@ import tarfile
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-RELEASES = ("0.1.0", "0.2.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.12.0")
+RELEASES = (
+    *("0.1.0", "0.2.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"),
+    *("0.10.0", "0.12.0", "0.13.0"),
+)
 #: the arguments that name the paired clips of 0.12.0
 PAIRED = "paired/ --view side=side/ --view imu=imu/"
 

@@ -87,6 +87,7 @@ def test_fine_tuned_classifiers_give_the_same_labels(tmp_path: Path) -> None:
         ("0.10.0", "predict scores.npz --timeline", "timeline.csv"),
         ("0.12.0", "predict scores.npz --timeline", "timeline.csv"),
         ("0.12.0", "predict unmarked/ --model results/unmarked/model --timeline", "motifs.csv"),
+        ("0.13.0", "predict clips/ --model results/clips/model", "labels.csv"),
     ],
 )
 def test_a_model_gives_the_same_table(tmp_path: Path, release: str, command: str, then: str) -> None:

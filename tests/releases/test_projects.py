@@ -149,6 +149,7 @@ def test_nothing_is_to_be_done_without_snakemake_s_folder(
         ("0.12.0", "tracks/ --table events.csv --rate 10"),
         ("0.12.0", "unmarked/ --rate 10 --motifs 4"),
         ("0.12.0", f"{PAIRED} --published-models none --configfile paired_short.yaml"),
+        ("0.13.0", "clips/ --published-models none"),
     ],
 )
 def test_the_command_that_made_a_project_with_a_model_has_nothing_to_do(

@@ -83,6 +83,7 @@ def test_the_recipes_of_today_are_recorded() -> None:
         ("0.10.0", "7042a34abcdf"),
         ("0.11.0", "fa7c84c47f9c"),
         ("0.12.0", "0eefae746cc6"),
+        ("0.13.0", "45333815d748"),
     ],
 )
 def test_released_recipes_never_change(release: str, checksum: str) -> None:

@@ -26,6 +26,8 @@ from cocon.workflow.records.store import read
 
 log = logging.getLogger(__name__)
 
+_FILE = "fingerprints.json"
+
 
 class _Note(NamedTuple):
     """A video's file as a run has seen it. ``original_time`` is the one that the results know it by."""
@@ -49,7 +51,7 @@ class Fingerprints:
         self._dataset = dataset
         self._settings = lists.config.datasets[dataset]
         self._folder = lists.config.results / dataset
-        self._file = self._folder / "fingerprints.json"
+        self._file = self._folder / _FILE
         self._fingerprint = cache(sampled_hash)  # many ranges share a file
 
     def note_new_files(self) -> None:
@@ -139,6 +141,15 @@ class Fingerprints:
                     self._folder / original_times.FILE, [[*file, time] for file, time in times.items()]
                 )
             write_json(self._file, {"place": self._place(), "videos": notes})
+
+
+def noted_fingerprints(folder: Path) -> dict[str, str]:
+    """Return the fingerprints that runs have noted in a data set's results, by the id of the video.
+
+    They include videos that have left the data set since.
+    """
+    notes = {key: _Note(*row) for key, row in read(folder / _FILE).get("videos", {}).items()}
+    return {key[1:]: note.fingerprint for key, note in notes.items() if key[0] == ":" and note.fingerprint}
 
 
 def _times_of(notes: dict[str, _Note]) -> original_times.Times:
