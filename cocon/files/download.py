@@ -21,6 +21,7 @@ from urllib.parse import urlsplit
 
 from cocon.errors import AssetError
 from cocon.files import full_disk_named, no_room, sha256_of
+from cocon.files.download_causes import cause_of
 from cocon.versions import __version__
 
 log = logging.getLogger(__name__)
@@ -124,7 +125,8 @@ def download_any(offers: Sequence[Offer]) -> Offer:
             URLs.
 
     Raises:
-        AssetError: no URL has its file. The message lists the responses, and partial downloads are kept.
+        AssetError: no URL has its file. The message lists the responses, and the hint the ways round their
+            causes. Partial downloads are kept.
         OSError: the disk is full. Partial downloads are kept.
     """
     offers = [offer._replace(url=_apply_hf_endpoint(offer.url)) for offer in offers]
@@ -151,7 +153,11 @@ def download_any(offers: Sequence[Offer]) -> Offer:
             return offer
     names = " or ".join(dict.fromkeys(offer.path.name for offer in offers))
     reasons = [fault.message for fault in faults.values()]
-    raise AssetError("\n    ".join([f"no address has {names}:", *reasons]))
+    ways_round = dict.fromkeys(fault.hint for fault in faults.values() if fault.hint)
+    raise AssetError(
+        "\n    ".join([f"no address has {names}:", *reasons]),
+        "; or ".join(ways_round) or "try again later, which resumes",
+    )
 
 
 def _apply_hf_endpoint(url: str) -> str:
@@ -249,7 +255,10 @@ def _append(response: HTTPResponse, url: str, partial: Path, requested_start: in
     log.debug("%s: status %s, bytes %d to %d of %d", url, response.status, start, end, total)
     if not start and _WEB_PAGE.match(response.peek(100)):
         redirect = f" ({response.url})" if response.url != url else ""
-        raise RefusedError(f"{url} sent a web page{redirect}, not the file")
+        raise RefusedError(
+            f"{url} sent a web page{redirect}, not the file",
+            "open the address in a browser: the network may ask for a login, or the file may have moved",
+        )
     if size and total not in (0, size):
         raise RefusedError(f"{url} has {total:,} bytes, not {size:,}")
     if start > requested_start:
@@ -294,7 +303,9 @@ def _open(url: str, start: int, patience: float | None) -> HTTPResponse:
 
     def ask() -> None:
         try:
-            response.set_result(urllib.request.urlopen(request, timeout=TIMEOUT, context=_certificates()))
+            # urlopen would keep the proxies of its first call, also after a notebook has corrected them.
+            opener = urllib.request.build_opener(urllib.request.HTTPSHandler(context=_certificates()))
+            response.set_result(opener.open(request, timeout=TIMEOUT))
         except Exception as error:
             response.set_exception(error)
 
@@ -307,7 +318,7 @@ def _open(url: str, start: int, patience: float | None) -> HTTPResponse:
 
 
 def _certificates() -> ssl.SSLContext | None:
-    """Return certifi's certificates if this Python has none, like python.org's for macOS; else None."""
+    """Add certifi's certificates if OpenSSL has no file of them, as on Windows and macOS; else None."""
     paths = ssl.get_default_verify_paths()
     if paths.cafile or (paths.capath and os.listdir(paths.capath)):
         return None
@@ -315,7 +326,9 @@ def _certificates() -> ssl.SSLContext | None:
         import certifi  # it comes with Snakemake
     except ModuleNotFoundError:
         return None
-    return ssl.create_default_context(cafile=certifi.where())
+    context = ssl.create_default_context()  # on Windows it has the system's, and so a company's
+    context.load_verify_locations(certifi.where())
+    return context
 
 
 def _matches_partial(response: HTTPResponse, partial: Path, start: int) -> bool:
@@ -339,13 +352,16 @@ def _mismatch_error(url: str, partial: Path) -> AssetError:
 
 def _as_asset_error(error: Exception, url: str, partial: Path) -> AssetError:
     """Convert a connection error to an AssetError whose class says whether a retry can help."""
+    kind = AssetError
+    reason: object = error
     if isinstance(error, urllib.error.HTTPError):
         if error.code == 416:  # its file is shorter than what has arrived
             return _mismatch_error(url, partial)
         if error.code < 500 and error.code not in (408, 429):
-            return RefusedError(f"cannot download {url}: {error}")
+            kind = RefusedError
     elif isinstance(error, urllib.error.URLError):
-        if isinstance(error.reason, ssl.SSLCertVerificationError):
-            return RefusedError(f"{url} has a certificate that is not trusted: {error.reason.verify_message}")
-        return _UnreachableError(f"cannot download {url}: {error.reason}")
-    return AssetError(f"cannot download {url}: {error}")
+        reason = error.reason
+        kind = RefusedError if isinstance(reason, ssl.SSLCertVerificationError) else _UnreachableError
+    if cause := cause_of(error, url):
+        return kind(f"cannot download {url}: {cause.problem}", cause.way_round)
+    return kind(f"cannot download {url}: {reason}")

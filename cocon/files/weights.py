@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cocon.errors import AssetError
-from cocon.files.assets import cache_folder, cache_lock
+from cocon.files.assets import bundled, cache_folder, cache_lock
 from cocon.files.checked import reading
 from cocon.files.download import Pin, download
 
@@ -150,7 +150,7 @@ def resolve(name: str) -> Path:
 def fetch(name: str) -> Path:
     """Return the path of the weights like :func:`resolve`, but without verifying a cached file."""
     weights = WEIGHTS[name]
-    path = weights.path
+    path = bundled(weights.filename) or weights.path
     if not path.exists():
         with cache_lock(weights.filename):
             if not path.exists():
@@ -191,6 +191,6 @@ def _download(weights: Weights, path: Path) -> None:
     except AssetError as error:
         raise AssetError(
             error.message,
-            f"run it again to resume; or connect to the network, or get {path.name} from {weights.url} "
-            f"elsewhere (its sha256 begins with {weights.sha256}) and put it into {path.parent}",
+            f"{error.hint}; or get {path.name} from {weights.url} or a copy of it "
+            f"(its sha256 begins with {weights.sha256}), and put it into {path.parent}",
         ) from error

@@ -197,8 +197,22 @@ def test_without_any_source_the_hint_names_the_makers_file_and_its_place(makers,
         fetch("net", Mock(side_effect=AssetError("no index", "connect")))
     place = Path(error.value.hint.removeprefix(f"connect; or save {url} as "))
     place.parent.mkdir()
+    place.write_bytes(b"a newer model")
+    with pytest.raises(AssetError, match="the file that is there does not have the sha256"):
+        fetch("net", Mock(side_effect=AssetError("no index", "connect")))
     place.write_bytes(WEIGHTS)
     assert fetch("net") == place
+
+
+def test_a_file_that_came_with_a_model_is_used_and_verified(makers, download, tmp_path, monkeypatch):
+    makers("")
+    monkeypatch.setattr(assets, "bundles", [tmp_path])
+    (tmp_path / "weights.bin").write_bytes(WEIGHTS)
+    assert fetch("net", download) == tmp_path / "weights.bin"
+    (tmp_path / "weights.bin").write_bytes(b"half")
+    with pytest.raises(AssetError, match="is damaged"):
+        fetch("net", download)
+    assert download.call_count == 0
 
 
 def test_a_python_without_pip_gets_the_wheel_from_the_index_of_uv(server, tmp_path, monkeypatch):

@@ -2,6 +2,7 @@ import hashlib
 import json
 import logging
 import os
+import re
 import shutil
 import threading
 from collections.abc import Iterator
@@ -19,6 +20,7 @@ from cocon.errors import AssetError
 from cocon.files import hub_client
 from cocon.files.hub import check_available, is_cached, model_files
 from cocon.registry.published_models import PINNED, view_name
+from tests.full_disk import files_up_to
 
 FILES = {"config.json": b"{}", "model.safetensors": b"weights", "code.py": b"", "pytorch_model.bin": b""}
 COMMIT = "c" * 40
@@ -122,8 +124,38 @@ def test_without_a_network_the_hint_names_the_way_without(
     go_offline()
     assert main(["download", "xclip"]) == 2
     message = capsys.readouterr().err
-    assert "cannot be reached" in message
+    assert "cannot be reached: the offline mode is on" in message
     assert "--published-models none" in message
+
+
+@pytest.mark.parametrize("source", ["dinov2", f"owner/name@{COMMIT}"])
+@pytest.mark.parametrize("is_down", [True, False], ids=["down", "busy"])
+def test_files_that_are_put_where_the_hint_says_are_used(
+    hub: Hub, monkeypatch: pytest.MonkeyPatch, source: str, is_down: bool
+) -> None:
+    pins = {name: hashlib.sha256(FILES[name]).hexdigest() for name in ("config.json", "model.safetensors")}
+    monkeypatch.setitem(PINNED, "dinov2", replace(PINNED["dinov2"], files=pins))
+    hub.refusals["/api/"] = [(503, {"Retry-After": "3600"})] * 9
+    if is_down:
+        hub.shutdown()
+        hub.server_close()
+    with pytest.raises(AssetError, match="refuses the connection" if is_down else "too busy") as error:
+        model_files(source)
+    assert "model.safetensors" in error.value.hint
+    folder = Path(re.search(r"put them into (.*?);", error.value.hint)[1])
+    folder.mkdir(parents=True)
+    for name in pins:
+        (folder / name).write_bytes(FILES[name])
+    check_available([source])
+    assert model_files(source).files == pins
+
+
+def test_a_full_disk_names_the_variable_of_the_cache(hub: Hub, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(FILES, "model.safetensors", bytes(200_000))
+    monkeypatch.delenv("HF_HUB_CACHE", raising=False)
+    with files_up_to(100_000), pytest.raises(AssetError, match="hub: File too large") as error:
+        model_files("owner/name")
+    assert error.value.hint.startswith("set HF_HOME")
 
 
 def test_a_pinned_model_is_verified(hub: Hub, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -11,6 +11,7 @@ import torch
 from cocon.errors import AssetError
 from cocon.files.download import OVERLAP
 from cocon.files.weights import WEIGHTS, Weights, check_finite, load_weights, resolve
+from tests.full_disk import files_up_to
 
 PATH = "/models/toy.pth"
 CONTENT = np.random.default_rng(0).bytes(300_000)
@@ -74,6 +75,12 @@ def test_without_a_network_the_error_names_file_source_place_and_hash(server, to
         assert needed in error.value.hint
     (tmp_path / "weights" / toy.filename).write_bytes(CONTENT)
     assert resolve("toy").read_bytes() == CONTENT
+
+
+def test_a_full_disk_names_the_variable_of_the_cache(toy, tmp_path):
+    with files_up_to(100_000), pytest.raises(AssetError, match=f"in {tmp_path}: File too large") as error:
+        resolve("toy")
+    assert "set COCON_CACHE" in error.value.hint
 
 
 def test_loads_tensors_and_executes_nothing(tmp_path, monkeypatch):

@@ -237,9 +237,12 @@ def _obtain(part: Part, store: Path) -> tuple[Path, dict[str, Any]]:
     try:
         url, path, _ = download_any(offers)
     except AssetError as error:
-        names = " or ".join(archive.name for archive in usable.values())
+        names = " or ".join(path.name for path in usable)
+        folder = next(iter(usable)).parent  # Kinetics has a folder of archives for each split
         raise DatasetError(
-            error.message, f"try again later, which resumes; or get {names} elsewhere and put it into {store}"
+            error.message,
+            f"{error.hint}; or get {names} elsewhere and put it into {folder}; "
+            "or name archives or videos that you have with `cocon data get NAME --from PATH`",
         ) from error
     receipt = _new_receipt(usable[path], path, url)
     write_json(_receipt_path(path), receipt)
