@@ -25,6 +25,7 @@ import shlex
 import shutil
 import signal
 import socket
+import struct
 import subprocess
 import sys
 import tempfile
@@ -35,7 +36,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NoReturn
 
-from cocon.machine import preloader_client
+from cocon.machine import forked_usage, preloader_client
 from cocon.machine.gpu_lease import visible_devices
 from cocon.machine.host import available_cores
 from cocon.registry.commands import all_commands
@@ -44,10 +45,12 @@ from cocon.text.messages import report
 
 log = logging.getLogger(__name__)
 
-#: finds the memory in the log of a job; Snakemake's benchmark file measures only the client
+#: finds the memory in the log of a job; the benchmark files of 0.13 and before have only the client's
 PEAK_MEMORY = re.compile(r"\bused [\d.]+ CPU s and (\d+) MiB$", re.MULTILINE)
 #: the file descriptor of standard input, which becomes readable when the workflow ends
 _STDIN = 0
+#: the process, user and group at the other end of a socket
+_PEER = struct.Struct("3i")
 #: the folder of this process's server, once it has one
 _started: list[Path] = []
 
@@ -87,6 +90,7 @@ def server(program: Sequence[str], clients: Mapping[str, str], **environment: st
     with tempfile.TemporaryDirectory(prefix="cocon", ignore_cleanup_errors=True) as temporary:
         folder = Path(temporary)
         address = f"{temporary}/socket"
+        (folder / forked_usage.FILE).touch()
         for name, module in clients.items():
             client = [sys.executable, "-IS", preloader_client.__file__, address, sys.executable, module]
             (folder / name).write_bytes(os.fsencode(f'#!/bin/sh\nexec {shlex.join(client)} "$@"\n'))
@@ -165,7 +169,7 @@ def serve(prepare: Callable[[Sequence[str]], Sequence[str] | None], expected: Se
                 _keep_finalisers_from_jobs()
                 if os.fork() == 0:
                     listener.close()
-                    _supervise(client, files)
+                    _supervise(client, files, Path(folder))
                     status[0] = _run(files, *request)
                     if status[0] == 0 and os.path.isfile("/proc/self/fd/2"):
                         _log_usage(" ".join(command[:2]))
@@ -198,7 +202,7 @@ def _keep_finalisers_from_jobs() -> None:
         finaliser.atexit = False
 
 
-def _supervise(client: socket.socket, files: Sequence[int]) -> None:
+def _supervise(client: socket.socket, files: Sequence[int], folder: Path) -> None:
     """Fork the job, and return in it; this process stands between it and the client."""
     try:
         client.sendall(b"\0")
@@ -213,7 +217,8 @@ def _supervise(client: socket.socket, files: Sequence[int]) -> None:
         for file in files:
             os.close(file)
         threading.Thread(target=_forward_signals, args=(client, job), daemon=True).start()
-        client.sendall(b"%d\n" % os.waitstatus_to_exitcode(os.waitpid(job, 0)[1]))
+        asker, _, _ = _PEER.unpack(client.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, _PEER.size))
+        client.sendall(b"%d\n" % forked_usage.wait_and_note(job, asker, folder))
     except OSError:  # the client is gone
         pass
     os._exit(0)

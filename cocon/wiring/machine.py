@@ -10,6 +10,7 @@ from snakemake.settings.types import DeploymentMethod
 from cocon.machine.gpu import Survey, find_gpus
 from cocon.machine.gpu_driver import CONDA_CUDA
 from cocon.machine.host import available_cores, gpu_count
+from cocon.wiring.patches.benchmarks import count_forked_jobs
 from cocon.wiring.patches.planning import enable_conda, plans_for_cluster
 from cocon.workflow.checks.gpu_start import GpuWork, prepare_gpus
 from cocon.workflow.project import Project
@@ -39,6 +40,7 @@ class Machine:
         self._survey: Survey | None = None
         self.gpus = Gpus(project.config, gpu_count(), self.is_cluster)
         project.has_gpu = lambda: self.gpus.of_job() > 0
+        count_forked_jobs()  # in every process, since a rule with `run:` measures itself
 
     def is_cluster(self) -> bool:
         """Return whether jobs go to a cluster, or this is one of them. It is known once planning begins."""

@@ -1,3 +1,4 @@
+import json
 import os
 import signal
 import subprocess
@@ -8,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from cocon.machine import preloader
+from cocon.machine import forked_usage, preloader
 from cocon.machine.host import available_cores
 from cocon.registry.commands import all_commands
 from tests import warm
@@ -104,6 +105,39 @@ def test_the_log_of_a_job_has_its_peak_memory(job: Path, tmp_path: Path) -> None
         subprocess.run([job, "b'x' * 200 * 2**20"], stderr=log, check=True)
     (found,) = preloader.PEAK_MEMORY.findall((tmp_path / "log").read_text())
     assert 200 <= int(found) < 300
+
+
+def test_snakemakes_benchmark_has_the_figures_of_the_job(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    from snakemake import benchmark
+
+    from cocon.wiring.patches.benchmarks import count_forked_jobs
+
+    (tmp_path / "job.py").write_text(JOB)
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=os.pathsep)
+    count_forked_jobs()
+    large = "kept = b'x' * 200 * 2**20\nwhile time.process_time() < 0.3: pass"
+    with preloader.server(["-c", SERVER], {"cocon": "job"}) as folder:
+        monkeypatch.setenv("PATH", str(folder), prepend=os.pathsep)
+        shells = [
+            subprocess.Popen(["sh", "-c", 'read go; cocon "$0" && true', code], stdin=subprocess.PIPE)
+            for code in (large, "pass")
+        ]
+        with benchmark.benchmarked(shells[0].pid) as first, benchmark.benchmarked(shells[1].pid) as second:
+            for shell in shells:
+                shell.communicate(b"\n")
+    assert 200 <= first.max_rss < 300
+    assert first.cpu_time >= 0.3
+    assert 5 < second.max_rss < 100, "a job at the same time is another rule's"
+    row = dict(zip(first.get_header(), first.to_tsv(False).split("\t"), strict=True))
+    assert (row["max_vms"], row["max_uss"], row["max_pss"]) == ("-", "-", "-")
+
+
+def test_the_memory_of_a_job_includes_its_workers(job: Path) -> None:
+    work = "kept = b'x' * 100 * 2**20; time.sleep(3)"
+    output(job, f"worker = os.fork(); {work}; worker and os.wait()")
+    assert json.loads((job.parent / forked_usage.FILE).read_text())["memory"] > 200
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,109 @@
+"""Measures the jobs of the fork server, for whoever measures the command that has asked for them.
+
+A forked job descends from the server, so the processes of its command are only a shell and a small client.
+The job's supervisor therefore appends what it has used to a file in the server's folder.
+"""
+
+import contextlib
+import json
+import mmap
+import os
+import shutil
+import threading
+import time
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import asdict, dataclass
+from pathlib import Path
+
+#: The name of the file, beside the client. It has a line of JSON for each job that has ended.
+FILE = "usage"
+_SAMPLE_SECONDS = 2.0
+_MIB = 2**20
+_BLOCK_BYTES = 512
+
+
+@dataclass(frozen=True)
+class Usage:
+    """What a job and its children have used.
+
+    Attributes:
+        askers: the process ids of its client and of the client's ancestors.
+        cpu_seconds: in user and system mode.
+        memory: the peak of the sum of their resident sizes, MiB.
+        read: what came from a disk, MiB.
+        written: what went to a disk, MiB.
+    """
+
+    askers: list[int]
+    cpu_seconds: float
+    memory: float
+    read: float
+    written: float
+
+
+def wait_and_note(job: int, client: int, folder: Path) -> int:
+    """Wait for a child process, note its usage in the server's folder, and return its exit code."""
+    sampled = 0
+
+    def sample() -> None:
+        nonlocal sampled
+        while True:
+            time.sleep(_SAMPLE_SECONDS)
+            sampled = max(sampled, _resident_bytes(job))
+
+    threading.Thread(target=sample, daemon=True).start()
+    _, status, used = os.wait4(job, 0)
+    with contextlib.suppress(OSError):  # the client or the workflow has been killed
+        usage = Usage(
+            askers=list(_with_ancestors(client)),
+            cpu_seconds=used.ru_utime + used.ru_stime,
+            # The kernel knows the exact peak, but only that of the largest process.
+            memory=max(sampled, used.ru_maxrss * 1024) / _MIB,
+            read=used.ru_inblock * _BLOCK_BYTES / _MIB,
+            written=used.ru_oublock * _BLOCK_BYTES / _MIB,
+        )
+        with (folder / FILE).open("a") as file:
+            file.write(json.dumps(asdict(usage)) + "\n")
+    return os.waitstatus_to_exitcode(status)
+
+
+def _parent_and_pages(process: int) -> tuple[int, int]:
+    """Return the parent of a process and its resident pages, the fields 4 and 24 of proc_pid_stat(5)."""
+    after_name = Path(f"/proc/{process}/stat").read_bytes().rpartition(b")")[2].split()
+    return int(after_name[1]), int(after_name[21])
+
+
+def _with_ancestors(process: int) -> Iterator[int]:
+    while process > 1:
+        yield process
+        process, _ = _parent_and_pages(process)
+
+
+def _resident_bytes(job: int) -> int:
+    """Return the sum of the resident sizes of a process and its descendants."""
+    children = defaultdict(list)
+    pages = {}
+    for process in map(int, filter(str.isdecimal, os.listdir("/proc"))):
+        with contextlib.suppress(OSError):  # it has ended meanwhile
+            parent, pages[process] = _parent_and_pages(process)
+            children[parent].append(process)
+    family = [job]
+    for member in family:
+        family += children.pop(member, [])
+    return mmap.PAGESIZE * sum(pages.get(member, 0) for member in family)
+
+
+@contextlib.contextmanager
+def forked_for(process: int) -> Iterator[list[Usage]]:
+    """Yield a list that, after the block, has the jobs that a process or its descendants have asked for."""
+    usages: list[Usage] = []
+    path = Path(shutil.which("cocon") or "cocon").with_name(FILE)
+    if not path.is_file():  # `cocon` is not a client
+        yield usages
+        return
+    with path.open() as file:
+        file.seek(0, os.SEEK_END)  # an earlier process may have had the same id
+        yield usages
+        ended = [Usage(**json.loads(line)) for line in file if line.endswith("\n")]
+    usages.extend(usage for usage in ended if process in usage.askers)
