@@ -518,7 +518,6 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # seconds between the steps of a timeline; cocon run chooses a finer one for quick events, together with
       # extraction.fps [number 0.001 to 0.2]
       time_step: 0.2
-      bootstrap: 1000  # resamples of the bootstrap for the 95 % interval [integer ≥ 1]
       linear:  # Logistic regression on cached features of the frozen encoder.
         # C of logistic regression: the inverse of the weight of the L2 penalty [number > 0]
         inverse_regularisation: 0.1

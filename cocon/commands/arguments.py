@@ -183,7 +183,7 @@ def add_views_of_split(parser: argparse.ArgumentParser) -> None:
 def add_table_files(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of commands that collect metrics in a table."""
     add = parser.add_argument
-    add("--manifest", type=Path, help="table of the videos: paired intervals resample their whole groups")
+    add("--manifest", type=Path, help="table of the videos: intervals respect its groups")
     about = "by split, the test videos seen in pretraining and all of them: JSON or a file, as {2: [30, 60]}"
     add("--seen", default="{}", help=about)
     add("--output", type=output_file, help="the .json to write (not with --show)")

@@ -30,9 +30,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--output", required=True, type=output_file, help=".json of metrics; scores are written next to it"
     )
-    parser.add_argument(
-        "--settings", default="{}", help="JSON or a file: ensemble, bootstrap, <the protocol>"
-    )
+    parser.add_argument("--settings", default="{}", help="JSON or a file: ensemble, <the protocol>")
     parser.add_argument("--manifest", type=Path, help="table of the videos (with features only)")
     parser.add_argument("--split", help="name of the split (with features only)")
     parser.add_argument(
@@ -41,7 +39,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--view", choices=list(ENSEMBLES), default=ENSEMBLE, help="name of the ensemble in its row"
     )
-    parser.add_argument("--seed", type=int, default=0, help="seed of the bootstrap (with features only)")
+    parser.add_argument("--seed", type=int, default=0, help="seed of the encoders (with features only)")
 
 
 def run(args: argparse.Namespace) -> None:

@@ -7,7 +7,7 @@ import argparse
 from pathlib import Path
 
 from cocon.config.load import parse_settings
-from cocon.datasets.labelled_split import dataset_name
+from cocon.datasets.labelled_split import dataset_name, groups_in
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import write_result
 from cocon.evaluation.settings import EvaluateSettings
@@ -25,8 +25,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--split", required=True, help="name of the split, for instance 1")
     add("--output", required=True, type=output_file, help=".json of metrics; scores are written next to it")
     add("--name", default="", help="name of the row in the table; default: the protocol")
-    add("--settings", default="{}", help="JSON or a file: <the protocol>, bootstrap")
-    add("--seed", type=int, default=0, help="seed of the bootstrap")
+    add("--settings", default="{}", help="JSON or a file: <the protocol>")
+    add("--seed", type=int, default=0, help="seed of the encoder, noted in the row")
 
 
 def run(args: argparse.Namespace) -> None:
@@ -38,4 +38,4 @@ def run(args: argparse.Namespace) -> None:
     task = Task(dataset_name(args.manifest), features.pretraining, features.view, row, args.split, args.seed)
     split = split_for({args.features: features}, args.manifest, args.split)
     scores = PROTOCOLS[args.protocol].load()(task, split, features, settings.of(args.protocol))
-    write_result(scores, args.output, settings.bootstrap)
+    write_result(scores, args.output, groups_in(args.manifest))

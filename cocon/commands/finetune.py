@@ -31,7 +31,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--state", type=output_folder, required=True, help="folder for unfinished runs")
     add("--protocol", default="finetune", choices=protocols_on(FRAMES), help=described(FRAMES))
     add("--name", default="", help="name of the row in the table; default: the protocol")
-    add("--settings", default="{}", help="JSON or a file: <the protocol>, clip, bootstrap")
+    add("--settings", default="{}", help="JSON or a file: <the protocol>, clip")
     add("--seed", type=int, default=0)
     add_device(parser)
 

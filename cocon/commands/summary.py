@@ -27,11 +27,17 @@ from cocon.evaluation.summary import (
     read_results,
     read_summary,
     reviewed,
+    with_intervals,
     write_summary,
 )
 from cocon.files import write_csv, write_json
 from cocon.registry.forms import code_or, form_named
 from cocon.text.terminal import say
+
+_EARLIER_INTERVALS = (
+    "An earlier release has computed these intervals, as if the videos of a group were independent.\n"
+    "Add `--forcerun summary` once to correct them. That extracts nothing and trains no encoder."
+)
 
 
 class Seen(RootModel[dict[str, tuple[int, int]]]):
@@ -99,8 +105,10 @@ def run(args: argparse.Namespace) -> None:
     if args.given_encoders:
         notes.append("The encoders were trained elsewhere, and may have seen the test videos.")
     summary = Summary(results, seen, notes, setting, len(audit.label_issues), args.no_accuracy or "")
+    groups = groups_in(args.manifest) if args.manifest else {}
+    summary = with_intervals(summary, scores, groups)
     if args.manifest:
-        gains = pretraining_gains(summary.reported, scores, groups_in(args.manifest))
+        gains = pretraining_gains(summary.reported, scores, groups)
         summary = replace(summary, gains=gains)
     write_summary(summary, args.output, args.csv)
     say(format_summary(summary))
@@ -108,7 +116,9 @@ def run(args: argparse.Namespace) -> None:
 
 def format_results(results: Path) -> str:
     """Return the tables of the summary in a data set's folder of results."""
-    return format_summary(read_summary(results / "summary.json"))
+    summary = read_summary(results / "summary.json")
+    text = format_summary(summary)
+    return f"{text}\n{_EARLIER_INTERVALS}" if any(row.groups is None for row in summary.results) else text
 
 
 def say_results(config: Config, targets: Collection[str]) -> bool:

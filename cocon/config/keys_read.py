@@ -198,7 +198,7 @@ def shown_in_report(recipe: Recipe, views: Sequence[str]) -> Document:
     )
     stages = [pretraining_settings(recipe, "stage1", "cpc", [view]) for view in views]
     stages += [pretraining_settings(recipe, "stage2", name, views) for name in evaluated if name in PRESETS]
-    shown: Document = {key: getattr(evaluation, key) for key in ("protocols", "bootstrap", "ensemble_views")}
+    shown: Document = {key: getattr(evaluation, key) for key in ("protocols", "ensemble_views")}
     reads_frames = [isinstance(evaluation.section(name), Finetune) for name in evaluation.protocols]
     if not all(reads_frames):
         shown["pretrainings"] = evaluation.pretrainings

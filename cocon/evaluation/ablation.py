@@ -24,10 +24,11 @@ from cocon.evaluation.accuracy_table import (
     span,
     what_is_tested,
 )
+from cocon.evaluation.intervals import Hits, Sample, accuracy_interval, too_few_groups
 from cocon.evaluation.linear import FrameSize
 from cocon.evaluation.metrics import Result, deviation
-from cocon.evaluation.paired import Hits, PairedDifference, accuracy_interval, compare, hits_of
-from cocon.evaluation.scores import hits_in, read_scores
+from cocon.evaluation.paired import PairedDifference, compare, hits_of
+from cocon.evaluation.scores import groups_of, hits_in, read_scores
 from cocon.evaluation.summary import read_results, seen_sentence
 from cocon.files import write_csv, write_json
 from cocon.files.checked import as_type, read_object, reading
@@ -64,9 +65,10 @@ class AblationCell:
         splits: the splits.
         sd_splits: standard deviation over the splits of the means over the seeds; None of a single split.
         n: tested videos, of all splits together.
-        interval: 95 % interval over the test videos, see :func:`cocon.evaluation.paired.accuracy_interval`.
+        interval: 95 % interval of the mean, see :func:`cocon.evaluation.intervals.accuracy_interval`.
         comparisons: with other pretrainings on the same test videos.
         variant: the values of the swept keys; empty without a sweep.
+        groups: the number of groups that the interval rests on.
     """
 
     measure: str
@@ -82,6 +84,7 @@ class AblationCell:
     interval: tuple[float, float] | None = None
     comparisons: tuple[PairedDifference, ...] = ()
     variant: str = ""
+    groups: int | None = None
 
     @property
     def row_name(self) -> str:
@@ -149,8 +152,7 @@ def gather(
     cells = [_cell(*key, values) for key, values in figures.items()]
     for cell in cells:
         _check_repetitions(cell, cells[0])
-    hits, frame_groups = read_hits(results)
-    groups = {**groups, **frame_groups}
+    hits, groups = read_hits(results, groups)
     cells = [_compared(cell, hits, groups) for cell in cells] + _neighbour_cells(neighbours)
     frame_sizes = [FrameSize(**_read(path, "sizes", "sizes", "top1")) for path in sizes]
     return AblationResult(
@@ -205,9 +207,14 @@ def _check_repetitions(cell: AblationCell, first: AblationCell) -> None:
             )
 
 
-def read_hits(results: Mapping[Path, Result]) -> tuple[dict[_Key, Hits], dict[str, str]]:
-    """Return the hits of every cell, and the groups that the scores name; nothing if scores are missing."""
-    groups: dict[str, str] = {}
+def read_hits(
+    results: Mapping[Path, Result], known: Mapping[str, str]
+) -> tuple[dict[_Key, Hits], dict[str, str]]:
+    """Return the hits of every cell, and the ``known`` groups together with those that the scores name.
+
+    Both are empty if scores are missing.
+    """
+    groups = dict(known)
     hits_by_cell: dict[_Key, dict[tuple[int, str], Any]] = defaultdict(dict)
     for path, result in results.items():
         task = result.task
@@ -217,7 +224,7 @@ def read_hits(results: Mapping[Path, Result]) -> tuple[dict[_Key, Hits], dict[st
             return {}, {}
         scores = read_scores(file)
         tested = scores["ids"].tolist(), hits_in(scores)
-        groups |= zip(tested[0], scores.get("groups", ()), strict=False)
+        groups |= groups_of(scores, groups)
         hits_by_cell[task.protocol, task.pretraining, task.view][task.seed, task.split] = tested
     return {key: hits_of(repetitions) for key, repetitions in hits_by_cell.items()}, groups
 
@@ -233,7 +240,10 @@ def _compared(cell: AblationCell, hits: Mapping[_Key, Hits], groups: Mapping[str
         for reference in REFERENCES
         if reference != cell.pretraining and (cell.measure, reference, cell.view) in hits
     )
-    return replace(cell, interval=accuracy_interval(mine, groups, seed), comparisons=comparisons)
+    interval = accuracy_interval(Sample.of(mine, groups))
+    return replace(
+        cell, interval=(interval.low, interval.high), groups=interval.groups, comparisons=comparisons
+    )
 
 
 def _neighbour_cells(paths: Iterable[Path]) -> list[AblationCell]:
@@ -256,7 +266,8 @@ def _neighbour_cells(paths: Iterable[Path]) -> list[AblationCell]:
 
 def write_ablation(ablation: AblationResult, output: Path, csv: Path) -> None:
     """Write everything to ``output``, and the cells as a table to ``csv``."""
-    columns = [name for name in AblationCell.__dataclass_fields__ if name not in ("interval", "comparisons")]
+    only_in_json = ("interval", "comparisons", "groups")
+    columns = [name for name in AblationCell.__dataclass_fields__ if name not in only_in_json]
     if not any(cell.variant for cell in ablation.cells):
         columns.remove("variant")
     flat = [_flat(cell) for cell in ablation.cells]
@@ -302,6 +313,12 @@ def format_ablation(ablation: AblationResult) -> str:
     for measure, cells in measures.items():
         tables += [_accuracies(measure, cells, agreement, ablation), *_differences(measure, cells)]
     tables += alike
+    few_groups = (
+        too_few_groups(cell.groups, what_is_tested(cell.measure))
+        for cell in ablation.cells
+        if cell.groups != cell.n
+    )
+    tables += [f"Warning: {warning}" for warning in dict.fromkeys(few_groups) if warning]
     if ablation.seen:
         tables.append(seen_sentence(ablation.seen))
     return "\n\n".join(tables)
@@ -348,13 +365,10 @@ def _differences(measure: str, cells: list[AblationCell]) -> Iterator[str]:
             name = cells[0].variant if reference == FIRST_VARIANT else reference
             title = f"{heading(measure)}: difference to {name} on the same {what_is_tested(measure)}"
             count = span([paired.groups for paired in differences.values()])
-            units = (
-                "videos"
-                if all(paired.groups == paired.n for paired in differences.values())
-                else "groups of videos"
-            )
-            drawn = f"{count} {units} are drawn; *: the interval excludes 0, and p < 0.05"
-            yield f"{title}, points [95 % interval]\n{drawn}\n{aligned(table)}"
+            are_alone = all(paired.groups == paired.n for paired in differences.values())
+            units = "videos" if are_alone else "group" if count == "1" else "groups"
+            legend = f"intervals from {count} {units}; *: the interval excludes 0, and p < 0.05"
+            yield f"{title}, points [95 % interval]\n{legend}\n{aligned(table)}"
 
 
 def _difference(paired: PairedDifference) -> str:

@@ -24,6 +24,7 @@ from cocon.registry.views import (
     view_named,
 )
 from cocon.text.terminal import aligned as in_columns
+from cocon.text.words import counted
 
 T = TypeVar("T")
 KeyT = TypeVar("KeyT")
@@ -47,11 +48,12 @@ _ORIGINS = {
 
 
 class Accuracy:
-    """The mean of rows over splits and seeds; their intervals are combined as if these were independent.
+    """The mean of rows over splits and seeds.
 
     Attributes:
         value: the mean top-1 accuracy, from 0 to 1.
         low, high: the ends of the 95 % interval.
+        groups: the number of groups that it rests on; None if the rows do not say.
         sd: the sample standard deviation over the splits; None for one split.
         mean_class: mean accuracy per class; None if the classes are of one size.
         recall: R@k by k.
@@ -63,10 +65,7 @@ class Accuracy:
         self.rows = rows
         self.tradeoffs = rows[0].tradeoffs
         self.value = mean(row.top1 for row in rows)
-        below = sum((row.ci95[0] - row.top1) ** 2 for row in rows) ** 0.5
-        above = sum((row.ci95[1] - row.top1) ** 2 for row in rows) ** 0.5
-        self.low = max(0.0, self.value - below / len(rows))
-        self.high = min(1.0, self.value + above / len(rows))
+        self.low, self.high, self.groups = _interval_of_mean(rows)
         self.n = sum(row.n for row in rows)
         self.coverage = mean(row.coverage for row in rows)
         self.chance = mean(row.chance for row in rows)
@@ -79,6 +78,25 @@ class Accuracy:
             view: mean(row.weights.get(view, 0) / (sum(row.weights.values()) or 1) for row in rows)
             for view in dict.fromkeys(view for row in rows for view in row.weights)
         }
+
+    @property
+    def basis(self) -> str:
+        """What the interval rests on, such as "4 groups"; "" if unknown, or if every video is on its own."""
+        return counted(self.groups, "group") if self.groups and self.groups < self.n else ""
+
+
+def _interval_of_mean(rows: Sequence[Result]) -> tuple[float, float, int | None]:
+    """Return the ends of the interval of the rows' mean accuracy, and its number of groups."""
+    first = rows[0]
+    if len(rows) == 1:
+        return *first.ci95, first.groups
+    if first.all_splits:
+        return first.all_splits.low, first.all_splits.high, first.all_splits.groups
+    # A summary that was made without the scores: its rows can only be taken as independent.
+    value = mean(row.top1 for row in rows)
+    below = sum((row.ci95[0] - row.top1) ** 2 for row in rows) ** 0.5
+    above = sum((row.ci95[1] - row.top1) ** 2 for row in rows) ** 0.5
+    return max(0.0, value - below / len(rows)), min(1.0, value + above / len(rows)), None
 
 
 class AccuracyTable:

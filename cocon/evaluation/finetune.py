@@ -156,7 +156,7 @@ class FinetuneJob:
         split: Name of the split.
         output: The ``.json`` of metrics; scores (.npz) and log (.log.jsonl) go to the same folder.
         state: Folder for the states of unfinished runs.
-        settings: The settings of the protocol and the clip, and the number of bootstrap resamples.
+        settings: The settings of the protocol and the clip.
         seed: The seed of everything random.
         protocol: Selects the section of the settings.
         name: Name of the row in the table; empty: the protocol.
@@ -254,8 +254,8 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
         context = RunContext(World(device), job.seed, state, reporter, Loggers(run, settings.loggers))
         trainer = ClassifierTrainer(context, classifier, clips, settings, section=job.protocol)
         rows = trainer.fit()
+        groups = {video.id: video.group for video in videos}
         if settings.head == "probe" and settings.refit:
-            groups = {video.id: video.group for video in videos}
             refit_head(classifier, clips, shards, settings, device, groups)
         probabilities_NC = class_probabilities(
             classifier,
@@ -283,7 +283,7 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
         )
         save_classifier(job.output.with_suffix(".safetensors"), classifier, trained)
         scores = ClassScores.of(task, split, test, probabilities_NC)
-        result = write_result(scores, job.output, job.settings.bootstrap)
+        result = write_result(scores, job.output, groups)
         state.finish()
     return result
 

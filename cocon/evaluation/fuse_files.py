@@ -12,7 +12,7 @@ from cocon.errors import ConfigError
 from cocon.evaluation.ensemble import best_views, fuse_features, fuse_probabilities, view_weights
 from cocon.evaluation.fusion import fuse_cheapest, fuse_weighted
 from cocon.evaluation.metrics import Task, Tradeoff
-from cocon.evaluation.scores import ClassScores, Scores, write_result
+from cocon.evaluation.scores import ClassScores, Scores, groups_of, read_scores, write_result
 from cocon.evaluation.settings import EnsembleSettings
 from cocon.features.clips.table import check_view, pretraining_of, read_views
 from cocon.registry.protocols import PROTOCOLS
@@ -32,7 +32,7 @@ class EnsembleJob:
         manifest: the table of the videos.
         split: the name of the split.
         name: the name of the row, if it is not the protocol's.
-        seed: the seed of the bootstrap.
+        seed: the seed of the encoders.
     """
 
     inputs: dict[str, Path]
@@ -66,7 +66,10 @@ def _fuse_scores(job: EnsembleJob, weights: dict[str, float]) -> None:
             scores[view] = replace(view_scores, task=replace(view_scores.task, pretraining=pretraining))
     fused = fuse_probabilities(scores, weights, geometric=PROTOCOLS[job.protocol].geometric)
     task = replace(fused.task, view=job.view)
-    write_result(replace(fused, task=task), job.output, job.settings.bootstrap, weights)
+    groups: dict[str, str] = {}
+    for path in job.inputs.values():
+        groups |= groups_of(read_scores(path), groups)
+    write_result(replace(fused, task=task), job.output, groups, weights)
 
 
 def _fuse_features(job: EnsembleJob, weights: dict[str, float]) -> None:
@@ -100,4 +103,4 @@ def _fuse_features(job: EnsembleJob, weights: dict[str, float]) -> None:
         scores = fuse_features(
             protocol, task, split, {view: tables[view] for view in weights}, weights, section
         )
-    write_result(replace(scores, task=task), job.output, settings.bootstrap, weights, tradeoffs)
+    write_result(replace(scores, task=task), job.output, groups, weights, tradeoffs)

@@ -4,7 +4,16 @@ from collections.abc import Iterator, Sequence
 from statistics import mean
 
 from cocon.classifiers.costs import ALL_VIEWS, DELIVERED
-from cocon.evaluation.accuracy_table import AccuracyTable, heading, is_ours, is_published, ordered, position
+from cocon.evaluation.accuracy_table import (
+    AccuracyTable,
+    heading,
+    is_ours,
+    is_published,
+    ordered,
+    position,
+    what_is_tested,
+)
+from cocon.evaluation.intervals import too_few_groups
 from cocon.evaluation.metrics import Result
 from cocon.evaluation.paper import OURS, Published
 from cocon.registry.pretrainings import RANDOM, main_of
@@ -107,6 +116,8 @@ class Headline:
             verb = "shows" if scenes == 1 else "show"
             what = f"probably {verb} the same scene as a training video"
             yield f"{scenes:,} of {result.n:,} test videos {what}. {_remainder(without_scenes)}"
+        if result.basis and (warning := too_few_groups(result.groups, what_is_tested(self.table.protocol))):
+            yield warning
         if result.low <= result.chance:
             guess = "always predicting the most frequent class" if self.table.unequal else "chance"
             yield f"The result is not clearly better than {guess} ({100 * result.chance:.1f} %)."

@@ -2,22 +2,21 @@
 
 from __future__ import annotations
 
-import math
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
-from statistics import NormalDist, stdev
+from statistics import stdev
 from typing import Annotated, Any
 
 import numpy as np
 from pydantic import Field
 
 from cocon.classifiers.costs import ALL_VIEWS, DELIVERED, FAST
+from cocon.evaluation.intervals import Interval
+from cocon.evaluation.intervals import wilson_interval as wilson_interval
 from cocon.files.checked import as_type
 
-LEVEL = 0.95  # probability mass between the two ends of an interval
 _RANK = re.compile(r"r[0-9]{1,9}")
-_FEW = 5  # hits or misses, the usual minimum for the normal approximation of a proportion
 
 OPTIONAL = ("mean_class", "copies", "top1_without_copies", "same_scene", "top1_without_same_scene")
 """The figures that a row has only where they apply."""
@@ -56,7 +55,7 @@ class Result:
     Attributes:
         task: what was evaluated.
         top1: the accuracy.
-        ci95: its 95 % confidence interval.
+        ci95: its 95 % interval, see :mod:`cocon.evaluation.intervals`.
         coverage: the fraction of the listed test videos that could be evaluated.
         n: the number of these videos.
         chance: the share of the most frequent class.
@@ -69,6 +68,9 @@ class Result:
         top1_without_same_scene: the accuracy without these.
         tradeoffs: the accuracy and cost of each classifier in :data:`TRADEOFFS`, if views were chosen by
             their cost. The other figures are then those of the model's default classifier.
+        groups: the number of groups that ``ci95`` rests on; None in rows of releases before 0.14, whose
+            intervals of clips counted all videos as independent.
+        all_splits: in a summary of several splits or seeds, the interval of the mean of this cell's rows.
     """
 
     task: Task
@@ -85,6 +87,8 @@ class Result:
     same_scene: int | None = None
     top1_without_same_scene: Fraction | None = None
     tradeoffs: Mapping[str, Tradeoff] = field(default_factory=dict)
+    groups: int | None = None
+    all_splits: Interval | None = None
 
     def row(self) -> dict[str, Any]:
         """Return the result as a flat mapping for JSON, in which R@k is the column ``r<k>``."""
@@ -108,6 +112,10 @@ class Result:
                 name: asdict(tradeoff) | {"views": list(tradeoff.views)}
                 for name, tradeoff in self.tradeoffs.items()
             }
+        if self.groups:
+            row["groups"] = self.groups
+        if self.all_splits:
+            row["all_splits"] = asdict(self.all_splits)
         return row
 
     @classmethod
@@ -135,44 +143,3 @@ def deviation(figures: Sequence[float]) -> float | None:
 def ranks_of(results: Sequence[Result]) -> list[int]:
     """Return, in order, every k for which any of the results has an R@k."""
     return sorted({k for result in results for k in result.recall})
-
-
-def interval(hits_N: np.ndarray, resamples: int, seed: int) -> tuple[float, float]:
-    """Return the percentile bootstrap interval of an accuracy over test videos (Efron 1979).
-
-    Drawing N videos with replacement, k of N being correct, gives Binomial(N, k / N) correct ones:
-    the number is drawn from that law directly, which is the same bootstrap in O(resamples).
-
-    With few hits or misses, resampling rarely gives another number than the observed one; with none the
-    interval is a point. Below 5 of either, `wilson_interval` is used.
-
-    Args:
-        hits_N: Whether each test video was classified correctly, bool.
-        resamples: Number of bootstrap resamples.
-        seed: Seed of the resampling.
-    """
-    hits = int(hits_N.sum())
-    n = len(hits_N)
-    if min(hits, n - hits) < _FEW:
-        return wilson_interval(hits, n)
-    return percentiles(np.random.default_rng(seed).binomial(n, hits / n, resamples) / n)
-
-
-def percentiles(values_R: np.ndarray) -> tuple[float, float]:
-    """Return the ends of the middle 95 % of resampled figures."""
-    low, high = np.quantile(values_R, [(1 - LEVEL) / 2, (1 + LEVEL) / 2])
-    return float(low), float(high)
-
-
-def wilson_interval(hits: int, n: int) -> tuple[float, float]:
-    """Return the 95 % score interval of a proportion (Wilson 1927, JASA 22).
-
-    The proportions p whose distance to hits / n is at most z standard deviations sqrt(p (1 - p) / n), z the
-    two-sided quantile of the normal law. It is never a point, and includes 0 or 1 if that was observed.
-    """
-    z2 = NormalDist().inv_cdf((1 + LEVEL) / 2) ** 2
-    middle = (hits + z2 / 2) / (n + z2)
-    half = math.sqrt(z2 * (hits * (n - hits) / n + z2 / 4)) / (n + z2)
-    low = 0.0 if hits == 0 else middle - half
-    high = 1.0 if hits == n else middle + half
-    return low, high

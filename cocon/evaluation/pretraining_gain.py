@@ -4,8 +4,9 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from cocon.evaluation.accuracy_table import Accuracy, AccuracyTable, grouped
+from cocon.evaluation.intervals import Hits
 from cocon.evaluation.metrics import Result, Task
-from cocon.evaluation.paired import Hits, PairedDifference, compare, hits_of
+from cocon.evaluation.paired import PairedDifference, compare, hits_of
 from cocon.evaluation.scores import hits_in, read_scores
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.views import ENSEMBLE
@@ -22,7 +23,7 @@ def pretraining_gains(
     Args:
         results: the rows of a summary of clips. Protocols that lack the untrained cell are left out.
         scores: the ``.npz`` file of each row.
-        groups: the group of each video id. The interval resamples whole groups.
+        groups: the group of each video id.
 
     Raises:
         DatasetError: a file of scores is missing or damaged.

@@ -11,7 +11,8 @@ import numpy as np
 
 from cocon.datasets.labelled_split import Split
 from cocon.errors import DatasetError
-from cocon.evaluation.metrics import Result, Task, Tradeoff, interval, mean_class_accuracy
+from cocon.evaluation.intervals import interval_of
+from cocon.evaluation.metrics import Result, Task, Tradeoff, mean_class_accuracy
 from cocon.files import atomic_path, write_json
 from cocon.files.checked import CHECKSUM, as_type, check_finite, checksum_of_arrays, read_npz, reading
 
@@ -123,7 +124,7 @@ Scores = ClassScores | NeighbourScores
 def write_result(
     scores: Scores,
     output: Path,
-    bootstrap: int | tuple[float, float],
+    groups: Mapping[str, str],
     weights: Mapping[str, float] | None = None,
     tradeoffs: Mapping[str, Tradeoff] | None = None,
 ) -> Result:
@@ -132,7 +133,7 @@ def write_result(
     Args:
         scores: What a protocol returned.
         output: Path of the ``.json`` file.
-        bootstrap: Number of resamples for the 95 % interval; or the interval, where rows are not independent.
+        groups: The group of each test video, for the interval; a video that has none is one of its own.
         weights: The weight of each view, for an ensemble.
         tradeoffs: Accuracy against cost, for an ensemble whose views were chosen by their cost.
 
@@ -146,10 +147,11 @@ def write_result(
         check_finite(f"the probabilities {whose}", scores.ids, scores.probabilities, _DIVERGED)
     else:
         check_finite(f"the similarities {whose}", scores.ids, scores.similarity, _DIVERGED)
+    interval = interval_of(hits_N, scores.ids, groups)
     result = Result(
         task=task,
         top1=float(hits_N.mean()),
-        ci95=interval(hits_N, bootstrap, task.seed) if isinstance(bootstrap, int) else bootstrap,
+        ci95=(interval.low, interval.high),
         coverage=len(hits_N) / scores.listed,
         n=len(hits_N),
         chance=scores.chance,
@@ -157,16 +159,18 @@ def write_result(
         weights=weights or {},
         mean_class=mean_class_accuracy(scores.labels, hits_N),
         tradeoffs=tradeoffs or {},
+        groups=interval.groups,
     )
-    _save(output.with_suffix(".npz"), scores)
+    _save(output.with_suffix(".npz"), scores, groups)
     write_json(output, result.row())
     return result
 
 
-def _save(path: Path, scores: Scores) -> None:
+def _save(path: Path, scores: Scores, groups: Mapping[str, str]) -> None:
     """Write what all scores have, the arrays of their kind and a checksum of it all, atomically."""
     arrays = {
         "ids": np.array(scores.ids),
+        "groups": np.array([groups.get(video, "") for video in scores.ids]),
         "classes": np.array(scores.classes),
         "labels": scores.labels.astype(np.int64),
         **scores.arrays(),
@@ -197,6 +201,16 @@ def read_scores(path: Path, *needed: str) -> dict[str, np.ndarray]:
         if absent := _COMMON.union(needed) - arrays.keys():
             raise KeyError(min(absent))
     return arrays
+
+
+def groups_of(scores: Mapping[str, np.ndarray], known: Mapping[str, str]) -> dict[str, str]:
+    """Return the group of each test video, or "", given the result of `read_scores`.
+
+    The ``known`` groups of a manifest come first. Releases before 0.14 stored no groups of clips.
+    """
+    ids = scores["ids"].tolist()
+    stored = scores["groups"].tolist() if "groups" in scores else [""] * len(ids)
+    return {video: known.get(video) or group for video, group in zip(ids, stored, strict=True)}
 
 
 def hits_in(scores: Mapping[str, np.ndarray]) -> np.ndarray:

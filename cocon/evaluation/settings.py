@@ -13,7 +13,7 @@ from cocon.config.schema.protocols import WithProtocols, sections_of
 from cocon.registry.protocols import FEATURES, FRAMES, protocols_on
 
 _DEFAULT = Evaluation()
-_BOOTSTRAP: PositiveInt = Field(_DEFAULT.bootstrap, description="resamples for the 95 % interval")
+_BOOTSTRAP: PositiveInt = Field(_DEFAULT.bootstrap, description="not read; accepted for earlier programs")
 
 
 class FeaturesSettings(Section):

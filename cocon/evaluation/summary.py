@@ -27,10 +27,11 @@ from cocon.evaluation.accuracy_table import (
 from cocon.evaluation.accuracy_table import format_tables as format_tables
 from cocon.evaluation.audit import Duplicates
 from cocon.evaluation.headline import Headline
-from cocon.evaluation.metrics import OPTIONAL, Result, deviation, mean_class_accuracy, ranks_of
+from cocon.evaluation.intervals import Sample, accuracy_interval
+from cocon.evaluation.metrics import OPTIONAL, Result, Task, deviation, mean_class_accuracy, ranks_of
 from cocon.evaluation.paper import OURS, SOURCES, PaperCell, Setting, cells_beside
 from cocon.evaluation.pretraining_gain import Gains, gain_sentence
-from cocon.evaluation.scores import hits_in, read_scores
+from cocon.evaluation.scores import groups_of, hits_in, read_scores
 from cocon.files import write_csv, write_json
 from cocon.files.checked import as_type, parse_object, read_object, reading
 from cocon.registry.pretrainings import RANDOM
@@ -177,6 +178,41 @@ def reviewed(result: Result, scores: Path, duplicates: Duplicates) -> Result:
     return replace(result, **figures)
 
 
+def with_intervals(summary: Summary, scores: Mapping[Task, Path], groups: Mapping[str, str]) -> Summary:
+    """Return the summary with intervals that are computed anew, of each row and of the means over splits.
+
+    Splits may share videos and groups, so a mean's interval cannot be derived from those of its rows.
+
+    Args:
+        summary: Its rows may have been stored with intervals that ignore groups.
+        scores: The ``.npz`` file of each row. If one is missing, the rows of its mean stay as they are.
+        groups: The group of each video in the manifest.
+
+    Raises:
+        DatasetError: A file is damaged.
+    """
+    reported = {row.task for row in summary.reported}
+    revised = {}
+    for rows in grouped(summary.results, lambda row: replace(row.task, split="", seed=0)).values():
+        if not all(scores[row.task].is_file() for row in rows):
+            continue
+        hits = {}
+        tested_groups = {}
+        for row in rows:
+            arrays = read_scores(scores[row.task])
+            tested_groups |= groups_of(arrays, groups)
+            hits[row.task] = dict(zip(arrays["ids"].tolist(), hits_in(arrays)[:, None], strict=True))
+        averaged = {str(task): hits[task] for task in hits if task in reported}
+        of_mean = accuracy_interval(Sample.of(averaged, tested_groups)) if len(averaged) > 1 else None
+        for row in rows:
+            own = accuracy_interval(Sample.of({row.task.split: hits[row.task]}, tested_groups))
+            all_splits = of_mean if row.task in reported else None
+            revised[row.task] = replace(
+                row, ci95=(own.low, own.high), groups=own.groups, all_splits=all_splits
+            )
+    return replace(summary, results=[revised.get(row.task, row) for row in summary.results])
+
+
 def write_summary(summary: Summary, output: Path, csv: Path) -> None:
     """Write the whole summary to ``output`` as JSON, and only its rows to ``csv``."""
     results = summary.results
@@ -304,6 +340,8 @@ def format_summary(summary: Summary) -> str:
     headline = summary.headline()
     result = headline.accuracy
     interval = f"95 % interval {100 * result.low:.1f} to {100 * result.high:.1f}"
+    if result.basis:
+        interval += f", from {result.basis}"
     lines = [f"{headline.title}: {100 * result.value:.1f} % ({interval})"]
     if result.mean_class is not None:
         lines.append(f"Mean accuracy per class: {100 * result.mean_class:.1f} %")

@@ -40,20 +40,20 @@ def gather_sweep(
         DatasetError: a file cannot be used.
     """
     first_results = read_results(variants[0].metrics)
-    first_hits, frame_groups = read_hits(first_results)
-    groups = {**groups, **frame_groups}
+    first_hits, tested_groups = read_hits(first_results, groups)
     cells = []
     rows = []
     relations = []
     for variant in variants:
         ablation = gather(variant.metrics, variant.relations, variant.neighbours, sizes, groups, seen)
-        own_hits, _ = read_hits(read_results(path for path in variant.metrics if path not in first_results))
+        own_results = read_results(path for path in variant.metrics if path not in first_results)
+        own_hits, _ = read_hits(own_results, groups)
         for cell in ablation.cells:
             key = (cell.measure, cell.pretraining, cell.view)
             comparisons = cell.comparisons
             if key in own_hits and key in first_hits:
                 comparisons += (
-                    compare(FIRST_VARIANT, own_hits[key], first_hits[key], groups, cell.seeds[0]),
+                    compare(FIRST_VARIANT, own_hits[key], first_hits[key], tested_groups, cell.seeds[0]),
                 )
             cells.append(replace(cell, variant=variant.label, comparisons=comparisons))
         rows += [row | {"variant": variant.label} for row in ablation.rows]

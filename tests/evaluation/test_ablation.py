@@ -37,7 +37,7 @@ def results(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
             Path(f"seed{seed}/{pretraining}"),
         )
         scores = ClassScores(task, VIDEOS, ("jump", "run"), labels, probabilities, 40, 0.5)
-        write_result(scores, folder / f"linear{split}.json", bootstrap=10)
+        write_result(scores, folder / f"linear{split}.json", groups={})
         head = {"pretraining": pretraining, "seed": seed, "split": split}
         write_json(folder / f"relations{split}.json", head | {"agreeing": 4 + 2 * seed, "chance": 0.5})
         rgb = {"same": 0.5 + seed / 10, "other": 0.2, "share": 0.6, "chance": 0.1, "n": 40}
@@ -107,7 +107,7 @@ def test_every_row_is_compared_with_random_cmc_and_cpc(tables: Tables) -> None:
         (name, other) for name in RIGHT for other in {"random", "cmc", "cpc"} - {name}
     }
     same, better = comparisons["cpc", "random"], comparisons["cocon", "random"]
-    assert (same.difference, same.low, same.high, same.p, same.clear) == (0, 0, 0, 1, False)
+    assert (same.difference, same.low, same.p, same.clear) == (0, -same.high, 1, False)
     assert better.difference == pytest.approx(7 / 20)
     assert better.sd == pytest.approx(0)
     assert (better.n, better.groups) == (80, 5)
@@ -192,7 +192,7 @@ def test_a_sweep_compares_each_variant_with_the_first(capsys: pytest.CaptureFixt
     labels = np.repeat([0, 1], 20)
     task = Task("demo", "cocon", "rgb", "linear", "1", 0)
     scores = ClassScores(task, VIDEOS, ("jump", "run"), labels, np.eye(2, dtype=np.float32)[labels], 40, 0.5)
-    write_result(scores, Path("better/linear1.json"), bootstrap=10)
+    write_result(scores, Path("better/linear1.json"), groups={})
     variants = [
         {"label": "x=2", "metrics": ["seed0/{random,cocon}/linear1.json"]},
         {"label": "x=1", "metrics": ["seed0/random/linear1.json", "better/linear1.json"]},

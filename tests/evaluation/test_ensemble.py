@@ -61,7 +61,7 @@ def test_the_mean_is_geometric_after_fine_tuning_from_the_probe(
 ) -> None:
     inputs = []
     for view, probabilities in {"rgb": [0.8, 0.1, 0.1], "flow": [0.0, 0.2, 0.8]}.items():
-        write_result(_scores(view, {"v0": (2, probabilities)}), tmp_path / f"{view}.json", bootstrap=10)
+        write_result(_scores(view, {"v0": (2, probabilities)}), tmp_path / f"{view}.json", groups={})
         inputs.append(f"{view}={tmp_path / view}.npz")
     assert (
         run("ensemble", "--protocol", protocol, "--inputs", *inputs, "--output", tmp_path / "all.json") == 0
@@ -75,7 +75,7 @@ def test_videos_that_a_view_lacks_or_orders_otherwise(tmp_path: Path) -> None:
     assert fused.ids == ["v0", "v2", "v3"]
     np.testing.assert_array_equal(fused.labels, [0, 2, 0])
     assert fused.hits().all()
-    result = write_result(fused, tmp_path / "x.json", bootstrap=10)
+    result = write_result(fused, tmp_path / "x.json", groups={})
     assert (result.n, result.coverage) == (3, 0.75)
 
 

@@ -59,7 +59,7 @@ def test_too_few_iterations_are_reported(caplog: pytest.LogCaptureFixture) -> No
 def test_missing_videos_lower_the_coverage_not_the_accuracy(tmp_path: Path) -> None:
     present = [video for video in VIDEOS if video.id not in ("run/test0", "walk/test1", "walk/test2")]
     scores = probe(make_features(present, APART_CD, 0.3))
-    result = write_result(scores, tmp_path / "linear_split1.json", bootstrap=100)
+    result = write_result(scores, tmp_path / "linear_split1.json", groups={})
     assert (result.top1, result.n, result.coverage, result.chance) == (1.0, 9, 0.75, 1 / 3)
     assert read_json(tmp_path / "linear_split1.json") == result.row()
 

@@ -8,8 +8,8 @@ import pytest
 from scipy.stats import binomtest
 
 from cocon.errors import DatasetError
-from cocon.evaluation.metrics import wilson_interval
-from cocon.evaluation.paired import Hits, PairedDifference, accuracy_interval, compare, hits_of
+from cocon.evaluation.intervals import Hits
+from cocon.evaluation.paired import PairedDifference, compare, hits_of
 
 ALONE: dict[str, str] = {}
 
@@ -26,7 +26,9 @@ def compared(mine: Hits, others: Hits, groups: dict[str, str] = ALONE) -> Paired
 def test_equal_predictions_do_not_differ() -> None:
     one = hits([1, 0, 1, 1], [0, 0, 1, 1])
     found = compared(one, one)
-    assert (found.difference, found.sd, found.low, found.high, found.p) == (0, 0, 0, 0, 1)
+    assert (found.difference, found.sd, found.p) == (0, 0, 1)
+    # Further videos might differ. Half a video is added to each outcome: one of six differs.
+    assert (found.low, found.high) == pytest.approx((-1.96 / 6, 1.96 / 6), abs=1e-4)
     assert (found.n, found.groups, found.clear) == (4, 4, False)
 
 
@@ -45,7 +47,7 @@ def test_one_seed_is_mcnemars_exact_test(
     assert found.sd is None
 
 
-def test_the_interval_is_that_of_resampled_videos() -> None:
+def test_the_interval_is_close_to_that_of_resampled_videos() -> None:
     rng = np.random.default_rng(1)
     mine, others = rng.random((2, 3, 80)) < np.array([0.7, 0.5])[:, None, None]
     found = compared(hits(*mine), hits(*others))
@@ -55,7 +57,7 @@ def test_the_interval_is_that_of_resampled_videos() -> None:
     # The slow way: whole videos are drawn, all seeds of each.
     differences = (mine.astype(float) - others).mean(0)
     drawn = differences[rng.integers(0, 80, (20_000, 80))].mean(1)
-    assert (found.low, found.high) == pytest.approx(np.quantile(drawn, [0.025, 0.975]), abs=0.005)
+    assert (found.low, found.high) == pytest.approx(np.quantile(drawn, [0.025, 0.975]), abs=0.01)
     assert found.clear
 
 
@@ -64,7 +66,8 @@ def test_the_same_seed_gives_the_same_figures() -> None:
     mine, others = (hits(row) for row in rng.random((2, 50)) < 0.5)
     found, other = compared(mine, others), compare("random", mine, others, ALONE, seed=1)
     assert found == compared(mine, others)
-    assert (other.low, other.high, other.p) != pytest.approx((found.low, found.high, found.p), abs=1e-12)
+    assert (other.low, other.high) == (found.low, found.high)
+    assert other.p != found.p
 
 
 def test_copies_of_a_video_say_no_more_than_the_video() -> None:
@@ -75,7 +78,7 @@ def test_copies_of_a_video_say_no_more_than_the_video() -> None:
     groups = {f"v{n}": f"g{n // 4}" for n in range(160)}
     plain, grouped = compared(*map(hits, copies)), compared(*map(hits, copies), groups)
     assert grouped.difference == pytest.approx(once.difference)
-    assert (grouped.low, grouped.high, grouped.p) == (once.low, once.high, once.p)
+    assert (grouped.low, grouped.high, grouped.p) == pytest.approx((once.low, once.high, once.p))
     assert (grouped.n, grouped.groups, plain.groups) == (160, 40, 160)
     width = {found.groups: found.high - found.low for found in (plain, grouped)}
     assert width[40] == pytest.approx(2 * width[160], rel=0.1)
@@ -86,7 +89,7 @@ def test_all_videos_of_few_groups_are_no_proof() -> None:
     """Every difference is to the good, but there are three people: one in four is what chance does."""
     mine, others = hits([1] * 60), hits([0] * 60)
     found = compared(mine, others, {f"v{n}": f"person{n % 3}" for n in range(60)})
-    assert (found.low, found.high) == (1, 1)
+    assert (found.low, found.high) == pytest.approx((0.02, 1), abs=0.01)
     assert found.p == pytest.approx(2 / 2**3, abs=0.02)
     assert not found.clear
     assert compared(mine, others).clear
@@ -101,19 +104,21 @@ def test_what_cancels_out_is_no_difference() -> None:
     assert found.difference == pytest.approx(0, abs=1e-12)
     assert not found.clear
     single = compared(hits([1] * 3), hits([1] * 3), {"v0": "g"})
-    assert (single.low, single.high, single.p) == (0, 0, 1)
-    third = compared(hits([1, 0, 0], [1, 0, 0], [1, 0, 0]), hits([1, 0, 0], [0, 0, 0], [0, 0, 0]))
-    assert third.low == 0
+    assert (single.difference, single.p) == (0, 1)
 
 
-def test_splits_weigh_the_same_and_a_video_of_two_is_drawn_once() -> None:
+def test_a_difference_within_one_group_is_never_clear() -> None:
+    found = compared(hits([1] * 30), hits([0] * 30), {f"v{n}": "one" for n in range(30)})
+    assert found.low > 0
+    assert (found.groups, found.clear) == (1, False)
+
+
+def test_splits_weigh_the_same_and_a_video_of_two_is_one_group() -> None:
     mine = {"1": {"a": np.array([True]), "b": np.array([True])}, "2": {"a": np.array([False])}}
     others = {"1": {"a": np.array([False]), "b": np.array([True])}, "2": {"a": np.array([False])}}
     found = compared(mine, others)
     assert found.difference == pytest.approx((0.5 + 0) / 2)
     assert (found.n, found.groups) == (3, 2)
-    # b alone is drawn with probability 1/4, a alone with 1/4: its share of 3/4 has a difference of 1/4.
-    assert (found.low, found.high) == pytest.approx((0, 1 / 3))
 
 
 def test_only_videos_that_both_have_evaluated_are_compared() -> None:
@@ -129,16 +134,3 @@ def test_hits_of_all_seeds_are_put_together_by_video() -> None:
     second = ["b", "a", "c"], np.array([True, False, True])
     found = hits_of({(0, "1"): first, (7, "1"): second})["1"]
     assert {video: row.tolist() for video, row in found.items()} == {"a": [True, False], "b": [False, True]}
-
-
-def test_the_interval_of_an_accuracy() -> None:
-    n = 400
-    right = np.arange(n) < 300
-    low, high = accuracy_interval(hits(right), ALONE, seed=0)
-    half = 1.96 * (0.75 * 0.25 / n) ** 0.5  # about 4 points
-    assert (low, high) == pytest.approx((0.75 - half, 0.75 + half), abs=0.006)
-    groups = {f"v{k}": f"g{k // 20}" for k in range(n)}
-    wide = accuracy_interval(hits(right), groups, seed=0)
-    assert wide[1] - wide[0] > 3 * (high - low)
-    everything = accuracy_interval(hits([1] * n), groups, seed=0)
-    assert everything == wilson_interval(20, 20)

@@ -57,7 +57,7 @@ def test_scores_on_disk_with_a_gallery_smaller_than_k(tmp_path: Path) -> None:
     present = [video for video in videos if video.id != "walk/test3"]
     features = make_features(present, 5 * np.eye(3, 8), 0.1)
     scores = retrieval.evaluate(TASK, labelled_split(videos, "1"), features, Retrieval())
-    result = write_result(scores, tmp_path / "retrieval_split1.json", bootstrap=10)
+    result = write_result(scores, tmp_path / "retrieval_split1.json", groups={})
     assert (result.top1, result.coverage) == (1.0, 11 / 12)
     assert result.recall == dict.fromkeys((5, 10, 20, 50), 1.0)
     with np.load(tmp_path / "retrieval_split1.npz") as arrays:

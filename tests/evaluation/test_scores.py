@@ -19,7 +19,7 @@ NEIGHBOURS = NeighbourScores(
 
 
 def saved(scores: Scores, folder: Path) -> Path:
-    write_result(scores, folder / "a.json", bootstrap=10)
+    write_result(scores, folder / "a.json", groups={})
     return folder / "a.npz"
 
 

@@ -1,10 +1,14 @@
 from dataclasses import replace
 from pathlib import Path
 
+import numpy as np
 import pytest
 from safetensors.numpy import save_file
 
+from cocon.datasets.manifest import Video, write_manifest
+from cocon.evaluation.intervals import wilson_interval
 from cocon.evaluation.metrics import Result, Task
+from cocon.evaluation.scores import ClassScores, write_result
 from cocon.evaluation.summary import format_tables, means_over_splits, read_summary, seen_sentence
 from cocon.files import read_json, write_text
 from tests.evaluation.conftest import run, write_rows
@@ -94,6 +98,38 @@ def test_means_over_splits_have_the_deviation_of_a_sample() -> None:
     assert (one["pretraining"], one["splits"], one["top1"], one["sd"]) == ("random", ["1"], 0.2, None)
     assert "mean of splits 1, 2" in format_tables(two)
     assert "55.0 (sd 7.1)" in format_tables(two)  # sqrt(2) * 5
+
+
+@pytest.mark.parametrize("splits", ["111", "123"], ids=["one split", "a split per person"])
+def test_the_interval_is_of_the_manifests_groups(splits: str, capsys: pytest.CaptureFixture[str]) -> None:
+    """Two persons are right and one is wrong. The stored scores know no groups, like those of 0.13."""
+    videos = [
+        Video(f"{person}{n}", Path("x"), "ab"[n % 2], person, {split: "test"})
+        for person, split in zip("efg", splits, strict=True)
+        for n in range(30)
+    ]
+    write_manifest(Path("manifest.csv"), videos)
+    for split in set(splits):
+        tested = [video for video in videos if split in video.splits]
+        labels_N = np.arange(len(tested)) % 2
+        predicted_N = labels_N ^ np.array([video.group == "g" for video in tested])
+        task = Task("demo", "cocon", "rgb", "linear", split)
+        ids = [video.id for video in tested]
+        scores = ClassScores(task, ids, ("a", "b"), labels_N, np.eye(2)[predicted_N], len(ids), 0.5)
+        write_result(scores, Path(f"linear{split}.json"), groups={})
+    files = ["--metrics", *Path().glob("linear*.json"), "--output", SUMMARY, "--csv", "summary.csv"]
+    assert run("summary", *files, "--manifest", "manifest.csv") == 0
+    assert "66.7 % (95 % interval 20.8 to 93.9, from 3 groups)" in capsys.readouterr().out
+    accuracy = read_summary(SUMMARY).headline().accuracy
+    assert (accuracy.low, accuracy.high) == pytest.approx(wilson_interval(2, 3))
+
+
+@pytest.mark.parametrize(("groups", "warning"), [(1, "only one group"), (2, "only two groups"), (3, "")])
+def test_one_or_two_groups_tell_nothing(
+    groups: int, warning: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    words = " ".join(printed(capsys, results=[replace(RESULTS[0], groups=groups)]).split())
+    assert (f"{warning}, so the intervals tell nothing about new groups" in words) == bool(warning)
 
 
 def test_coverage_of_a_row_is_a_range() -> None:

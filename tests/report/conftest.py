@@ -106,7 +106,7 @@ def write_evaluation(results: Path, table: list[Video]) -> None:
                 np.take_along_axis(near / 9, order, 1), (1, 5, 10), len(test), 0.25,
             )  # fmt: skip
             for name, scores in (("linear", classifier), ("retrieval", retrieval)):
-                write_result(scores, folder / f"{name}_split1.json", 200)
+                write_result(scores, folder / f"{name}_split1.json", groups={})
                 rows.append(read_json(folder / f"{name}_split1.json"))
     write_json(results / "summary.json", {"rows": rows})
 

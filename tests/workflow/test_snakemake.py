@@ -80,9 +80,9 @@ def stand_in_without(name: str) -> SimpleNamespace:
     return other
 
 
-def configure_hmdb51(workflow: Workflow, bootstrap: int = 100) -> None:
+def configure_hmdb51(workflow: Workflow, regularisation: float = 1) -> None:
     places = {"videos": "data/hmdb51/videos", "lists": "data/hmdb51/lists", "splits": ["1"]}
-    keys = {"evaluation.pretrainings": ["cpc"], "evaluation.bootstrap": bootstrap}
+    keys = {"evaluation.pretrainings": ["cpc"], "evaluation.linear.inverse_regularisation": regularisation}
     recipe = with_keys(RECIPE, FEW_VIDEOS | keys)
     workflow.configure(
         {"views": ["rgb"], "datasets": {"hmdb51": HMDB51 | places}, "recipes": {"tiny": recipe}}
@@ -118,10 +118,10 @@ def test_another_version_downloads_trains_and_reruns(before_download: Workflow) 
     assert "cartwheel" in (results / "report.html").read_text()
     assert workflow.plan("eval_hmdb51") == {}
 
-    configure_hmdb51(workflow, bootstrap=200)
+    configure_hmdb51(workflow, regularisation=2)
     output = workflow.run("results/hmdb51/summary.json")
-    assert "evaluation.bootstrap 100 → 200" in output
-    assert jobs_in(output) == {"evaluate_features": 1, "summary": 1}
+    assert "evaluation.linear.inverse_regularisation 1.0 → 2.0" in output
+    assert jobs_in(output) == {"evaluate_features": 1, "audit": 1, "summary": 1}
 
 
 def test_a_local_run_needs_only_two_internals(two_videos: Workflow) -> None:

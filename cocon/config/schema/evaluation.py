@@ -88,7 +88,7 @@ class Relations(Section):
 class Evaluation(BuiltIn):
     """Which encoders are evaluated, how, and with what weights the views are fused."""
 
-    deprecated: ClassVar[frozenset[str]] = frozenset({"keep_views"})
+    deprecated: ClassVar[frozenset[str]] = frozenset({"bootstrap", "keep_views"})
 
     pretrainings: tuple[PretrainingName, ...] = Field(
         ("random", "stage1", "cocon"), description="encoders that are evaluated"
@@ -133,7 +133,7 @@ class Evaluation(BuiltIn):
         description="seconds between the steps of a timeline; `cocon run` chooses a finer one for quick "
         "events, together with extraction.fps",
     )
-    bootstrap: PositiveInt = Field(1000, description="resamples of the bootstrap for the 95 % interval")
+    bootstrap: PositiveInt = Field(1000, description="not read: the intervals need no resampling")
 
     @model_validator(mode="after")
     def _protocols_exist(self) -> Self:

@@ -22,7 +22,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--view", default=ENSEMBLE, help="name of the view or the ensemble in the row")
     add("--name", default=SEGMENTATION, help="name of the protocol in the row")
     add("--split", default="1", help="name of the split in the row")
-    add("--seed", type=int, default=0, help="seed of the bootstrap")
+    add("--seed", type=int, default=0, help="seed of the encoders, noted in the row")
     add("--output", type=output_file, required=True, help=".json of metrics; scores are written next to it")
 
 
@@ -35,4 +35,4 @@ def run(args: argparse.Namespace) -> None:
         args.table.absolute().parent.name, args.pretraining, args.view, args.name, args.split, args.seed
     )
     scores = PROTOCOLS[SEGMENTATION].load()(task, read_events(args.table), features)
-    write_result(scores, args.output, scores.interval())
+    write_result(scores, args.output, scores.groups)

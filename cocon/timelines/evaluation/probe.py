@@ -9,8 +9,8 @@ from dataclasses import dataclass
 import numpy as np
 
 from cocon.datasets.chunks import CHUNK, range_id
+from cocon.evaluation.intervals import PART
 from cocon.evaluation.metrics import Task
-from cocon.evaluation.paired import accuracy_interval
 from cocon.evaluation.scores import ClassScores
 from cocon.timelines.classifier.annotated import Annotated
 from cocon.timelines.classifier.fit import PROBE
@@ -30,19 +30,10 @@ class FrameScores(ClassScores):
     """Scores with a row for each frame. Its class is all that happens at once, and a score is 0 or 1.
 
     Attributes:
-        groups: of the frames, (n,); intervals resample whole ones.
+        groups: the group of each frame, by id. If there is only one, its recordings or chunks stand in.
     """
 
-    groups: np.ndarray
-
-    def arrays(self) -> dict[str, np.ndarray]:
-        """Return the arrays to store, with the groups."""
-        return super().arrays() | {"groups": self.groups}
-
-    def interval(self) -> tuple[float, float]:
-        """Return the 95 % interval of the frame accuracy."""
-        hits = {self.task.split: dict(zip(self.ids, self.hits()[:, None], strict=True))}
-        return accuracy_interval(hits, dict(zip(self.ids, self.groups.tolist(), strict=True)), self.task.seed)
+    groups: Mapping[str, str]
 
 
 def evaluate(task: Task, rows: Sequence[Event], features: Mapping[str, StepFeatures]) -> FrameScores:
@@ -69,20 +60,22 @@ def evaluate(task: Task, rows: Sequence[Event], features: Mapping[str, StepFeatu
     chunks = [f"{name}@{start // CHUNK}" for name, start in zip(recordings, starts_N, strict=True)]
     group_of = {row.recording: row.group for row in rows}
     groups = [group_of[name] for name in recordings]
-    # The interval resamples the largest units of which there are several.
-    units = next((names for names in (groups, recordings) if len(set(names)) > 1), chunks)
+    if len(set(groups)) == 1:
+        # Neighbouring frames are far from independent, so the interval takes the largest parts instead.
+        parts = recordings if len(set(recordings)) > 1 else chunks
+        groups = [f"{PART}{part}" for part in parts]
+    ids = [
+        range_id(name, Span(at, at + _EVERY * FRAME)) for name, at in zip(recordings, starts_N, strict=True)
+    ]
     return FrameScores(
         task,
-        [
-            range_id(name, Span(at, at + _EVERY * FRAME))
-            for name, at in zip(recordings, starts_N, strict=True)
-        ],
+        ids,
         tuple(classes_C.tolist()),
         labels_N,
         np.eye(len(classes_C), dtype=np.float32)[found_N],
         listed=len(frames_N),
         chance=float(np.bincount(labels_N).max() / len(labels_N)),
-        groups=np.array(units),
+        groups=dict(zip(ids, groups, strict=True)),
     )
 
 

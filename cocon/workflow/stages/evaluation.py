@@ -218,8 +218,8 @@ def _metrics(
     seed = project.paths.seed_of(cell.run)
     kind = evaluation.kind(cell.protocol)
     section = evaluation.section(cell.protocol)
-    recorded: Document = {"bootstrap": evaluation.bootstrap}
-    settings = dict(recorded)
+    recorded: Document = {}
+    settings: Document = {}
     if cell.view not in ENSEMBLES or evaluation.fuses_features(cell.protocol):
         recorded[kind] = protocol_settings(section)
         settings[kind] = changed_keys(section, {"like"})

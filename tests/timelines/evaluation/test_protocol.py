@@ -6,6 +6,7 @@ from collections.abc import Sequence
 import numpy as np
 import pytest
 
+from cocon.evaluation.intervals import interval_of
 from cocon.evaluation.metrics import Task
 from cocon.timelines.annotations import NONE
 from cocon.timelines.classifier.classifier import StepClassifier
@@ -149,14 +150,22 @@ def test_without_background_the_baseline_is_the_most_frequent_class() -> None:
     assert overview(evaluation)[-1][:2] == ["always walk", "71.8 %"]
 
 
-def test_the_probe_scores_frames_and_resamples_recordings() -> None:
+def test_the_probe_scores_frames_and_names_their_groups() -> None:
     rows, instants = made_up("abc", noise={"flow": 0.15, "rgb": 30})
     task = Task("x", "cmc", "flow", "segmentation", "1")
     good, blind = (probe.evaluate(task, rows, {view: instants[view]}) for view in instants)
-    assert (len(good.ids), good.ids[1], set(good.groups)) == (720, "a@0.550-1.050", set("abc"))
+    assert (len(good.ids), good.ids[1], set(good.groups.values())) == (720, "a@0.550-1.050", set("abc"))
     assert good.classes[good.labels[20]] == "groom;rear"
-    assert good.interval()[0] > 0.93
+    assert good.hits().mean() > 0.93
     assert blind.hits().mean() < good.chance + 0.03
+
+
+def test_the_recordings_of_one_group_count_as_one_group() -> None:
+    rows, instants = made_up("ab")
+    of_one_mouse = [row._replace(group="mouse") for row in rows]
+    scores = probe.evaluate(Task("x", "cmc", "flow", "segmentation", "1"), of_one_mouse, instants)
+    assert len(set(scores.groups.values())) == 2
+    assert interval_of(scores.hits(), scores.ids, scores.groups).groups == 1
 
 
 def test_unknown_time_is_no_background() -> None:
