@@ -14,12 +14,14 @@ nav:
   - Overview: index.md
   - Guide:
       - What CoCon does: introduction.md
-      - The paper's pipeline: reproduce_paper.md
       - Your own clips: own_videos.md
-      - Your own recordings: own_recordings.md
-      - Your own tracks and sensors: own_signals.md
-      - How much to annotate: how_much.md
       - Read the report: report.md
+      - Improve a result: improve.md
+      - Label fewer videos: few_labels.md
+      - Your own recordings: own_recordings.md
+      - Other modalities: own_signals.md
+      - A model in your own program: serve.md
+      - The paper's pipeline: reproduce_paper.md
       - When something fails: troubleshooting.md
   - Results:
       - Clips: results.md
@@ -32,10 +34,9 @@ nav:
       - Python API: api.md
       - Glossary: glossary.md
       - Input and output:
-          - Data sets: datasets.md
+          - Datasets: datasets.md
           - Annotation formats: annotations.md
           - Tracks and sensors: signals.md
-          - Pairing and time: pairing.md
           - Predictions and search: predict.md
           - Output files: outputs.md
           - Shards: shard_format.md
@@ -46,15 +47,14 @@ nav:
           - The method: method.md
           - Evaluation: evaluation.md
           - Timelines: events.md
-          - Active learning: few_labels.md
       - Running:
-          - Run a stage again: reruns.md
-          - The training loop: training.md
+          - Reruns: reruns.md
+          - Training: training.md
           - GPUs: gpu.md
-          - Clusters and large data sets: cluster.md
+          - Clusters and large datasets: cluster.md
   - Project:
       - Contributing: contributing.md
-      - Your own parts: plugins.md
+      - Plugins: plugins.md
       - Your own rules: own_rules.md
       - Design decisions: design.md
       - Upgrade: upgrade.md

@@ -2,6 +2,7 @@
 
 Blocks without a language are commands, spans too where they begin with a program of ours. Output is in blocks
 of ``text``. Arguments go through the parsers, and what starts the workflow is planned in a reader's folder.
+A block of ``yaml`` is a whole file of settings, whose first line is a comment with its name and its command.
 """
 
 import ast
@@ -11,6 +12,7 @@ import re
 import shlex
 import shutil
 import subprocess
+import textwrap
 import tomllib
 from collections import defaultdict
 from collections.abc import Iterator
@@ -27,8 +29,15 @@ from snakemake.cli import get_argument_parser
 import cocon.cli
 import view_extractors.cli
 from cocon.compat.names import typed_today
-from cocon.config.load import load_config
+from cocon.config import flat
+from cocon.config.ignored import notices
+from cocon.config.load import load_settings
+from cocon.config.manual import default_file
+from cocon.config.sweeps import add_variants
 from cocon.video import duration
+from cocon.workflow.project import Project
+from cocon.workflow.stages import ablations, encoders, extraction, form_jobs, tables
+from cocon.workflow.stages.shared_paths import SharedPaths
 from tests import observed_clips, warm
 from tests.conftest import REPOSITORY
 from tests.inference.project import write_video
@@ -163,7 +172,8 @@ def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
     seconds = duration(folder / "rec" / "day1.mp4")
     for name, rate in {"tracks": 500 / seconds, "acc": 50, "gyro": 100, "kin": 30}.items():
         (folder / name).mkdir()
-        rows = (f"{row % 7}.5,{row % 5}.5" for row in range(round(rate * seconds)))
+        length = 200 if name in ("acc", "gyro") else seconds  # without a video, enough for a whole batch
+        rows = (f"{row % 7}.5,{row % 5}.5" for row in range(round(rate * length)))
         (folder / name / "day1.csv").write_text(
             "\n".join(["nose_x,nose_y" if name == "tracks" else "a,b", *rows])
         )
@@ -176,20 +186,25 @@ def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
     boris = "Observation id,Media file,Behavior,Start (s),Stop (s)\nfirst,day1.mp4,groom,1,2\n"
     (folder / "boris_events.tsv").write_text(boris.replace(",", "\t"))
     shutil.copy(folder / "table.csv", folder / "labels.csv")
+    rows = (row.rpartition(",")[0] for row in (folder / "table.csv").read_text().splitlines())
+    (folder / "groups.csv").write_text("\n".join(rows))
     workbook = Workbook()
     for row in (folder / "table.csv").read_text().splitlines():
         workbook.active.append(row.split(",")[:2])
     workbook.save(folder / "actions.xlsx")
-    official_lists(folder, "data/{}/lists", takes=20)
+    official_lists(folder, "data/{}/lists", takes=40)
     interactions = folder / "data" / "ut_interaction"
     for number in range(40):
         name = f"{'ab'[number % 2]}/set{1 + number // 20}_seq{number // 2}_a.avi"
         (interactions / "videos" / name).parent.mkdir(parents=True, exist_ok=True)
         (interactions / "videos" / name).write_text(name)
-    tables = [warm.folder() / "python", REPOSITORY / "examples" / "ut_interaction.py"]
-    subprocess.run([*tables, interactions / "videos", "--output", interactions], check=True)
+    script = [warm.folder() / "python", REPOSITORY / "examples" / "ut_interaction.py"]
+    subprocess.run([*script, interactions / "videos", "--output", interactions], check=True)
     stand_in_videos(folder, ["ucf101", "hmdb51", "kinetics400"])
     subprocess.run([warm.folder() / "cocon", "run", "-n", "videos/"], cwd=folder, check=True)
+    written = folder / "videos.csv"
+    written.write_text(written.read_text().replace(",a,train", ",a,validation", 1))
+    written.write_text(written.read_text().replace(",b,train", ",b,validation", 1))
     return folder
 
 
@@ -228,29 +243,55 @@ def test_runs_are_planned(clone: Path, line: str, tmp_path: Path) -> None:
     assert b"Job stats" in done.stdout + done.stderr
 
 
-def test_settings_are_understood(tmp_path: Path) -> None:
-    """Each block by itself, on top of config.yaml; the long ones are made from the schema."""
-    read = 0
+def settings_files() -> Iterator[Any]:
+    """The blocks of settings, but for the reference of all keys, which is made from the schema."""
+    reference = default_file()
     for name, text in blocks("yaml"):
-        document = yaml.safe_load(text)
-        if name == "configuration.md" and "mine" not in document.get("datasets", {}):
-            continue
-        if "plugins" in document:  # tests/plugins/test_loading.py reads it, and unloads the plugin
-            continue
-        if "evaluation" in document:  # a section of a recipe
-            document = {"recipes": {"small": document}}
-        if "suturing" in document.get("ablations", {}):  # `cocon run recordings/` writes its data set
-            document["datasets"] = {"recordings": MINE | {"recipe": "recordings", "untrimmed": True}}
-        if {"utd", "heads"} & set(document.get("ablations", {})):
-            document["datasets"] = {"videos": MINE | {"recipe": "observed"}}
-        file = tmp_path / "mine.yaml"
-        file.write_text(yaml.safe_dump(document))
-        config = load_config(REPOSITORY / "config.yaml", file, lenient=name == "results.md")
-        # With another recipe for hmdb51, the data set that shares its shards is set aside.
-        assert set(config.faulty("datasets")) <= {"hmdb51_by_kinetics"}, name
-        assert set(config.faulty("ablations")) <= {"jhmdb"}, "its data set is in the benchmark's own file"
-        read += 1
-    assert read > 6
+        # tests/plugins/test_loading.py reads the settings of the plugin, and unloads it.
+        if text not in reference and "plugins" not in yaml.safe_load(text):
+            yield pytest.param(textwrap.dedent(text), id=f"{name}: {text.split()[1].rstrip(':')}")
+
+
+def plan(project: Project, target: str) -> None:
+    """Build the jobs of a target as the rules do, without the seconds that Snakemake takes to start."""
+    config = project.config
+    verb, _, name = target.partition("_")
+    dataset = name
+    if verb == "ablation":
+        assert ablations.target(project, name)
+        dataset = config.ablations[name].dataset
+        assert ablations.compare(project, dataset, name).inputs
+    assert form_jobs.eval_target(project, dataset)
+    assert tables.summary(project, dataset).inputs
+    for view in config.views_of(dataset):
+        assert extraction.extract(project, dataset, "00000", view).options
+    pretraining = config.recipe_of(dataset).evaluation.chosen
+    assert encoders.pretrain_stage2(project, config.trained_on(dataset), "", pretraining).options
+
+
+@pytest.mark.parametrize("text", list(settings_files()))
+def test_settings_are_planned_as_they_stand(clone: Path, text: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    heading = re.match(r"# (\w+\.yaml): (.+)\n", text)
+    assert heading, "the first line must give the name of the file, and the command that reads it"
+    file, command = heading.groups()
+    assert not wrong_with(command)
+    files = command.partition(" --configfile ")[2].split()
+    assert file in files
+    (target,) = TARGET.findall(command) or ["eval_videos"]
+    monkeypatch.chdir(clone)
+    Path(file).write_text(text)
+
+    config = load_settings(files=list(map(Path, files)))
+    if command.startswith("cocon run videos/ "):  # it reads the files by themselves, then with the folder's
+        config = load_settings(files=[Path("videos.yaml"), *map(Path, files)])
+
+    unread = tuple(f"{notice.split()[0]}." for notice in notices(config))
+    assert [key for key in flat(yaml.safe_load(text)) if f"{key}.".startswith(unread)] == []
+    project = Project(config)
+    add_variants(config)
+    if config.variants:
+        project.paths = SharedPaths(project)
+    plan(project, target)
 
 
 def test_python_is_python_and_finds_what_it_imports() -> None:

@@ -36,7 +36,7 @@ UTD_MHAD = {"depth": "depth alone", "all three": "depth, sensor and skeleton"}
 EXPERIMENTS = (
     Experiment("Ablation of the loss", "JHMDB, linear probe", "mean of three seeds", JHMDB),
     Experiment("Fine-tuning", "JHMDB, fine-tuned", "one seed", JHMDB),
-    Experiment("Observed views", "UTD-MHAD, linear probe", "one seed", UTD_MHAD),
+    Experiment("Other modalities", "UTD-MHAD, linear probe", "one seed", UTD_MHAD),
 )
 #: The label and the colour of each pretraining.
 BARS = {
