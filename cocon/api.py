@@ -3,7 +3,7 @@
 import json
 import logging
 import os
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, ClassVar, Self
@@ -20,7 +20,7 @@ from cocon.datasets.manifest import Video
 from cocon.errors import CheckpointError, ConfigError, DatasetError
 from cocon.inference.embedding import space_of_model
 from cocon.inference.labeller import Labeller, zero_shot_labeller
-from cocon.inference.metrics import classification_metrics, true_labels
+from cocon.inference.metrics import classification_metrics, learned_among, true_labels, warn_of_learned
 from cocon.inference.observed import own_files, with_signals
 from cocon.inference.outputs.results import Results, log_warnings
 from cocon.inference.predict import predictor
@@ -30,7 +30,7 @@ from cocon.inference.retrieval.hits import Hits
 from cocon.inference.saved_model.config import read_config, write_config
 from cocon.inference.saved_model.copy import ModelCopy
 from cocon.inference.saved_model.load import Model, model_folder
-from cocon.inference.timeline_metrics import timeline_metrics
+from cocon.inference.timeline_metrics import scored_timelines
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.published import published_features
 from cocon.installation import require_training
@@ -217,15 +217,27 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
     def score(self, X: Videos, y: Iterable[Any], sample_weight: Sequence[float] | None = None) -> float:
         """Return the accuracy; a video that cannot be read counts as wrong.
 
+        If the model was fitted on some of the videos, a warning counts them and gives the others' accuracy.
+
         Examples:
             >>> cocon.load("run/results/videos/model").score(["new/a.mp4", "gone.mp4"], ["jump", "walk"])
             0.5
         """
+        if isinstance(X, Iterator):  # it is read twice
+            X = list(X)
         predicted = self.predict(X).tolist()
         pairs = zip(predicted, per_video(y, "labels", len(predicted)), strict=True)
-        return float(
-            np.average([label is not None and label == true for label, true in pairs], weights=sample_weight)
-        )
+        correct_N = np.array([label is not None and label == true for label, true in pairs])
+        weights_N = np.ones(len(predicted)) if sample_weight is None else np.asarray(sample_weight)
+        accuracy = float(np.average(correct_N, weights=weights_N))
+        is_learned = self._learned_among(self._listed(X, None, None))
+        if is_learned and any(is_learned):
+            new_N = ~np.array(is_learned)
+            others = (
+                np.average(correct_N[new_N], weights=weights_N[new_N]) if weights_N[new_N].any() else None
+            )
+            warn_of_learned(sum(is_learned), len(is_learned), others)
+        return accuracy
 
     def evaluate(
         self,
@@ -253,11 +265,16 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             ``n``, ``accuracy`` with its 95 % ``interval``, ``balanced_accuracy``, and by label ``classes``:
             ``n``, ``precision``, ``recall`` and ``f1``. A video that cannot be read counts as wrong.
             With a ``table``, the figures of timelines, as in the last row of ``metrics_``.
+            ``learned`` counts the videos, or with a ``table`` the seconds, that the model was fitted on, and
+            ``others`` has the figures of the rest, or None if nothing is left. Both are None for a model
+            from before 0.14.0, which does not know its training videos.
 
         Examples:
             >>> metrics = cocon.load("run/results/videos/model").evaluate("new/", ["jump", "jump"])
             >>> metrics["accuracy"], metrics["classes"]["jump"]["precision"]
             (0.5, 1.0)
+            >>> metrics["learned"], metrics["others"]["n"]
+            (0, 2)
         """
         model = self._model
         listed = self._listed(videos, views, rate)
@@ -269,14 +286,15 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
                 names = list(self._labels)
                 listed = [video for video in listed if video.path.resolve() in annotated]
                 timelines = _results(model, listed, dict(zip(names, names, strict=True)), timeline=True)
-                return timeline_metrics(annotated, timelines, names).model.model_dump(mode="json")
+                return scored_timelines(annotated, timelines, names, model.learned).as_dict()
         if y is None:
             true = [self._labels.get(name or "", name) for name in true_labels(listed, self._labels)]
         else:
             true = per_video(y, "labels", len(listed))
         results = _results(model, listed, self._labels)
         _warn_if_unreadable({result.video: result.reason for result in results if not result.usable})
-        return classification_metrics(true, [result.label for result in results], self.classes_.tolist())
+        predicted = [result.label for result in results]
+        return classification_metrics(true, predicted, self.classes_.tolist(), self._learned_among(listed))
 
     def timeline(
         self,
@@ -451,6 +469,10 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         with reading_for(self._model.config, given).applied():
             listed = listed_videos(videos, self._model.config.reads_signals)
         return with_signals(listed, self._model, given)
+
+    def _learned_among(self, videos: Sequence[Video]) -> list[bool] | None:
+        with own_files(videos):
+            return learned_among(videos, self._model.learned)
 
     def _machine(self, interpreters: Mapping[str, Path]) -> Machine:
         """Return the device, threads and interpreters to use; the estimator's own take precedence."""

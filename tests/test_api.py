@@ -123,7 +123,11 @@ def test_labels_keep_their_type_and_every_input_its_row(
     assert np.isnan(model.embed(["gone.mp4", "new/a.mp4"])).all(1).tolist() == [True, False]
     with pytest.raises(DatasetError, match=r"gone\.mp4 cannot be read"):
         model.timeline("gone.mp4")
-    assert model.evaluate("videos/walk", [9] * 6)["accuracy"] == 1
+    metrics = model.evaluate("videos/walk", [9] * 6)
+    assert (metrics["accuracy"], metrics["learned"], metrics["others"]) == (1, 6, None)
+    assert model.score(map(str, ["videos/walk/0.mp4", "new"]), [9, 9, 9], [4, 3, 1]) == 5 / 8
+    assert "has learned 1 of the 3 videos, so the accuracy of all is too high" in caplog.text
+    assert "on the other 2 it is 25.0 %" in caplog.text
     with cocon.load(model.folder_) as loaded:
         assert loaded.classes_.tolist() == [9, 10]
         np.testing.assert_array_equal(loaded.predict_proba("new"), model.predict_proba("new"))

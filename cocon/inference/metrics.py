@@ -10,7 +10,9 @@ from typing import Any
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
 from cocon.evaluation.metrics import wilson_interval
+from cocon.inference.saved_model.learned import Learned
 from cocon.text.terminal import aligned, printable
+from cocon.text.words import counted
 
 log = logging.getLogger(__name__)
 
@@ -40,8 +42,40 @@ def true_labels(videos: Sequence[Video], classes: Collection[str]) -> list[str |
     return labels
 
 
+def warn_if_unknown(learned: Learned | None) -> None:
+    """Warn if a model cannot tell whether it is being scored on its own training videos."""
+    if learned is None:
+        cause = "this model does not know its training videos"
+    elif learned.unknown:
+        cause = f"this model does not know {learned.unknown:,} of its training videos, whose files were gone"
+    else:
+        return
+    log.warning("%s: if any of them is among these, the accuracy is too high", cause)
+
+
+def learned_among(videos: Sequence[Video], learned: Learned | None) -> list[bool] | None:
+    """Return for each video whether a model has learned it; None, with a warning, if it cannot tell."""
+    warn_if_unknown(learned)
+    return None if learned is None else learned.among(videos)
+
+
+def warn_of_learned(learned: int, videos: int, accuracy_of_others: float | None) -> None:
+    """Say that ``learned`` of the scored ``videos`` were training videos, and how the others fare."""
+    if accuracy_of_others is None:
+        consequence = "so the accuracy says nothing about new ones"
+    else:
+        others = f"on the other {videos - learned:,} it is {100 * accuracy_of_others:.1f} %"
+        consequence = f"so the accuracy of all is too high; {others}"
+    log.warning(
+        "the model has learned %s of the %s, %s", f"{learned:,}", counted(videos, "video"), consequence
+    )
+
+
 def classification_metrics(
-    true: Sequence[Any], predicted: Sequence[Any], classes: Sequence[Any]
+    true: Sequence[Any],
+    predicted: Sequence[Any],
+    classes: Sequence[Any],
+    is_learned: Sequence[bool] | None = None,
 ) -> dict[str, Any]:
     """Compute accuracies, from 0 to 1, over the videos that have a true label.
 
@@ -51,24 +85,39 @@ def classification_metrics(
         true: the true label of each video, or None.
         predicted: the predicted label of each video.
         classes: the labels that the model knows.
+        is_learned: whether the model was fitted on each video, which gives a warning; None: unknown.
 
     Returns:
         ``n``, ``accuracy`` with its 95 % Wilson ``interval``, ``balanced_accuracy``, and by label
         ``classes``: ``n``, ``precision``, ``recall`` and ``f1``; None where nothing was predicted or true.
+        ``learned`` is the number of training videos among the ``n``, and ``others`` has the former keys for
+        the rest. Both are None if that is unknown, and ``others`` also if there is no other video.
 
     Raises:
         DatasetError: no video has a label.
     """
-    pairs = [
-        (label, prediction) for label, prediction in zip(true, predicted, strict=True) if label is not None
-    ]
-    if not pairs:
+    all_pairs = list(zip(true, predicted, strict=True))
+    labelled = [number for number, label in enumerate(true) if label is not None]
+    if not labelled:
         raise DatasetError("no video has a label")
+    metrics = _accuracies([all_pairs[number] for number in labelled], classes)
+    if unknown := [label for label in metrics["classes"] if label not in classes]:
+        log.warning("the model has no class %s: counted as wrong", printable(", ".join(map(repr, unknown))))
+    if is_learned is None:
+        return metrics | {"learned": None, "others": None}
+    new_pairs = [all_pairs[number] for number in labelled if not is_learned[number]]
+    others = _accuracies(new_pairs, classes) if new_pairs else None
+    if learned := len(labelled) - len(new_pairs):
+        warn_of_learned(learned, len(labelled), others["accuracy"] if others else None)
+    return metrics | {"learned": learned, "others": others}
+
+
+def _accuracies(pairs: Sequence[tuple[Any, Any]], classes: Sequence[Any]) -> dict[str, Any]:
+    """Return the figures of some pairs of a true and a predicted label."""
     true_counts = Counter(label for label, _ in pairs)
     predicted_counts = Counter(prediction for _, prediction in pairs)
     hits = Counter(label for label, prediction in pairs if label == prediction)
-    if unknown := [label for label in true_counts if label not in classes]:
-        log.warning("the model has no class %s: counted as wrong", printable(", ".join(map(repr, unknown))))
+    unknown = [label for label in true_counts if label not in classes]
     by_class = {
         label: {
             "n": true_counts[label],
@@ -91,7 +140,16 @@ def classification_metrics(
 
 def describe(metrics: dict[str, Any]) -> str:
     """Format the result of :func:`classification_metrics` for the terminal."""
+    text = _table_and_accuracy(metrics)
+    if metrics["learned"] == 0:
+        return f"{text}; all are new to the model"
+    if metrics["others"]:
+        heading = f"without the {counted(metrics['learned'], 'video')} that the model has learned:"
+        return f"{text}\n\n{heading}\n{_table_and_accuracy(metrics['others'])}"
+    return text
 
+
+def _table_and_accuracy(metrics: dict[str, Any]) -> str:
     def percent(share: float | None) -> str:
         return "" if share is None else f"{100 * share:.1f}"
 

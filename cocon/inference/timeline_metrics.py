@@ -5,11 +5,13 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 
+from cocon.inference.metrics import warn_if_unknown
 from cocon.inference.outputs.result import Result
+from cocon.inference.saved_model.learned import Learned
 from cocon.text.terminal import aligned, duration, printable
 from cocon.text.words import counted
 from cocon.timelines.classifier.annotated import Annotated
@@ -49,6 +51,66 @@ class TimelineMetrics(NamedTuple):
         return f"{events} in the annotated {duration(self.model.seconds)} of {recordings}\n{tables}"
 
 
+class ScoredTimelines(NamedTuple):
+    """The accuracy of timelines in all annotated time, and in that which the model has not learned.
+
+    Attributes:
+        whole: the metrics of all annotated time.
+        learned: the seconds of it that the model was fitted on; None if that is unknown.
+        others: the metrics of the rest; None if there is none, or if it is unknown.
+    """
+
+    whole: TimelineMetrics
+    learned: float | None
+    others: TimelineMetrics | None
+
+    def as_dict(self) -> dict[str, Any]:
+        """Return the model's figures, with the keys ``learned`` and ``others``."""
+        others = self.others.model.model_dump(mode="json") if self.others else None
+        return self.whole.model.model_dump(mode="json") | {"learned": self.learned, "others": others}
+
+    def describe(self) -> str:
+        """Format the metrics as tables for the terminal."""
+        if self.learned == 0:
+            return f"all of this time is new to the model:\n{self.whole.describe()}"
+        if self.learned and self.others:
+            heading = f"without the {duration(self.learned)} that the model has learned:"
+            return f"{self.whole.describe()}\n\n{heading}\n{self.others.describe()}"
+        return self.whole.describe()
+
+
+def scored_timelines(
+    annotated: Mapping[Path, Sequence[Event]],
+    results: Sequence[Result],
+    classes: Sequence[str],
+    learned: Learned | None,
+) -> ScoredTimelines:
+    """Return the :func:`timeline_metrics`, and warn if the model has ``learned`` some of that time."""
+    if unknown := _unknown_classes(annotated, classes):
+        log.warning("the model has no class %s: counted as missed", printable(", ".join(map(repr, unknown))))
+    whole = timeline_metrics(annotated, results, classes)
+    warn_if_unknown(learned)
+    if learned is None:
+        return ScoredTimelines(whole, None, None)
+    new = learned.other_time(annotated)
+    if new == annotated:
+        return ScoredTimelines(whole, 0.0, whole)
+    others = timeline_metrics(new, results, classes) if new else None
+    seconds = whole.model.seconds
+    consequence = "so the figures say nothing about new recordings"
+    if others:
+        seconds -= others.model.seconds
+        accuracy = f"{100 * others.model.frame_accuracy:.1f} %"
+        consequence = f"so the figures of all are too high; the frame accuracy of the rest is {accuracy}"
+    amount = f"{duration(seconds)} of the annotated {duration(whole.model.seconds)}"
+    log.warning("the model has learned %s, %s", amount, consequence)
+    return ScoredTimelines(whole, seconds, others)
+
+
+def _unknown_classes(annotated: Mapping[Path, Sequence[Event]], classes: Sequence[str]) -> list[str]:
+    return sorted({row.label for rows in annotated.values() for row in rows} - {NONE, *classes})
+
+
 def timeline_metrics(
     annotated: Mapping[Path, Sequence[Event]], results: Iterable[Result], classes: Sequence[str]
 ) -> TimelineMetrics:
@@ -62,10 +124,7 @@ def timeline_metrics(
         results: the predictions, with their decoded segments.
         classes: the model's classes, in the order of its scores.
     """
-    unknown = sorted({row.label for rows in annotated.values() for row in rows} - {NONE, *classes})
-    if unknown:
-        log.warning("the model has no class %s: counted as missed", printable(", ".join(map(repr, unknown))))
-    labels = [*classes, *unknown]
+    labels = [*classes, *_unknown_classes(annotated, classes)]
     results_by_path = {str(result.path.resolve()): result for result in results}
     scored = {name: result.over_time for name, result in results_by_path.items() if result.over_time}
     truth = Annotated.of(

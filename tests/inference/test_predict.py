@@ -234,7 +234,25 @@ def test_a_finished_model_is_scored_on_new_videos(capfd: pytest.CaptureFixture[s
         ["3", "100.0", "66.7", "80.0"],
         ["1", "50.0", "100.0", "66.7"],
     )
-    assert accuracy == "accuracy 75.0 % of 4 videos (95 % interval: 30.1 to 95.4); balanced 83.3 %"
+    assert accuracy == (
+        "accuracy 75.0 % of 4 videos (95 % interval: 30.1 to 95.4); balanced 83.3 %; all are new to the model"
+    )
+
+
+def test_copies_of_training_videos_are_counted_and_left_out(
+    project: Project, capfd: pytest.CaptureFixture[str]
+) -> None:
+    """Two videos are training videos under other names. Of the two others, one is labelled wrongly."""
+    for take in (2, 3):
+        shutil.copy(project.folder / f"videos/1_{take}.mp4", f"copy{take}.mp4")
+    rows = [f"{video},{CLASSES[1]}" for video in ("copy2.mp4", "copy3.mp4", "new/a.mp4", "new/b.MOV")]
+    Path("t.csv").write_text("\n".join(["video,label", *rows]))
+    assert cocon("predict", "t.csv", "--model", "model", "--evaluate", "--output", "x.csv") == 0
+    out, err = capfd.readouterr()
+    assert re.findall(r"accuracy (\S+) % of (\d)", out) == [("75.0", "4"), ("50.0", "2")]
+    warning = "has learned 2 of the 4 videos, so the accuracy of all is too high; on the other 2 it is 50.0 %"
+    assert warning in err
+    assert not re.search(r"\d_\d|videos|mp4", Path("model/learned.json").read_text())
 
 
 def test_no_option_is_ignored_silently(capfd: pytest.CaptureFixture[str]) -> None:

@@ -30,6 +30,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--summary", type=Path, help="summary.json, for the accuracies in the card")
     add("--metrics", type=Path, nargs="+", default=[], metavar="FILE", help="accuracies, without --summary")
     add("--events", type=Path, help="events.json of `cocon events`, for timelines of untrimmed recordings")
+    add("--annotated", type=Path, help="the --table of `cocon events`: the time that the model has learned")
     add("--motifs", type=Path, help="motifs.json of `cocon motifs`, in the place of --events")
     add("--settings", default="{}", help="JSON or a file: clip, mirror, ensemble_views, linear, ...")
     add("--output", type=output_folder, required=True, help="the output folder; an earlier model is replaced")
@@ -47,6 +48,8 @@ def run(args: argparse.Namespace) -> None:
         raise ConfigError(f"a new model needs {' and '.join(missing)} as well", "see `cocon model --help`")
     if args.events and args.motifs:
         raise ConfigError("a model has either classes or motifs", "leave out --events or --motifs")
+    if not args.events:
+        warn_if_given(args, "--annotated", "it is about --events")
     if args.summary:
         warn_if_given(args, "--metrics", "the summary has the accuracies")
     from cocon.inference.saved_model.write import ModelSettings, write_model
@@ -64,6 +67,7 @@ def run(args: argparse.Namespace) -> None:
         summary=args.summary,
         events=args.events,
         motifs=args.motifs,
+        annotated=args.annotated,
         metrics=args.metrics,
         shard_count=args.shard_count,
         machine=Machine(args.device, args.threads),
@@ -79,7 +83,7 @@ def _add_onnx(args: argparse.Namespace) -> None:
     from cocon.timelines.classifier.files import EVENTS
 
     unread = "--frozen --features --split --summary --metrics --events --motifs --settings --shard-count"
-    warn_if_given(args, f"{unread} --device --threads", "without --encoders no model is fitted")
+    warn_if_given(args, f"{unread} --annotated --device --threads", "without --encoders no model is fitted")
     folder = model_folder(args.output)
     config = read_config(folder)
     if EVENTS not in config.files:

@@ -10,7 +10,7 @@ import argparse
 import contextlib
 import logging
 import sys
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -38,6 +38,7 @@ if TYPE_CHECKING:
     from cocon.datasets.manifest import Video
     from cocon.inference.labeller import Labeller
     from cocon.inference.outputs.results import Results
+    from cocon.inference.saved_model.load import Model
     from cocon.inference.views.extraction import Machine
     from cocon.inference.views.features import FeatureExtractor
 
@@ -65,6 +66,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     about += " .eaf (ELAN), .vtt and .html; may be repeated. Default: the terminal"
     add("--output", type=output_file, action="append", default=[], metavar="FILE", help=about)
     about = "also print the accuracy: the true labels are the videos' folders, or a table's column label"
+    about += "; training videos among them are counted, and the others are also scored alone"
     add("--evaluate", action="store_true", help=about)
     add = parser.add_argument_group("timelines").add_argument
     add("--timeline", action="store_true", help="rows of start, end, label and score along each video")
@@ -206,9 +208,8 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
         scorer = trained if trained and not args.labels else zero_shot_labeller(args.labels, features)
         make_predictor = partial(predictor, scorer, args.timeline, args.fast)
         classes = scorer.config.classes if isinstance(scorer, Model) else scorer.classes
-        table_settings = model.config.table if model else {}
         with own_files(videos):
-            evaluate = _evaluation(args, videos, classes, table_settings) if args.evaluate else None
+            evaluate = _evaluation(args, videos, classes, model) if args.evaluate else None
         if output:
             job = [model and model.config.checksum, args.labels, args.timeline, args.fast]
             job += filter(None, map(Reading.parameters, videos[0].readings.values()))
@@ -258,20 +259,28 @@ def _decoded(args: argparse.Namespace, results: Results) -> Results:
 
 
 def _evaluation(
-    args: argparse.Namespace, videos: Sequence[Video], classes: Sequence[str], training: Mapping[str, object]
+    args: argparse.Namespace, videos: Sequence[Video], classes: Sequence[str], model: Model | None
 ) -> Callable[[Results], str]:
     """Return a function that scores results. The true labels are read now, so a fault shows at once."""
-    from cocon.inference.metrics import classification_metrics, describe, true_labels
-    from cocon.inference.timeline_metrics import timeline_metrics
+    from cocon.inference.metrics import classification_metrics, describe, learned_among, true_labels
+    from cocon.inference.saved_model.learned import Learned
+    from cocon.inference.timeline_metrics import scored_timelines
     from cocon.timelines.prediction.true_events import true_events
 
+    learned = model.learned if model else None
+    if args.labels:  # names of classes have learned no video
+        learned = Learned()
     if args.timeline:
+        training = model.config.table if model else {}
         annotated = true_events(Path(args.videos[0]), args.table, training, columns_of(args), args.unmarked)
-        return lambda results: timeline_metrics(annotated, results, classes).describe()
+        return lambda results: scored_timelines(annotated, results, classes, learned).describe()
     true = true_labels(videos, classes)
-    return lambda results: describe(
-        classification_metrics(true, [result.label for result in results], classes)
-    )
+
+    def accuracies(results: Results) -> str:
+        predicted = [result.label for result in results]
+        return describe(classification_metrics(true, predicted, classes, learned_among(videos, learned)))
+
+    return accuracies
 
 
 @contextlib.contextmanager

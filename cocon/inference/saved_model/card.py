@@ -233,7 +233,7 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
     sentences = [
         f"These figures are of classifiers that were fitted without the {rows[0]['n']:,} test videos; "
         f"the most frequent class has {100 * rows[0]['chance']:.1f} % of these. This model has seen their "
-        "labels too, so do not test it on them.",
+        "labels too, so do not test it on them. It knows them by their hashes, and says so if you do.",
         summary.seen_note,
         *summary.warnings_on(Headline(summary.reported)),
     ]

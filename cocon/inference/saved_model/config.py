@@ -28,6 +28,8 @@ SIMILARITY = "similarity.npz"
 OBSERVED_SIMILARITY = "similarity_observed.npz"
 #: What the training data was like.
 REFERENCE = "reference.json"
+#: The hashes of the footage whose labels it has learned. Models before 0.14.0 lack it.
+LEARNED = "learned.json"
 #: The classifier of cheaper views. A model has it only if they are nearly as accurate.
 FAST_CLASSIFIER = "classifier_fast.npz"
 FORMAT: Final = "cocon-model"
@@ -162,7 +164,7 @@ def read_config(folder: Path) -> ModelConfig:
     needed = [] if config.reads_signals else [SIMILARITY]
     needed += [observed_file(name) for name in config.signals_of_recordings]
     needed += [encoder_file(view) for view in config.views if view_named(view).is_encoded]
-    optional = CLASSIFIER, FAST_CLASSIFIER, EVENTS, FAST_EVENTS, OBSERVED_SIMILARITY, REFERENCE
+    optional = CLASSIFIER, FAST_CLASSIFIER, EVENTS, FAST_EVENTS, OBSERVED_SIMILARITY, REFERENCE, LEARNED
     needed += [name for name in optional if name in config.files]
     if config.classes and CLASSIFIER not in config.files and EVENTS not in config.files:
         needed.append(CLASSIFIER)  # it will be reported as missing

@@ -19,6 +19,7 @@ from cocon.inference.saved_model.config import (
     CLASSIFIER,
     COPY_AGAIN,
     FAST_CLASSIFIER,
+    LEARNED,
     NAME,
     OBSERVED_SIMILARITY,
     REFERENCE,
@@ -27,6 +28,7 @@ from cocon.inference.saved_model.config import (
     observed_file,
     read_config,
 )
+from cocon.inference.saved_model.learned import Learned
 from cocon.inference.saved_model.onnx_files import verified_onnx
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor
@@ -106,6 +108,13 @@ class Model:
     def untrimmed(self) -> bool:
         """Whether it was trained on recordings, and not on clips."""
         return EVENTS in self.config.files
+
+    @cached_property
+    def learned(self) -> Learned | None:
+        """The footage whose labels it has learned; None for a model of a release that did not note it."""
+        if LEARNED not in self.config.files:
+            return None
+        return Learned.model_validate_json((self.folder / LEARNED).read_bytes())
 
     @cached_property
     def similarity(self) -> Similarity:

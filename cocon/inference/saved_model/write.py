@@ -29,6 +29,7 @@ from cocon.inference.saved_model.config import (
     CLASSIFIER,
     FAST_CLASSIFIER,
     FOLDER,
+    LEARNED,
     OBSERVED_SIMILARITY,
     REFERENCE,
     SIMILARITY,
@@ -39,15 +40,21 @@ from cocon.inference.saved_model.config import (
     write_config,
 )
 from cocon.inference.saved_model.ingredients import Ingredients
+from cocon.inference.saved_model.learned import Learned
 from cocon.inference.saved_model.onnx_export import write_onnx
 from cocon.inference.views.extraction import Machine
 from cocon.registry.views import SECOND_VIDEO, by_origin
+from cocon.shards.ranges import range_of
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
 from cocon.timelines.evaluation.result import Evaluation, read_evaluation
 from cocon.timelines.motifs.result import Motifs, read_motifs
 from cocon.timelines.prediction.subject import subject_of
+from cocon.timelines.recordings.events import read_events
 from cocon.training.provenance import provenance
 from cocon.training.source_code import extraction_code
+from cocon.video import Footage, Span
+from cocon.video.reading import Reading
+from cocon.workflow.records.copies import noted_fingerprints
 
 log = logging.getLogger(__name__)
 
@@ -83,6 +90,7 @@ def write_model(
     events: Path | None = None,
     metrics: Sequence[Path] = (),
     motifs: Path | None = None,
+    annotated: Path | None = None,
 ) -> ModelConfig:
     """Fit a model and write its folder.
 
@@ -105,6 +113,7 @@ def write_model(
         events: the evaluation of timelines. The model takes its classes, and the classifiers beside it.
         metrics: files with a row of accuracies each, where there is no summary.
         motifs: the file of motifs, in the place of ``events``. They become the classes.
+        annotated: the table of the time that ``events`` has learned from; None: all of the manifest.
 
     Raises:
         CoConError: an input is missing or does not belong to the others, or ``output`` is something else.
@@ -128,6 +137,8 @@ def write_model(
         similarities[OBSERVED_SIMILARITY] = _similarity_of_recordings(examples, tables, ingredients)
     classifiers = _classifiers(examples, tables, settings, ingredients.clip)
     thresholds = {name: examples.threshold_of(classifier) for name, classifier in classifiers.items()}
+    with Reading.of(next(iter(ingredients.extraction.values()), {})).applied():
+        learned = _learned(manifest, examples, bool(timelines), annotated)
     evaluated = read_summary(summary) if summary else None
     results = evaluated.results if evaluated else read_results(metrics).values()
     versions = {name: version for name, version in provenance().items() if version}
@@ -143,6 +154,7 @@ def write_model(
         for name, similarity in similarities.items():
             np.savez(folder / name, allow_pickle=False, **similarity.arrays())
         write_text(folder / REFERENCE, ingredients.reference(examples.groups).model_dump_json())
+        write_text(folder / LEARNED, learned.model_dump_json())
         for name, observed in ingredients.observed.items():
             np.savez(folder / observed_file(name), allow_pickle=False, **observed.arrays())
         for name, classifier in classifiers.items():
@@ -210,6 +222,21 @@ def _examples(
     if timelines and examples.classes != timelines.classes:  # a classifier of clips would lack some
         return Examples([], _with_each_camera(examples.gallery, videos, ingredients))
     return examples
+
+
+def _learned(manifest: Path, examples: Examples, has_events: bool, annotated: Path | None) -> Learned:
+    """Return the footage whose labels the classifiers of clips and of time steps were fitted on."""
+    videos = read_manifest(manifest)
+    ranges = [(video.path, video.span) for video in examples.labelled]
+    if has_events and annotated:
+        paths = {range_of(video.id)[0]: video.path for video in videos}
+        events = [event for event in read_events(annotated) if event.recording in paths]
+        ranges += [(paths[event.recording], Span(event.start, event.end)) for event in events]
+    elif has_events:
+        ranges += [(video.path, video.span) for video in videos]
+    noted = noted_fingerprints(manifest.parent)
+    files = {video.id: Footage.of(video.path).files for video in videos if video.id in noted}
+    return Learned.of(ranges, {first: noted[video] for video, (first, *later) in files.items() if not later})
 
 
 def _with_each_camera(

@@ -55,7 +55,9 @@ def model(project: Project, dataset: str) -> Job:
         depends["classes"] = "motifs" if motifs else "labels"
     job = model_jobs.model_job(project, dataset, summary=summary_files, sample=sample, table_keys=_TABLE_KEYS)
     inputs = {"metrics": probes, "events": timelines or motifs}
-    return job.extended(inputs, depends, metrics=probes, events=timelines, motifs=motifs)
+    # It is an input of the timelines' classifier, and so is there whenever that is.
+    annotated = events.event_table(project.paths, dataset) if timelines else None
+    return job.extended(inputs, depends, metrics=probes, events=timelines, annotated=annotated, motifs=motifs)
 
 
 def eval_target(project: Project, dataset: str) -> list[str]:

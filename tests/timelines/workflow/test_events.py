@@ -13,10 +13,12 @@ import pytest
 import cocon
 from benchmarks.video_files import write
 from cocon.cli import main
+from cocon.datasets.inputs import videos_from
 from cocon.evaluation.ablation import read_ablation
 from cocon.features.clips.table import read_features
 from cocon.inference.retrieval import in_project
 from cocon.inference.saved_model.config import encoder_file
+from cocon.inference.saved_model.load import Model
 from cocon.inference.views.features import FeatureExtractor
 from tests.commands.test_run import cocon_run
 from tests.tiny_published import tiny_model
@@ -102,6 +104,10 @@ def test_a_finished_model_is_scored_on_annotated_recordings(
     figures = cocon.load("results/rec/model").evaluate("rec", table="new.csv")
     counts = [(row["label"], row["events"], row["found"], row["recall"]) for row in figures["classes"]]
     assert counts == [("jump", 1, 2, 1), ("turn", 1, 0, 0)]
+    assert (figures["learned"], figures["others"]["classes"]) == (0, figures["classes"])
+    learned = Model("results/rec").learned
+    names = ["rec/day0.mp4", "rec/day2.mp4", "rec/day3.mp4"]
+    assert learned.among(videos_from(names)) == [True, True, False]
     Path("one").mkdir()
     shutil.copy("rec/day3.mp4", "one")
     assert (
@@ -116,8 +122,8 @@ def test_a_finished_model_is_scored_on_annotated_recordings(
 def test_recordings_get_one_learner_and_no_pretrained_model(project: tuple[Path, str]) -> None:
     assert "rec.yaml: new, with the recipe 'recordings'\n" in project[1]
     files = {path.name for path in Path("results/rec/model").glob("[!.]*")}
-    encoder = {"rgb.safetensors", "rgb.onnx", "onnx.json"}
-    assert files == {"README.md", "events.npz", "model.json", "reference.json", "similarity.npz", *encoder}
+    further = {"rgb.safetensors", "rgb.onnx", "onnx.json", "learned.json"}
+    assert files == {"README.md", "events.npz", "model.json", "reference.json", "similarity.npz", *further}
     assert not Path("results/rec/features").exists()
     (row,) = json.loads(Path("results/rec/summary.json").read_text())["rows"]
     assert row["chance"] == pytest.approx(90 / 111, abs=0.02)

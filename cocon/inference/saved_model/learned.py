@@ -1,0 +1,155 @@
+"""``learned.json``: the footage whose labels a model has learned, so that no score on it passes for a test.
+
+A file is known by a hash of its content alone. It is recognised under any name and in any folder, and the
+model reveals neither. A video that was encoded again is another file.
+"""
+
+import math
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import cache
+from pathlib import Path
+from typing import NamedTuple, Self
+
+import numpy as np
+import xxhash
+from pydantic import BaseModel
+
+from cocon.datasets.chunks import extent_of
+from cocon.datasets.manifest import Video
+from cocon.files.sampled_hash import sampled_hash
+from cocon.timelines.classifier.intervals import complement, covered, merged, within
+from cocon.timelines.recordings.events import Event
+from cocon.video import Span
+from cocon.video.footage import Footage, Region
+
+#: Ranges that share fewer seconds only touch, as carelessly marked neighbours do.
+_TOUCH = 0.25
+#: Stands for the end of a file, in seconds, since JSON has no infinity.
+_END = 1e9
+_WHOLE = Span(0.0, math.inf)
+_NOTHING_READ = xxhash.xxh3_64().hexdigest()
+
+
+class Part(NamedTuple):
+    """The seconds of a file, and the region of its picture; None is the whole picture."""
+
+    start: float
+    end: float
+    region: Region | None = None
+
+
+class _File(NamedTuple):
+    """One file of a recording: its hash, and its time on the recording's clock."""
+
+    hash: str
+    start: float
+    end: float
+
+
+class Learned(BaseModel):
+    """The footage that a model was fitted on, with labels.
+
+    Attributes:
+        files: the learned parts of each file, by its :func:`~cocon.files.sampled_hash.sampled_hash`.
+        unknown: the number of training videos that could no longer be read, and are not among ``files``.
+    """
+
+    files: dict[str, list[Part]] = {}
+    unknown: int = 0
+
+    @classmethod
+    def of(cls, ranges: Iterable[tuple[Path, Span | None]], noted: Mapping[Path, str]) -> Self:
+        """Hash the footage of a training.
+
+        Args:
+            ranges: the path of each clip or annotated recording, and its seconds; None: all of them.
+            noted: the hashes that are known already, by path. These files are not read.
+        """
+        hash_of = cache(lambda path: noted.get(path) or _hash(path))
+        spans: dict[tuple[str, Region | None], list[Span]] = {}
+        unknown = set()
+        for path, span in ranges:
+            start, end = span or _WHOLE
+            footage = Footage.of(path)
+            for file in _files(footage, hash_of):
+                shared = Span(max(start, file.start) - file.start, min(end, file.end) - file.start)
+                if not file.hash:
+                    unknown.add(path)
+                elif shared.start <= shared.end:
+                    spans.setdefault((file.hash, footage.region), []).append(shared)
+        files: dict[str, list[Part]] = {}
+        for (file_hash, region), file_spans in spans.items():
+            parts = [Part(*span, region) for span in merged(np.array(file_spans)).round(3).tolist()]
+            files.setdefault(file_hash, []).extend(parts)
+        # The order of the table would reveal the classes.
+        return cls(files=dict(sorted(files.items())), unknown=len(unknown))
+
+    def among(self, videos: Sequence[Video]) -> list[bool]:
+        """Return for each video or range whether the model has learned it, or a part of it."""
+        time_in = cache(self._time_in)  # many ranges share a file
+        answers = []
+        for video in videos:
+            start, end = np.minimum(video.span or _WHOLE, _END)
+            (shared,) = covered(time_in(video.path), np.array([[start, end]]))
+            answers.append(bool(shared > 0 and (not video.span or shared > min(_TOUCH, (end - start) / 2))))
+        return answers
+
+    def other_time(self, annotated: Mapping[Path, Sequence[Event]]) -> dict[Path, list[Event]]:
+        """Cut the learned time out of annotated recordings, and leave out those of which nothing remains."""
+        others = {}
+        for path, events in annotated.items():
+            new_K2 = complement(self._time_in(path))
+            remaining = [part for event in events for part in _within(event, new_K2)]
+            if any(event.end > event.start for event in remaining):
+                others[path] = remaining
+        return others
+
+    def _time_in(self, path: Path) -> np.ndarray:
+        """Return the learned intervals of a recording on its own clock, (K, 2), in seconds."""
+        footage = Footage.of(path)
+        spans = [
+            (file.start + part.start, min(file.start + part.end, file.end))
+            for file in _files(footage, _hash)
+            for part in self.files.get(file.hash, ())
+            if _show_the_same(part.region, footage.region)
+        ]
+        return merged(np.array(spans))
+
+
+def _hash(path: Path) -> str:
+    """Return the hash of a file or of a folder of frames, or "" if nothing of it can be read."""
+    file_hash = sampled_hash(str(path))
+    return "" if file_hash == _NOTHING_READ else file_hash
+
+
+def _files(footage: Footage, hash_of: Callable[[Path], str]) -> Iterator[_File]:
+    """Yield the files of a recording one by one, so that each is recognised without the others."""
+    *earlier, last = footage.files
+    start = footage.offset
+    for path in earlier:
+        extent = extent_of(path)
+        end = start + (extent.end if extent else 0.0)
+        yield _File(hash_of(path), start, end)
+        start = end
+    yield _File(hash_of(last), start, _END)
+
+
+def _show_the_same(first: Region | None, second: Region | None) -> bool:
+    """Return whether two regions share most of the smaller one. Neighbouring arenas may overlap a little."""
+    if first is None or second is None:
+        return True
+    width = min(first.x + first.width, second.x + second.width) - max(first.x, second.x)
+    height = min(first.y + first.height, second.y + second.height) - max(first.y, second.y)
+    smaller = min(first.width * first.height, second.width * second.height)
+    return min(width, height) > 0 and width * height > smaller / 2
+
+
+def _within(event: Event, new_K2: np.ndarray) -> Iterator[Event]:
+    """Yield the parts of an event that lie in some intervals, without the slivers that cutting leaves."""
+    if event.start == event.end:
+        if np.any((new_K2[:, 0] < event.start) & (event.start < new_K2[:, 1])):
+            yield event
+        return
+    for start, end in within(np.array([event.start, event.end]), new_K2).tolist():
+        if end - start > min(_TOUCH, (event.end - event.start) / 2):
+            yield event._replace(start=start, end=end)

@@ -1,0 +1,75 @@
+"""A model recognises the footage that it was fitted on."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+from cocon.datasets.manifest import Video
+from cocon.inference.metrics import classification_metrics, learned_among
+from cocon.inference.saved_model.learned import Learned
+from cocon.inference.timeline_metrics import scored_timelines
+from cocon.timelines.recordings.events import NONE
+from cocon.video import Span
+from tests.inference.project import write_video
+from tests.inference.test_timeline_metrics import rows, timeline
+
+
+@pytest.fixture(autouse=True)
+def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Two videos of 10 s, and a copy of the first."""
+    monkeypatch.chdir(tmp_path)
+    for seed, name in enumerate("ab"):
+        write_video(Path(f"{name}.mp4"), [0] * 100, seed)
+    shutil.copy("a.mp4", "copy.mp4")
+
+
+def learned_of(path: str, span: Span | None = None) -> Learned:
+    return Learned.model_validate_json(Learned.of([(Path(path), span)], {}).model_dump_json())
+
+
+@pytest.mark.parametrize(
+    ("trained", "trained_span", "given", "span", "expected"),
+    [
+        ("a.mp4", None, "copy.mp4", None, True),
+        ("a.mp4", None, "b.mp4", None, False),
+        ("a.mp4", None, "copy.mp4", Span(3, 3.1), True),
+        ("a.mp4", Span(2, 4), "copy.mp4", None, True),
+        ("a.mp4", Span(2, 2.1), "copy.mp4", None, True),
+        ("a.mp4", Span(2, 4), "copy.mp4", Span(3, 8), True),
+        ("a.mp4", Span(2, 4), "a.mp4", Span(3.9, 6), False),
+        ("a.mp4#xywh=0,0,22,32", None, "copy.mp4#xywh=1,0,20,32", None, True),
+        ("a.mp4#xywh=0,0,22,32", None, "a.mp4#xywh=18,0,22,32", None, False),
+        ("a.mp4#xywh=0,0,22,32", None, "a.mp4", None, True),
+        ("b.mp4#then=a.mp4", Span(12, 14), "copy.mp4", Span(2, 4), True),
+        ("b.mp4#then=a.mp4", Span(12, 14), "b.mp4", None, False),
+        ("a.mp4", None, "copy.mp4#then=b.mp4", Span(11, 14), False),
+        ("gone.mp4", None, "lost.mp4", None, False),
+    ],
+)
+def test_files_ranges_and_regions_are_known_by_their_content(
+    trained: str, trained_span: Span | None, given: str, span: Span | None, expected: bool
+) -> None:
+    video = Video(given, given, "", "", {}, span=span)
+    assert learned_of(trained, trained_span).among([video]) == [expected]
+
+
+def test_a_model_says_what_it_cannot_know(caplog: pytest.LogCaptureFixture) -> None:
+    videos = [Video("a", "a.mp4", "", "", {})]
+    metrics = classification_metrics(["x"], ["x"], ["x"], learned_among(videos, None))
+    assert (metrics["accuracy"], metrics["learned"], metrics["others"]) == (1, None, None)
+    assert "does not know its training videos" in caplog.text
+    assert learned_among(videos, learned_of("gone.mp4")) == [False]
+    assert "does not know 1 of its training videos" in caplog.text
+
+
+def test_timelines_are_also_scored_without_the_learned_time(caplog: pytest.LogCaptureFixture) -> None:
+    path = Path("copy.mp4").resolve()
+    annotated = {path: rows((0, 4, "a"), (4, 6, NONE), (6, 10, "b"))}
+    results = [timeline(path, (0, 4, "a"), (4, 9, None), (9, 10, "b"))]
+    figures = scored_timelines(annotated, results, "ab", learned_of("a.mp4", Span(0, 5.9))).as_dict()
+    assert (figures["frame_accuracy"], figures["learned"]) == pytest.approx((0.7, 6))
+    assert (figures["others"]["frame_accuracy"], figures["others"]["seconds"]) == pytest.approx((0.25, 4))
+    assert "has learned 6.0 s of the annotated 10 s" in caplog.text
+    assert scored_timelines(annotated, results, "ab", learned_of("a.mp4"))[1:] == (pytest.approx(10), None)
+    assert scored_timelines(annotated, results, "ab", learned_of("b.mp4")).learned == 0
