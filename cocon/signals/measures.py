@@ -9,7 +9,7 @@ from collections.abc import Iterator, Sequence
 from typing import Self
 
 import numpy as np
-from pydantic import BaseModel
+from pydantic import BaseModel, field_serializer
 
 from cocon.signals.body import confidence_threshold, training_threshold
 from cocon.signals.channels import Channels, without_glitches
@@ -58,6 +58,11 @@ class Measures(BaseModel, frozen=True):
     usually_missing: tuple[float, ...] = ()
     in_pixels: bool = True
     file_rate: float | None = None
+
+    @field_serializer("options")
+    def _options_as_stored(self, options: ReadOptions) -> tuple[object, ...]:
+        """Leave out what release 0.13.0 has not stored, since its encoders are compared with new shards."""
+        return tuple(options) if options.corrects_skeletons else options[:-1]
 
     @classmethod
     def fit(cls, signals: Sequence[Signal], step: float, options: ReadOptions = DEFAULT_OPTIONS) -> Self:

@@ -17,18 +17,21 @@ class ReadOptions(NamedTuple):
         roles: pairs of a column's name and its role, which overrule the reader's guesses.
         legacy: read as release 0.9.0 did, so that its finished projects and its models stay valid.
         region: x, y, width and height of an arena, in pixels. Only the animals in it are read.
+        corrects_skeletons: whether NTU's furniture is left out, and MediaPipe's hands are moved to the depth
+            of the pose's wrists. What release 0.13.0 has stored lacks this, and was read without it.
     """
 
     roles: tuple[tuple[str, ColumnRole], ...] = ()
     legacy: bool = False
     region: tuple[int, int, int, int] | None = None
+    corrects_skeletons: bool = False
 
     def with_defaults(self, roles: Mapping[str, ColumnRole]) -> Self:
         """Return options with further roles, for those columns that have none yet."""
         return self._replace(roles=tuple(sorted({**roles, **dict(self.roles)}.items())))
 
 
-DEFAULT_OPTIONS = ReadOptions()
+DEFAULT_OPTIONS = ReadOptions(corrects_skeletons=True)
 
 
 def read_as_option(column: str, role: str) -> str:

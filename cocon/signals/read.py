@@ -67,9 +67,9 @@ def _read_any_format(path: Path, options: ReadOptions) -> Signal:
         return table_signal(columns)
     suffix = path.suffix.lower()
     if suffix == ".skeleton":
-        return read_skeleton(path)
+        return read_skeleton(path, with_furniture=not options.corrects_skeletons)
     if holds_landmarks(path):
-        return read_landmarks(path)
+        return read_landmarks(path, joins_depths=options.corrects_skeletons)
     if suffix == ".npy" or has_file_per_frame(path):
         raise DatasetError(f"{path}: of .npy files, CoCon reads only MediaPipe's landmarks", _AS_TABLE)
     if suffix in EXPORTS:

@@ -3,8 +3,10 @@
 import numpy as np
 import pytest
 from numpy.testing import assert_allclose
+from pydantic import TypeAdapter
 
 from cocon.errors import DatasetError
+from cocon.signals.options import ReadOptions
 from cocon.signals.outline import outline_of
 from cocon.signals.read import read_signal
 from cocon.signals.recordings import files_in
@@ -31,6 +33,59 @@ def test_the_actors_are_followed_across_ids_and_a_chair_is_left_out(tmp_path):
     assert signal.confidence_NP[0, :3].tolist() == [0, 0.5, 1]
 
 
+def write_bodies(path, frames):
+    """Write frames, each of which has the width and the height of its bodies by their ids."""
+    lines = [len(frames)]
+    for bodies in frames:
+        lines.append(len(bodies))
+        for body, (width, height) in bodies.items():
+            lines += [f"{body} 0 1 1 1 1 0 0.02 0.05 2", 25]
+            lines += [f"{body + width * x} {height * x} 3 0 0 0 0 0 0 0 0 2" for x in np.linspace(0, 1, 25)]
+    path.write_text("\n".join(map(str, lines)))
+    return path
+
+
+UPRIGHT, WIDE = (0.5, 1.7), (1.5, 0.5)
+
+
+@pytest.mark.parametrize(
+    ("frames", "actors"),
+    [
+        pytest.param([{1: UPRIGHT, 2: WIDE}] * 10, 1, id="a table"),
+        pytest.param([{1: UPRIGHT, 2: UPRIGHT}] * 10, 2, id="a person who stands still"),
+        pytest.param([{1: UPRIGHT, 2: UPRIGHT}] * 4 + [{1: UPRIGHT, 2: WIDE}] * 6, 2, id="one who falls"),
+        pytest.param([{1: UPRIGHT}] * 4 + [{2: WIDE}] * 6, 1, id="one who lies, under a new id"),
+        pytest.param([{1: WIDE}] * 10, 1, id="one who lies alone"),
+    ],
+)
+def test_furniture_is_no_actor(tmp_path, frames, actors):
+    signal = read_signal(write_bodies(tmp_path / "a.skeleton", frames))
+    assert len(signal.points_by_individual()) == actors
+    assert np.isfinite(signal.values_NPD).all()
+
+
+def test_hands_get_the_depth_of_the_wrists(tmp_path):
+    rows = np.random.default_rng(0).uniform(0.1, 1, (5, 258)).astype(np.float32)
+    rows[1, 132:195] = 0  # no left hand
+    rows[3, :132] = 0  # no pose
+    np.save(tmp_path / "a.npy", rows)
+    signal = read_signal(tmp_path / "a.npy")
+    depths = dict(zip(signal.names, signal.values_NPD[..., 2].T, strict=True))
+    assert_allclose(depths["left_hand_0"][[0, 2, 4]], depths["pose_15"][[0, 2, 4]], atol=1e-6)
+    assert np.isnan(depths["left_hand_0"][1])
+    assert depths["right_hand_0"][3] == pytest.approx(depths["pose_16"][[2, 4]].mean())
+    assert_allclose(depths["right_hand_20"] - depths["right_hand_0"], rows[:, -1] - rows[:, -61], atol=1e-6)
+
+
+def test_the_options_that_an_earlier_release_has_stored_read_as_it_did(tmp_path):
+    stored = TypeAdapter(ReadOptions).validate_json("[[], false, null]")
+    table = write_bodies(tmp_path / "a.skeleton", [{1: UPRIGHT, 2: WIDE}] * 10)
+    assert len(read_signal(table, stored).points_by_individual()) == 2
+    rows = np.random.default_rng(0).random((5, 258), np.float32)
+    np.save(tmp_path / "a.npy", rows)
+    assert_allclose(read_signal(tmp_path / "a.npy", stored).values_NPD[:, -1], rows[:, -3:])
+
+
 @pytest.mark.parametrize("frames", [[], [{}, {}]])
 def test_a_skeleton_file_without_a_body_is_blank(tmp_path, frames):
     assert outline_of(write_ntu(tmp_path / "a.skeleton", frames)).is_blank
@@ -43,8 +98,9 @@ def test_a_skeleton_file_that_is_cut_short_is_refused(tmp_path):
         read_signal(path)
 
 
-def test_landmarks_are_the_same_in_a_file_per_frame_and_per_clip(tmp_path):
-    rows = np.random.default_rng(0).random((12, 1662), np.float32)
+@pytest.mark.parametrize("width", [1662, 1692], ids=["face", "face with irises"])
+def test_landmarks_are_the_same_in_a_file_per_frame_and_per_clip(tmp_path, width):
+    rows = np.random.default_rng(0).random((12, width), np.float32)
     rows[5] = 0
     np.save(tmp_path / "1.npy", rows)
     (tmp_path / "0").mkdir()
@@ -53,7 +109,7 @@ def test_landmarks_are_the_same_in_a_file_per_frame_and_per_clip(tmp_path):
     paths = [file.path for file in files_in(tmp_path, 30)]
     assert [path.name for path in paths] == ["0", "1.npy"]
     for signal in map(read_signal, paths):
-        assert_allclose(signal.values_NPD[10, signal.names.index("right_hand_20")], rows[10, -3:])
+        assert_allclose(signal.values_NPD[10, signal.names.index("right_hand_20"), :2], rows[10, -3:-1])
         assert signal.confidence_NP[10, 1] == rows[10, 7]
         assert np.isnan(signal.values_NPD[5]).all()
 

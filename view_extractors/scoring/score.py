@@ -1,6 +1,6 @@
 """Scores extracted views against the ground truth of the demo's renderer.
 
-A truth has the arrays of :class:`cocon.renderer.truth.Truth`, as docs/extraction.md lists them.
+A truth has the arrays of :class:`cocon.renderer.truth.Truth`.
 
 Of several persons, one counts in a frame if at least half of the 17 joints are in sight: inside the picture
 and not behind another person. The smaller person of a video is the one whose torso is smallest in the mean

@@ -67,7 +67,7 @@ class _Dataset(Section):
 
     rendered: ClassVar[bool] = False
     published: ClassVar[bool] = False
-    deprecated: ClassVar[frozenset[str]] = frozenset({"legacy_pairing"})
+    deprecated: ClassVar[frozenset[str]] = frozenset({"legacy_pairing", "legacy_skeletons"})
 
     recipe: str = Field(
         examples=["r18_128"],
@@ -126,6 +126,9 @@ class _Dataset(Section):
     )
     legacy_pairing: bool = Field(
         False, description="the files of observed views are paired and stretched as in release 0.12.0"
+    )
+    legacy_skeletons: bool = Field(
+        False, description="the skeletons of NTU RGB+D and MediaPipe are read as in release 0.13.0"
     )
 
     @model_validator(mode="after")

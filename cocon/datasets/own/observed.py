@@ -176,7 +176,9 @@ def read_options(settings: Dataset, view: str) -> ReadOptions:
     """Return how the files of a data set's tracker or sensor are read."""
     roles = settings.observed[view].read_as or {}
     return ReadOptions(
-        tuple(sorted(roles.items())), isinstance(settings, FolderDataset) and settings.legacy_signals
+        tuple(sorted(roles.items())),
+        legacy=isinstance(settings, FolderDataset) and settings.legacy_signals,
+        corrects_skeletons=not settings.legacy_skeletons,
     )
 
 

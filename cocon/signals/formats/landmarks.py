@@ -28,13 +28,20 @@ class _Part(NamedTuple):
 
 
 _POSE = _Part("pose", 33, 4)
-_FACE = _Part("face", 468)
+#: The second has the irises, which MediaPipe adds with ``refine_face_landmarks``.
+_FACES = _Part("face", 468), _Part("face", 478)
 _HANDS = _Part("left_hand", 21), _Part("right_hand", 21)
+#: The point of the pose that is the point 0 of each hand.
+_WRISTS = {_HANDS[0]: 15, _HANDS[1]: 16}
+_LAYOUTS = (
+    (_Part("hand", 21),),
+    _HANDS,
+    (_POSE,),
+    (_POSE, *_HANDS),
+    *((_POSE, face, *_HANDS) for face in _FACES),
+)
 #: The parts of a frame, by the length of its vector.
-_PARTS = {
-    sum(part.width for part in parts): parts
-    for parts in ((_Part("hand", 21),), _HANDS, (_POSE,), (_POSE, *_HANDS), (_POSE, _FACE, *_HANDS))
-}
+_PARTS = {sum(part.width for part in parts): parts for parts in _LAYOUTS}
 
 
 def frame_files(folder: Path) -> list[Path]:
@@ -56,10 +63,15 @@ def holds_landmarks(path: Path) -> bool:
     return len(shape) == 2 and shape[0] > 0 and shape[1] in _PARTS
 
 
-def read_landmarks(path: Path) -> Signal:
+def read_landmarks(path: Path, *, joins_depths: bool = True) -> Signal:
     """Return the points of pose and hands, for a path that :func:`holds_landmarks`.
 
     Those of the face are left out, since they would outnumber all others by six to one.
+
+    Args:
+        path: the file or the folder.
+        joins_depths: whether to move the hands to the depth of the pose's wrists. MediaPipe counts the z of
+            the pose from the hips, and that of a hand from its own wrist.
 
     Raises:
         DatasetError: the file of a frame is damaged, or unlike the others.
@@ -67,20 +79,40 @@ def read_landmarks(path: Path) -> Signal:
     rows_NC = _stacked_frames(path) if path.is_dir() else np.load(path).astype(np.float32)
     parts = _PARTS[rows_NC.shape[1]]
     ends = np.cumsum([part.width for part in parts])
+    points = {
+        part: columns_NC.reshape(len(rows_NC), part.points, -1)
+        for part, columns_NC in zip(parts, np.hsplit(rows_NC, ends[:-1]), strict=True)
+        if part not in _FACES
+    }
     keys = []
     positions = []
     confidences = []
-    for part, columns_NC in zip(parts, np.hsplit(rows_NC, ends[:-1]), strict=True):
-        if part == _FACE:
-            continue
-        points_NPC = columns_NC.reshape(len(rows_NC), part.points, -1)
+    for part, points_NPC in points.items():
         keys += [("", f"{part.name}_{point}") for point in range(part.points)]
-        positions.append(points_NPC[..., :3])
+        positions_NP3 = points_NPC[..., :3]
+        if joins_depths and part in _WRISTS and _POSE in points:
+            positions_NP3 = _at_depth_of(points[_POSE][:, _WRISTS[part], :3], positions_NP3)
+        positions.append(positions_NP3)
         confidences.append(points_NPC[..., 3] if part == _POSE else np.ones_like(points_NPC[..., 0]))
     signal = keypoints(np.hstack(positions), keys, np.hstack(confidences))
-    if _FACE in parts:
-        signal.details.left_out.append(_FACE.name)
+    signal.details.left_out.extend(part.name for part in parts if part in _FACES)
     return signal
+
+
+def _at_depth_of(wrist_N3: np.ndarray, hand_NP3: np.ndarray) -> np.ndarray:
+    """Move a hand along z until its first point has the depth of the pose's wrist.
+
+    Where the pose is missing, the wrist's depth is interpolated. A missing hand stays all zeros.
+    """
+    frames_N = np.arange(len(wrist_N3))
+    has_wrist_N = np.nan_to_num(wrist_N3).any(axis=1)
+    if not has_wrist_N.any():
+        return hand_NP3
+    depth_N = np.interp(frames_N, frames_N[has_wrist_N], wrist_N3[has_wrist_N, 2])
+    has_hand_N = hand_NP3.any(axis=(1, 2))
+    moved_NP3 = hand_NP3.copy()
+    moved_NP3[has_hand_N, :, 2] += (depth_N - hand_NP3[:, 0, 2])[has_hand_N, None]
+    return moved_NP3
 
 
 def _stacked_frames(folder: Path) -> np.ndarray:

@@ -5,6 +5,7 @@ begins with its id, the number of its joints, and a line for each: x, y and z in
 and how well the Kinect has tracked it.
 """
 
+from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -30,13 +31,20 @@ _NUMBERS_PER_JOINT = 12
 _TRACKED = 2
 #: No action has more people. Further bodies are furniture that the Kinect has taken for one.
 _ACTORS = 2
+#: The authors' FAQ tells seats and tables from people by their width against their height. The two limits are
+#: those of the usual preparation of this data set (get_raw_denoised_data.py in SGN and CTR-GCN): a body that
+#: is wider than the first times its height, in at least the second share of its frames, is furniture.
+_WIDEST_PERSON = 0.8
+_WIDE_SHARE = 0.7
 
 _Bodies = dict[str, np.ndarray]
 """The numbers of the joints in one frame, (25, 12), by the id of their body."""
 
 
-def read_skeleton(path: Path) -> Signal:
+def read_skeleton(path: Path, *, with_furniture: bool = False) -> Signal:
     """Return the joints of the one or two bodies that move most, with a sample per frame.
+
+    Bodies in the shape of furniture are left out, unless ``with_furniture``.
 
     Raises:
         DatasetError: the file is cut short, or is of another format.
@@ -46,6 +54,8 @@ def read_skeleton(path: Path) -> Signal:
         frames = [_read_frame(lines) for _ in range(int(next(lines, "0")))]
     except (ValueError, StopIteration):
         raise DatasetError(f"{path} is no complete skeleton file of NTU RGB+D", "unpack it again") from None
+    if not with_furniture:
+        frames = _without_furniture(frames)
     # A body that the Kinect has lost comes back under another id.
     return _actors(joined_tracks(_tracks(path, frames or [{}])))
 
@@ -57,6 +67,26 @@ def _read_frame(lines: Iterator[str]) -> _Bodies:
         joints = [next(lines).split() for _ in range(int(next(lines)))]
         bodies[body] = np.array(joints, np.float32).reshape(len(_JOINTS), _NUMBERS_PER_JOINT)
     return bodies
+
+
+def _without_furniture(frames: list[_Bodies]) -> list[_Bodies]:
+    """Leave out the bodies that are mostly too wide for a person, and stay beside a narrower one.
+
+    A person who lies, or spreads both arms, is wide too. So a wide body stays if it is mostly alone.
+    """
+    wide_frames: dict[str, list[bool]] = defaultdict(list)
+    for bodies in frames:
+        for body, numbers_JC in bodies.items():
+            width, height = np.ptp(numbers_JC[:, :2], axis=0)
+            wide_frames[body].append(width > _WIDEST_PERSON * height)
+    persons = {body for body, flags in wide_frames.items() if np.mean(flags) < _WIDE_SHARE}
+
+    def is_furniture(body: str) -> bool:
+        is_accompanied = [not persons.isdisjoint(bodies) for bodies in frames if body in bodies]
+        return body not in persons and bool(np.mean(is_accompanied) > 0.5)
+
+    furniture = set(filter(is_furniture, wide_frames))
+    return [{body: joints for body, joints in bodies.items() if body not in furniture} for bodies in frames]
 
 
 def _tracks(path: Path, frames: list[_Bodies]) -> Signal:
