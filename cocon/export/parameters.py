@@ -28,8 +28,8 @@ def settings_of(view: str, parameters: Mapping[str, Any]) -> str:
     section = PublishedSettings if is_pretrained else section_of_view(view)
     names = {entry.alias or name for name, entry in section.model_fields.items()}
     names.update(section.added_keys())
-    if is_pretrained and "weights" in parameters:  # shards name the processor only if it made them
-        parameters = {"own_processor": False, **parameters}
+    if is_pretrained and "weights" in parameters:  # shards name these keys only if they have the other value
+        parameters = {"own_processor": False, "legacy_networks": True, **parameters}
     try:
         settings = section.model_validate({key: parameters[key] for key in names & parameters.keys()})
     except ValidationError as error:

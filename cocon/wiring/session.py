@@ -10,7 +10,7 @@ from typing import Any
 from snakemake.logging import logger
 
 from cocon.config.backends import GPU_BACKENDS, store_backends
-from cocon.config.compat.defaults import kept_keys
+from cocon.config.compat.defaults import kept_faults, kept_keys
 from cocon.config.compat.releases import keep_release, release_for
 from cocon.config.ignored import notices
 from cocon.config.sweeps import add_variants
@@ -124,6 +124,8 @@ class Session:
                 values = ", ".join(f"{key}: {kept} (today {today})" for key, (kept, today) in keys.items())
                 hint = f"`cocon run eval_{dataset} --new-defaults` takes today's"
                 logger.info(f"{dataset} keeps the defaults that it was made with: {values}; {hint}")
+            for fault in kept_faults(self.config, dataset):
+                logger.warning(f"{dataset}: {fault}; `cocon run eval_{dataset} --new-defaults` corrects that")
 
     @checked
     def _before_planning(self) -> None:

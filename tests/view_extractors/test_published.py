@@ -10,6 +10,7 @@ import numpy as np
 import pytest
 import torch
 
+from benchmarks import precision
 from benchmarks.video_files import moving, write
 from cocon.errors import AssetError
 from cocon.export.parameters import settings_of
@@ -17,6 +18,7 @@ from cocon.features import text
 from cocon.features.text import prompt_of, zero_shot
 from cocon.files.assets import cache_folder
 from cocon.files.hub import model_files
+from cocon.registry.published_models import PINNED
 from cocon.shards import Shard
 from cocon.training.class_similarity import unit_rows
 from cocon.video import decode
@@ -119,6 +121,26 @@ def test_any_length_and_rate_in_any_batches(models: dict[str, str], count: int, 
     one, other = (vectors(frames, batch, fps=fps, model=models["xclip"]) for batch in (1, 50))
     assert len(one) == count
     np.testing.assert_array_equal(one, other)
+
+
+@pytest.mark.parametrize("kind", ["dinov2", "xclip"])
+def test_in_int8_the_first_layers_stay_exact(models: dict[str, str], kind: str) -> None:
+    import onnx
+
+    files = model_files(models[kind])
+
+    def rounded_outputs(legacy: bool) -> str:
+        graph = onnx.load_from_string(int8.converted(files, Inputs.of(files), legacy=legacy)).graph
+        return " ".join(node.output[0] for node in graph.node if node.op_type == "DynamicQuantizeMatMul")
+
+    assert ".0/" in rounded_outputs(legacy=True)
+    assert ".0/" not in rounded_outputs(legacy=False)
+
+
+@pytest.mark.hub
+@pytest.mark.parametrize("model", PINNED)
+def test_a_pinned_model_in_int8_agrees_with_float32_on_plain_pictures(model: str) -> None:
+    assert min(precision.cosines(model, "int8", ["upright between bars", "on grey"]).values()) >= 0.99
 
 
 def test_int8_is_close_independent_of_threads_and_converted_again_when_damaged(

@@ -85,7 +85,46 @@ def test_each_frame_has_the_mean_token_of_its_time_step_by_transformers(models: 
     settings = {"frames": 8, "layer": 3} if kind == "vjepa2" else {}
     ours = vectors(FRAMES, models(kind), video=settings)
     np.testing.assert_allclose(ours, theirs.repeat(24 // len(theirs), 0), atol=1e-4)
-    assert cosines(vectors(FRAMES, models(kind), video=settings, precision="int8"), ours).min() > 0.99
+    rounded = vectors(FRAMES, models(kind), video=settings, precision="int8", legacy_networks=True)
+    assert cosines(rounded, ours).min() > 0.99
+
+
+@pytest.mark.skipif(not has_int8(), reason="needs an x86 processor")
+@pytest.mark.parametrize("kind", VIDEO_ENCODERS)
+def test_in_int8_the_first_layers_stay_exact(
+    models: Models, kind: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(video_networks, "EXACT_LAYERS", 1)
+
+    def error(layer: int, **settings: object) -> float:
+        video = {"frames": 4, "layer": layer}
+        rounded = vectors(FRAMES, models(kind), video=video, precision="int8", **settings)
+        return float(np.abs(rounded - vectors(FRAMES, models(kind), video=video)).max())
+
+    assert error(1) < 1e-5 < min(error(2), error(1, legacy_networks=True))
+
+
+def test_a_fine_tuned_videomae_gets_the_norm_of_its_classifier(tmp_path: Path) -> None:
+    from transformers import VideoMAEConfig, VideoMAEForVideoClassification
+
+    folder = str(tiny_video_model(tmp_path, "videomae"))
+    config = VideoMAEConfig.from_pretrained(folder, use_mean_pooling=True)
+    classifier = VideoMAEForVideoClassification(config).requires_grad_(False)
+    classifier.fc_norm.weight.normal_()
+    classifier.save_pretrained(folder)
+    plain = by_step("videomae", classifier.videomae(as_input(FRAMES[1::3])).last_hidden_state)
+    normalised = classifier.fc_norm(torch.from_numpy(plain))
+    np.testing.assert_allclose(vectors(FRAMES, folder)[:: 24 // len(plain)], normalised, atol=1e-3)
+    legacy = vectors(FRAMES, folder, legacy_networks=True)
+    np.testing.assert_allclose(legacy[:: 24 // len(plain)], plain, atol=1e-4)
+
+
+@pytest.mark.parametrize("legacy", [False, True])
+def test_new_videos_are_rounded_as_the_stored_ones(models: Models, legacy: bool) -> None:
+    settings = {"model": models("vjepa2"), "legacy_networks": legacy}
+    parameters = extractor_of("published", json.dumps(settings)).parameters
+    assert ("legacy_networks" in parameters) != legacy, "release 0.13.0 has stored no such key"
+    assert json.loads(settings_of("tiny_vjepa2", parameters))["legacy_networks"] == legacy
 
 
 @pytest.mark.parametrize("kind", ["vjepa2", "videomae", "timesformer", "vivit"])

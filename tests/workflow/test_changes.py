@@ -84,7 +84,6 @@ def follows(
     fusion: bool = False,
     more: dict[str, int] | None = None,
     summary: bool = False,
-    bootstrap: bool = False,
 ) -> dict[str, int]:
     """The jobs that run when these results have to be made again, by rule; ``more`` are those before them."""
     jobs: Counter[str] = Counter(more or {})
@@ -98,7 +97,6 @@ def follows(
     tuned = {(name, view) for name, view in (everything if finetune else again) if name in FINETUNED}
     by_features = {name for name, _ in found}
     jobs["audit"] = int("cocon" in by_features or linear or fusion)
-    linear, retrieval = linear or bootstrap, retrieval or bootstrap
     jobs["initialise"] = len(initial)
     jobs["pretrain_stage1"] = len(stage1)
     jobs["pretrain_stage2"] = int(stage2)
@@ -207,7 +205,7 @@ def of_evaluation(path: str) -> dict[str, int]:
         case "ensemble_views":  # of protocols that read features
             return follows(summary=True) | {"ensemble": 2 * len(PRETRAININGS), "audit": 1}
         case "bootstrap":
-            return follows(bootstrap=True, finetune=True)
+            return NOTHING
         case "skeleton":  # beside stage1 and cocon; `ensemble_trained` and `ensemble_untrained` are new
             more = {"features": 2, "evaluate_features": 4, "ensemble": 4 + 4 + 2, "audit": 1}
             return follows(summary=True) | more

@@ -18,14 +18,16 @@ from view_extractors.published.segments import SegmentExtractor, evenly_spaced, 
 Encoder = Callable[[np.ndarray], np.ndarray]
 
 #: a process that extracts several times, as the one behind a loaded model does, loads each network once
-_encoders: dict[tuple[str, tuple[int, int], str, Resources], Encoder] = {}
+_encoders: dict[tuple[str, tuple[int, int], str, bool, Resources], Encoder] = {}
 
 
-def _encoder(files: ModelFiles, inputs: Inputs, precision: str, resources: Resources) -> Encoder:
+def _encoder(
+    files: ModelFiles, inputs: Inputs, precision: str, legacy: bool, resources: Resources
+) -> Encoder:
     """Return the model's encoder, which is loaded on the first call."""
-    key = (files.checksum, inputs.size, precision, resources)
+    key = (files.checksum, inputs.size, precision, legacy, resources)
     if key not in _encoders and precision == "int8":
-        _encoders[key] = int8_encoder(files, inputs, resources.threads)
+        _encoders[key] = int8_encoder(files, inputs, resources.threads, legacy=legacy)
     elif key not in _encoders:
         from view_extractors.published.networks import torch_encoder
 
@@ -55,6 +57,7 @@ class Published(SegmentExtractor):
     def parameters(self) -> dict[str, Any]:
         """The settings as they were resolved, and the checksum of the model."""
         processor = {"own_processor": True, "processor": fingerprint(self.files.image_processor)}
+        has_exact_layers = self.precision == "int8" and not self.settings.legacy_networks
         return {
             "model": self.files.source,
             "frames": self.frames,
@@ -62,6 +65,7 @@ class Published(SegmentExtractor):
             "weights": self.files.checksum,
             **(processor if self.own_processor else {}),
             **({"halve_short": True} if self.settings.halve_short else {}),
+            **({"legacy_networks": False} if has_exact_layers else {}),
             "backend": self.backend,
             "opencv": cv2.__version__,
         }
@@ -69,7 +73,9 @@ class Published(SegmentExtractor):
     def prepare(self, resources: Resources) -> None:
         """Load the network."""
         super().prepare(resources)
-        self._encode = _encoder(self.files, self.inputs, self.precision, resources)
+        self._encode = _encoder(
+            self.files, self.inputs, self.precision, self.settings.legacy_networks, resources
+        )
         self._pixels: Pixels = self.inputs.normalised
         if self.own_processor:
             from view_extractors.published.networks import processor_of

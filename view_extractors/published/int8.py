@@ -5,6 +5,7 @@ A model is converted once into the cache; afterwards it loads without torch and 
 
 import io
 import logging
+import re
 import warnings
 from collections.abc import Callable
 from pathlib import Path
@@ -22,19 +23,32 @@ from view_extractors.published.inputs import Inputs
 log = logging.getLogger(__name__)
 
 #: part of the cached file's name: raise it when the conversion changes
-_CONVERSION = 2
+_CONVERSION = 3
+_LEGACY_CONVERSION = 2
+EXACT_LAYERS = 4
+"""The number of first layers that stay in float32.
+
+Rounding them distorts the features of plain pictures, as ``python -m benchmarks.precision`` shows.
+"""
+#: the architectures that are known to need fewer
+_FEWER_EXACT_LAYERS = {"dinov2": 1}
+#: the number of a layer in the name of an exported operation
+_LAYER = re.compile(r"/(?:layers?|blocks)\.(\d+)/")
 #: AVX2 adds two products of uint8 and int8 in 16 bits: 2 * 255 * 64 is the most that does not saturate
 LARGEST_WEIGHT = 64
 _CHECKSUM_BYTES = 8
 
 
-def int8_encoder(files: ModelFiles, inputs: Inputs, threads: int) -> Callable[[np.ndarray], np.ndarray]:
+def int8_encoder(
+    files: ModelFiles, inputs: Inputs, threads: int, *, legacy: bool = False
+) -> Callable[[np.ndarray], np.ndarray]:
     """Return a function that maps one normalised image or clip (T, 3, H, W) to vectors (T, D).
 
     Args:
         files: the model's downloaded files.
         inputs: the model's input format.
         threads: the number of CPU threads.
+        legacy: whether the first layers are rounded too, as up to release 0.13.0.
     """
     import onnxruntime
 
@@ -43,24 +57,34 @@ def int8_encoder(files: ModelFiles, inputs: Inputs, threads: int) -> Callable[[n
     options.intra_op_num_threads = threads
     options.log_severity_level = 3
     options.add_session_config_entry("session.intra_op.allow_spinning", "0")  # other jobs share the cores
-    network = converted(files, inputs)
+    network = converted(files, inputs, legacy=legacy)
     session = onnxruntime.InferenceSession(network, options, providers=["CPUExecutionProvider"])
     return lambda frames_TCHW: session.run(None, {"frames": frames_TCHW})[0]
 
 
-def converted(files: ModelFiles, inputs: Inputs) -> bytes:
-    """Return the int8 network in ONNX format from the cache; a missing or damaged one is converted first."""
+def converted_path(files: ModelFiles, inputs: Inputs, *, legacy: bool = False) -> Path:
+    """Return the file of the int8 network in the cache. The arguments are those of :func:`int8_encoder`."""
     # The checksum leaves out processor_config.json, which can state the size.
     size = "-{}x{}".format(*inputs.size) if "processor_config.json" in files.files else ""
-    path = cache_folder() / "published" / f"{files.checksum}{size}.int8-{_CONVERSION}"
-    if network := _read(path):
+    conversion = _LEGACY_CONVERSION if legacy else _CONVERSION
+    return cache_folder() / "published" / f"{files.checksum}{size}.int8-{conversion}"
+
+
+def converted(files: ModelFiles, inputs: Inputs, *, legacy: bool = False) -> bytes:
+    """Return the int8 network in ONNX format, from beside the model's files or from the cache.
+
+    A missing or damaged one is converted first.
+    """
+    path = converted_path(files, inputs, legacy=legacy)
+    if network := _read(Path(files.folder, path.name)) or _read(path):
         return network
     with cache_lock(path.name):
         if network := _read(path):
             return network
         log.info("converting %s to int8; this happens once", files.source)
         model = _exported(files, inputs)
-        quantise(model)
+        architecture = files.document("config.json").get("model_type", "")
+        quantise(model, exact_layers=0 if legacy else _FEWER_EXACT_LAYERS.get(architecture, EXACT_LAYERS))
         network = bytes(model.SerializeToString())
         with atomic_path(path) as temporary:
             temporary.write_bytes(xxh64_digest(network) + network)
@@ -101,8 +125,10 @@ def _exported(files: ModelFiles, inputs: Inputs) -> Any:
     return onnx.load_from_string(file.getvalue())
 
 
-def quantise(model: Any) -> None:
+def quantise(model: Any, exact_layers: int) -> None:
     """Replace the products with constant matrices in an ONNX model by int8 ones, in place.
+
+    Those of the first ``exact_layers`` layers stay as they are.
 
     Weights get a scale per output channel. ONNX Runtime has one scale for all activations, which the few
     tokens with outliers in a vision transformer would set for all others. So each token is divided by its
@@ -117,12 +143,14 @@ def quantise(model: Any) -> None:
     nodes = []
     scaled = set()
     for old_node in graph.node:
-        if old_node.op_type != "MatMul" or len(getattr(constants.get(old_node.input[1]), "dims", ())) != 2:
+        weights = constants.get(old_node.input[1]) if old_node.op_type == "MatMul" else None
+        layer = _LAYER.search(old_node.name)
+        if weights is None or len(weights.dims) != 2 or (layer and int(layer[1]) < exact_layers):
             nodes.append(old_node)
             continue
         x, w = old_node.input
         y = old_node.output[0]
-        weight_IO = numpy_helper.to_array(constants[w])
+        weight_IO = numpy_helper.to_array(weights)
         scale_O = np.maximum(np.abs(weight_IO).max(0), 1e-12) / LARGEST_WEIGHT
         added |= {f"{w}/int8": np.rint(weight_IO / scale_O).astype(np.int8), f"{w}/scale": scale_O}
         if x not in scaled:  # query, key and value share their input

@@ -7,6 +7,7 @@ Axes: N tokens, I input features, O output features.
 """
 
 import platform
+from collections.abc import Container
 
 import cv2
 import torch
@@ -25,13 +26,13 @@ def has_int8() -> bool:
     return platform.machine().lower() in ("x86_64", "amd64") and torch.backends.mkldnn.is_available()
 
 
-def quantise_linear_layers(network: nn.Module) -> None:
-    """Replace every linear layer of a network by an :class:`Int8Linear`, in place."""
+def quantise_linear_layers(network: nn.Module, spared: Container[nn.Module] = ()) -> None:
+    """Replace every linear layer of a network by an :class:`Int8Linear`, except in the ``spared`` parts."""
     for name, child in network.named_children():
         if isinstance(child, nn.Linear):
             setattr(network, name, Int8Linear(child))
-        else:
-            quantise_linear_layers(child)
+        elif child not in spared:
+            quantise_linear_layers(child, spared)
 
 
 class Int8Linear(nn.Module):

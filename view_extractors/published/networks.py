@@ -81,7 +81,12 @@ def load_model(files: ModelFiles, **options: Any) -> Any:
     )
     # Classifiers are saved without the pooler, which is not read.
     if missing := sorted(name for name in loading["missing_keys"] if not name.startswith("pooler.")):
-        raise AssetError(f"the model {files.source} lacks weights, such as {missing[0]}", "get it again")
+        # Some releases, such as 5.16.1, do not know the names of the biases in a sound VideoMAE.
+        raise AssetError(
+            f"the model {files.source} lacks weights, such as {missing[0]}",
+            f"transformers {transformers.__version__} may not know their names: try `pip install --upgrade "
+            "transformers`, or else get the model again",
+        )
     if hasattr(model.config, "mask_ratio"):
         model.config.mask_ratio = 0.0  # a masked autoencoder would drop random patches
     return model.eval().requires_grad_(False)

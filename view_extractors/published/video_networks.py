@@ -6,16 +6,19 @@ Axes: B clips, T frames, S time steps of one token each, P places, N tokens, D f
 import functools
 import logging
 from collections.abc import Callable, Sequence
+from pathlib import Path
 from typing import Any
 
 import numpy as np
 import torch
 import torch.nn.functional as F
+from safetensors import safe_open
 from torch import Tensor, nn
 
 from cocon.files.hub import ModelFiles
 from view_extractors.base import Resources
 from view_extractors.networks.devices import is_gpu, stacked_on, torch_device
+from view_extractors.published.int8 import EXACT_LAYERS
 from view_extractors.published.int8_linear import has_int8, quantise_linear_layers
 from view_extractors.published.networks import finite_vectors, load_config, load_model
 from view_extractors.published.video_inputs import VideoInputs, as_pair
@@ -30,12 +33,13 @@ class ClipEncoder(nn.Module):
     """Maps normalised clips (B, T, 3, H, W) to the mean token of each time step, (B, S, D).
 
     Layers after ``inputs.layer`` are neither loaded nor computed. The model's last layer norm still follows.
+    With ``legacy``, a fine-tuned VideoMAE has none, as up to release 0.13.0.
 
     Raises:
         AssetError: the model cannot be loaded.
     """
 
-    def __init__(self, files: ModelFiles, inputs: VideoInputs) -> None:
+    def __init__(self, files: ModelFiles, inputs: VideoInputs, *, legacy: bool = False) -> None:
         super().__init__()
         self.inputs = inputs
         config = load_config(files)
@@ -47,6 +51,13 @@ class ClipEncoder(nn.Module):
             self.model = _load_timesformer(files, config, inputs)
         else:
             self.model = _load_with_resized_positions(files, config, inputs)
+        is_videomae = inputs.architecture == "videomae"
+        self.pooled_norm = _classifiers_norm(files) if is_videomae and not legacy else nn.Identity()
+
+    def first_layers(self, count: int) -> list[nn.Module]:
+        """Return up to ``count`` of the transformer's first layers."""
+        layers = next(module for module in self.model.modules() if isinstance(module, nn.ModuleList))
+        return list(layers)[:count]
 
     def forward(self, clips_BTCHW: Tensor) -> Tensor:
         """Encode clips of the size and the number of frames that the encoder was loaded for."""
@@ -62,7 +73,10 @@ class ClipEncoder(nn.Module):
             tokens_BPSD = tokens_BND.reshape(clips, -1, steps, features)
             return tokens_BPSD.mean(1)
         tokens_BSPD = tokens_BND.reshape(clips, steps, -1, features)
-        return salient_mean(tokens_BSPD) if architecture == "vjepa2" else tokens_BSPD.mean(2)
+        if architecture == "vjepa2":
+            return salient_mean(tokens_BSPD)
+        pooled_BSD: Tensor = self.pooled_norm(tokens_BSPD.mean(2))
+        return pooled_BSD
 
 
 def salient_mean(tokens_BSPD: Tensor) -> Tensor:
@@ -124,6 +138,24 @@ def _load_with_resized_positions(files: ModelFiles, config: Any, inputs: VideoIn
     return model
 
 
+def _classifiers_norm(files: ModelFiles) -> nn.Module:
+    """Return the norm of a fine-tuned VideoMAE's mean token, or the identity if the weights have none.
+
+    With ``use_mean_pooling``, this norm is a part of the classifier, and the encoder has none.
+    """
+    weights = {}
+    for name in files.files:
+        if name.endswith(".safetensors"):
+            with safe_open(Path(files.folder, name), "pt") as file:
+                keys = {"fc_norm.weight", "fc_norm.bias"}.intersection(file.keys())
+                weights |= {key.removeprefix("fc_norm."): file.get_tensor(key) for key in keys}
+    if len(weights) < 2:
+        return nn.Identity()
+    norm = nn.LayerNorm(len(weights["weight"]))
+    norm.load_state_dict(weights)
+    return norm.requires_grad_(False)
+
+
 class _CachedRotation:
     """Applies the rotary positions of V-JEPA 2, whose angles transformers computes anew in every layer.
 
@@ -179,12 +211,21 @@ class VideoNetwork:
         inputs: what it is shown, and how deep it runs.
         precision: ``auto``, ``int8`` (on the CPU) or ``float32``.
         resources: the device, and the threads of a CPU.
+        legacy: whether to compute as release 0.13.0 did, which also rounded the first layers to int8.
 
     Raises:
         CoConError: the model cannot be loaded, or a GPU is requested and cannot be used.
     """
 
-    def __init__(self, files: ModelFiles, inputs: VideoInputs, precision: str, resources: Resources) -> None:
+    def __init__(
+        self,
+        files: ModelFiles,
+        inputs: VideoInputs,
+        precision: str,
+        resources: Resources,
+        *,
+        legacy: bool = False,
+    ) -> None:
         if precision == "int8":
             resources = Resources(resources.threads, "cpu")
         self.device = torch_device(resources, "published")
@@ -193,9 +234,9 @@ class VideoNetwork:
         self._source = files.source
         self._mean_C11 = 255 * torch.tensor(inputs.mean).view(3, 1, 1).to(self.device)
         self._std_C11 = 255 * torch.tensor(inputs.std).view(3, 1, 1).to(self.device)
-        encoder = ClipEncoder(files, inputs)
+        encoder = ClipEncoder(files, inputs, legacy=legacy)
         if self.arithmetic == torch.int8:
-            quantise_linear_layers(encoder)
+            quantise_linear_layers(encoder, spared=encoder.first_layers(0 if legacy else EXACT_LAYERS))
         else:
             for module in encoder.modules():
                 if isinstance(module, nn.Linear):  # autocast would convert frozen weights at every call

@@ -9,7 +9,7 @@ choice.
 import functools
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import pairwise
+from itertools import islice, pairwise
 from pathlib import Path
 from typing import Any
 
@@ -43,6 +43,7 @@ FORMER: dict[str, Values] = {
     "0.7.0": {"evaluation.keep_views": False},
     "0.9.0": {**WITHOUT_GLOBAL_BATCH},
     "0.12.0": {"evaluation.finetune.as_authors": False, "evaluation.finetune.milestones": [0.5, 0.7, 0.9]},
+    "0.13.0": {"extraction.published.legacy_networks": True},
 }
 #: The former defaults of a data set's keys. Each applies only to the kinds that have the key.
 FORMER_LISTING: dict[str, Values] = {
@@ -53,6 +54,7 @@ FORMER_LISTING: dict[str, Values] = {
     "0.9.0": {"legacy_signals": True},
     "0.11.0": {"series": "first", "grey_levels": "each"},
     "0.12.0": {"legacy_pairing": True},
+    "0.13.0": {"legacy_skeletons": True},
 }
 _UNSET = object()
 #: Releases 0.3.0 to 0.7.0 marked their changes in config.yaml, as ``fps: 10  # default since 0.3.0``.
@@ -139,8 +141,12 @@ def recipe_of_release(release: str) -> Recipe:
 def unrecorded(release: str) -> Values:
     """Return the values to assume for the keys that the record of a release's result lacks."""
     # A record without one of these keys is older than it, also after --new-defaults.
-    switched_off = {"evaluation.keep_views": False, "evaluation.finetune.as_authors": False}
-    return defaults_of(recipe_of_release(release)) | switched_off | WITHOUT_GLOBAL_BATCH
+    before_keys = {
+        "evaluation.keep_views": False,
+        "evaluation.finetune.as_authors": False,
+        "extraction.published.legacy_networks": True,
+    }
+    return defaults_of(recipe_of_release(release)) | before_keys | WITHOUT_GLOBAL_BATCH
 
 
 def kept_keys(config: Config, dataset: str) -> dict[str, tuple[Any, Any]]:
@@ -151,9 +157,34 @@ def kept_keys(config: Config, dataset: str) -> dict[str, tuple[Any, Any]]:
     values = {key: (kept.get(key, False), today.get(key, False)) for key in today | kept}
     if today["evaluation.ensemble_views"] != "weighted":  # nothing reads it
         del values["evaluation.keep_views"]
+    if not config.published_views_of(dataset):
+        del values["extraction.published.legacy_networks"]
     if "finetune" not in today["evaluation.protocols"] and dataset not in config.paper:
         values = {key: pair for key, pair in values.items() if not key.startswith("evaluation.finetune.")}
     return {key: pair for key, pair in values.items() if pair[0] != pair[1]}
+
+
+def kept_faults(config: Config, dataset: str) -> Iterator[str]:
+    """Yield a sentence on each known fault that a data set keeps, so that its views stay consistent."""
+    published = config.recipe_of(dataset).extraction.published
+    is_rounded = published.legacy_networks and published.precision in ("auto", "int8")
+    if is_rounded and config.published_views_of(dataset):
+        yield (
+            "its pretrained models are rounded to int8 as in release 0.13.0, which distorts their features "
+            "on plain backgrounds and between black bars"
+        )
+    section = config.datasets[dataset]
+    if section.legacy_skeletons and any(map(_has_skeletons, section.observed.values())):
+        yield (
+            "its skeletons are read as in release 0.13.0, which takes furniture for an actor of NTU RGB+D, "
+            "and does not join the depths of MediaPipe's pose and hands"
+        )
+
+
+def _has_skeletons(view: ObservedView) -> bool:
+    """Return whether the first files of a view are those of NTU RGB+D or of MediaPipe."""
+    first_files = islice(view.files.rglob("*.*"), 20) if view.files else ()
+    return any(file.suffix in (".skeleton", ".npy") for file in first_files)
 
 
 @functools.cache

@@ -29,7 +29,7 @@ class VideoEncoding(Section):
 class PublishedExtraction(ViewExtraction):
     """Embeddings of a pretrained model: an image or video encoder of transformers."""
 
-    deprecated: ClassVar[frozenset[str]] = frozenset({"own_processor"})
+    deprecated: ClassVar[frozenset[str]] = frozenset({"legacy_networks", "own_processor"})
 
     frames: PositiveInt = Field(
         2, description="frames that an image encoder sees of every 2.4 s; X-CLIP sees 8"
@@ -47,6 +47,11 @@ class PublishedExtraction(ViewExtraction):
         True,
         description="an image encoder other than dinov2 gets its pixel values from its image processor in "
         "transformers; false: from the mean and std of preprocessor_config.json, or else ImageNet's",
+    )
+    legacy_networks: bool = Field(
+        False,
+        description="the models run as in release 0.13.0: in int8 also their first layers are rounded, and a "
+        "fine-tuned VideoMAE lacks its last norm",
     )
     video: VideoEncoding = VideoEncoding()
 
