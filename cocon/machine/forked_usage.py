@@ -28,6 +28,7 @@ class Usage:
     """What a job and its children have used.
 
     Attributes:
+        job: its process id.
         askers: the process ids of its client and of the client's ancestors.
         cpu_seconds: in user and system mode.
         memory: the peak of the sum of their resident sizes, MiB.
@@ -35,6 +36,7 @@ class Usage:
         written: what went to a disk, MiB.
     """
 
+    job: int
     askers: list[int]
     cpu_seconds: float
     memory: float
@@ -56,6 +58,7 @@ def wait_and_note(job: int, client: int, folder: Path) -> int:
     _, status, used = os.wait4(job, 0)
     with contextlib.suppress(OSError):  # the client or the workflow has been killed
         usage = Usage(
+            job=job,
             askers=list(_with_ancestors(client)),
             cpu_seconds=used.ru_utime + used.ru_stime,
             # The kernel knows the exact peak, but only that of the largest process.
@@ -106,4 +109,9 @@ def forked_for(process: int) -> Iterator[list[Usage]]:
         file.seek(0, os.SEEK_END)  # an earlier process may have had the same id
         yield usages
         ended = [Usage(**json.loads(line)) for line in file if line.endswith("\n")]
-    usages.extend(usage for usage in ended if process in usage.askers)
+    # A job such as `cocon lease` asks for another, which ends before it.
+    ours = {process}
+    for usage in reversed(ended):
+        if ours.intersection(usage.askers):
+            ours.add(usage.job)
+            usages.append(usage)

@@ -122,7 +122,7 @@ def test_snakemakes_benchmark_has_the_figures_of_the_job(
         monkeypatch.setenv("PATH", str(folder), prepend=os.pathsep)
         shells = [
             subprocess.Popen(["sh", "-c", 'read go; cocon "$0" && true', code], stdin=subprocess.PIPE)
-            for code in (large, "pass")
+            for code in (f"os.execvp('cocon', ['cocon', {large!r}])", "pass")  # as `cocon lease` does
         ]
         with benchmark.benchmarked(shells[0].pid) as first, benchmark.benchmarked(shells[1].pid) as second:
             for shell in shells:
