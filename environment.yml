@@ -3,6 +3,7 @@
 name: cocon
 channels:
   - conda-forge
+  - nodefaults
 dependencies:
   - python >=3.11,<3.15
   - av >=17,<19
@@ -31,6 +32,8 @@ dependencies:
       # not on conda-forge
       - ai-edge-litert>=2.0; sys_platform != 'darwin' or platform_machine == 'arm64'
       - snakemake>=9.10,<10
+      # for locks on Windows
+      - filelock>=3.30; sys_platform == 'win32'
       # conda-forge's builds would hold Python back at 3.13
       - onnx>=1.17
       - onnxruntime>=1.20

@@ -42,14 +42,6 @@ _MODULES = dict.fromkeys(("VideoClassifier", "load", "search", "zero_shot"), "co
     "suggest": "cocon.labelling.suggestions",
 }
 
-if sys.platform == "win32":  # it has no fcntl, no resource and no SIGUSR1
-    _NEEDS_WSL = "CoCon does not run on Windows itself: install it in WSL, which `wsl --install` sets up"
-    # Both programs import this file before any code of theirs can catch an error.
-    if os.path.basename(sys.argv[0]).removesuffix(".exe") in ("cocon", "view-extractors", "-m"):
-        sys.stderr.write(f"{_NEEDS_WSL}\n")
-        sys.exit(2)
-    raise ImportError(_NEEDS_WSL)
-
 # Threads of OpenMP, and of the OpenBLAS of numpy and scipy, spin while they wait, which takes the cores from
 # other programs and from each other. The libraries read these variables when they are loaded, so this stands
 # before any import of torch. The user's variables, of GNU's OpenMP or LLVM's, take precedence.

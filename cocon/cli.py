@@ -3,9 +3,9 @@
 import argparse
 import importlib
 import logging
-import sys
 from collections.abc import Sequence
 
+from cocon import system
 from cocon.commands.arguments import with_joined_model_names
 from cocon.commands.plugin_option import add_plugin_option, load_for_command, without_plugin_option
 from cocon.compat.names import typed_today
@@ -18,6 +18,8 @@ from cocon.versions import __version__
 log = logging.getLogger(__name__)
 
 _ABOUT = "CoCon: action recognition, timelines and search, learned from your own videos."
+#: The commands that work on Windows too.
+_EVERYWHERE = ("predict", "embed", "search", "suggest", "download", "shards")
 _START = """To begin, with a folder for each class in videos/:
   cocon run videos/
   cocon predict new.mp4 --model results/videos/model --timeline
@@ -67,13 +69,15 @@ def build_parser(chosen: str | None) -> argparse.ArgumentParser:
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run one command and return its exit status, see :data:`cocon.machine.exit_status.EXIT_STATUS`."""
-    arguments, notes = typed_today(sys.argv[1:] if arguments is None else arguments)
+    arguments, notes = typed_today(system.typed_arguments() if arguments is None else arguments)
     arguments = with_joined_model_names(arguments)
     # -v and -q may stand before the command.
     first = next((argument for argument in arguments if not argument.startswith("-")), None)
     chosen = first if first in all_commands() else None
 
     def command() -> None:
+        if chosen and chosen not in _EVERYWHERE:
+            system.require_posix("training" if chosen == "run" else "this command")
         if chosen:
             load_for_command(chosen, arguments)
         parser = build_parser(chosen)

@@ -2,11 +2,11 @@
 
 import importlib.util
 import re
-import shlex
 from collections.abc import Iterator
 from importlib import metadata
 from pathlib import Path
 
+from cocon import system
 from cocon.errors import CoConError
 
 _PROJECT_ROOT = Path(__file__).parents[1]
@@ -17,6 +17,7 @@ _EXTRAS = {
         "av",
         "cv2",
         "dateutil",
+        "filelock",
         "h5py",
         "lz4",
         "numba",
@@ -52,7 +53,13 @@ def is_installed(package: str) -> bool:
 
 
 def require_training() -> None:
-    """Raise a CoConError that says how to install all that a run needs, if Snakemake is missing."""
+    """Raise a CoConError that says what a run needs, if this system or installation lacks it."""
+    system.require_posix("training")
+    if (_PROJECT_ROOT / "cocon" / "program" / "workflow").is_file():
+        raise CoConError(
+            "this copy cannot train: git for Windows has checked its symbolic links out as text files",
+            "clone the project again with the git of WSL, and install that clone",
+        )
     if not is_installed("snakemake"):
         raise CoConError(
             "this installation cannot train: it lacks the package snakemake", _install_command("all")
@@ -68,10 +75,10 @@ def how_to_install(package: str) -> str:
 
 def _install_command(extra: str) -> str:
     if (_PROJECT_ROOT / "pyproject.toml").exists():
-        target = f"'.[{extra}]'" if extra else "."
+        target = system.command_line([f".[{extra}]" if extra else "."])
         return f"pip install -e {target} in your clone of this project"
     # We do not know which wheel or git URL this package came from, so name the extra's requirements instead.
-    return f"pip install {shlex.join(sorted(set(_requirements(extra))))}"
+    return f"pip install {system.command_line(sorted(set(_requirements(extra))))}"
 
 
 def _requirements(extra: str) -> Iterator[str]:

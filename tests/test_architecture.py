@@ -33,6 +33,7 @@ ALLOWED_BY_EXTRACTORS = {
     "cocon.registry.published_models",
     "cocon.registry.views",
     "cocon.shards",
+    "cocon.system",
     "cocon.text",
     "cocon.versions",
     "cocon.video",
@@ -42,7 +43,7 @@ ALLOWED_BY_EXTRACTORS = {
 #: The layers of the three parts, the lowest first. An import leads to the same package or to a lower layer.
 PIPELINE = (
     "compat errors",
-    "registry",
+    "registry system",
     "installation versions video",
     "files text",
     "machine signals",

@@ -14,6 +14,7 @@ from pathlib import Path
 
 from pydantic import BaseModel
 
+from cocon import system
 from cocon.config.schema import Extraction
 from cocon.config.schema.extraction import DECODING
 from cocon.datasets.manifest import PICTURES_PREFIX, Video
@@ -63,7 +64,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
     def command() -> None:
         load_plugins(lenient=True)
-        options = _parser().parse_args(arguments)
+        options = _parser().parse_args(system.typed_arguments() if arguments is None else arguments)
         with of_command(options, f"view-extractors {__version__}", arguments):
             for name in ("threads", "batch_size"):
                 if (number := getattr(options, name, None)) is not None and number < 1:

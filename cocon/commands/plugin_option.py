@@ -1,10 +1,10 @@
 """The option ``--plugin``, which is read before the others because plugins add to their choices."""
 
 import argparse
-import os
 from collections.abc import Sequence
 from pathlib import Path
 
+from cocon import system
 from cocon.registry.plugins import LOADED_FILES, load_plugins
 
 #: These only start another command, which loads the plugins itself.
@@ -32,7 +32,7 @@ def without_plugin_option(command: str, unknown: Sequence[str]) -> list[str]:
 
 def plugin_options() -> list[str]:
     """Return the arguments with which another command loads the same files as this one."""
-    return [word for file in LOADED_FILES for word in ("--plugin", os.path.relpath(file))]
+    return [word for file in LOADED_FILES for word in ("--plugin", system.relative_path(file))]
 
 
 def _parser(command: str) -> argparse.ArgumentParser:

@@ -6,7 +6,6 @@ import logging
 import math
 import os
 import re
-import sys
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -17,6 +16,7 @@ import torch
 from torch import Tensor
 from torch.utils.data import DataLoader, Dataset, Sampler, default_collate, default_convert, get_worker_info
 
+from cocon import system
 from cocon.config.schema import Clip
 from cocon.config.schema.training import Workers
 from cocon.data.clips import Key, crop_size
@@ -182,7 +182,7 @@ class Loader(Generic[ItemT]):
             pin_memory=pin,
             # Workers end when their parent dies. With forkserver, the default of Python 3.14, that parent
             # would be the server, which outlives a killed training.
-            multiprocessing_context="fork" if workers and sys.platform == "linux" else None,
+            multiprocessing_context="fork" if workers and system.CAN_FORK else None,
             worker_init_fn=functools.partial(_init_worker, messages.level()),
         )
 

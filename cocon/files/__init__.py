@@ -21,6 +21,8 @@ from cocon.files.locks import hold
 from cocon.files.videos import VIDEO_SUFFIXES as VIDEO_SUFFIXES
 from cocon.files.videos import video_id as video_id
 from cocon.files.videos import videos_below as videos_below
+from cocon.system import is_held_open, sync_file
+from cocon.system import sync_folder as sync_folder
 
 log = logging.getLogger(__name__)
 
@@ -67,10 +69,9 @@ def atomic_path(path: Path) -> Iterator[Path]:
             temporary.touch(exist_ok=False)
             mode = stat.S_IMODE(temporary.stat().st_mode)  # the permissions of a new file here
             yield temporary
-            with temporary.open("rb") as written:
-                if stat.S_IMODE(os.fstat(written.fileno()).st_mode) != mode:  # safetensors makes it 0600
-                    os.fchmod(written.fileno(), mode)
-                os.fsync(written.fileno())
+            if stat.S_IMODE(temporary.stat().st_mode) != mode:  # safetensors makes it 0600
+                temporary.chmod(mode)
+            sync_file(temporary)
         temporary.replace(final)
         sync_folder(final.parent)
         log.debug("wrote %s", path)
@@ -150,6 +151,8 @@ def check_output(path: Path) -> None:
         if kind != stat.S_IFREG:
             description = _FILE_TYPES.get(kind, "no regular file")
             raise OutputError(f"{path} cannot be written: it is {description}", "give a file name")
+        if is_held_open(final):
+            raise OutputError(f"{path} cannot be written: another program has it open", "close it there")
 
 
 def check_folder(path: Path) -> None:
@@ -199,15 +202,6 @@ def _as_output_error(path: Path) -> Iterator[None]:
         yield
     except OSError as error:
         raise OutputError(f"{path} cannot be written: {error.strerror}", "choose another folder") from error
-
-
-def sync_folder(path: Path) -> None:
-    """Sync a folder to disk: without it, a rename may be lost in a power cut."""
-    descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
 
 
 @contextlib.contextmanager

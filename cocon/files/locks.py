@@ -2,7 +2,6 @@
 
 import contextlib
 import errno
-import fcntl
 import hashlib
 import logging
 import os
@@ -10,6 +9,8 @@ import stat
 import tempfile
 from dataclasses import dataclass
 from pathlib import Path
+
+from cocon import system
 
 log = logging.getLogger(__name__)
 
@@ -34,10 +35,8 @@ class Lock:
     works: bool = True
 
     def release(self, *, remove: bool = False) -> None:
-        """Release the lock. With ``remove``, first delete the file, while no other process can hold it."""
-        if remove:
-            self.path.unlink(missing_ok=True)
-        os.close(self.descriptor)
+        """Release the lock. With ``remove``, also delete the file."""
+        system.close_lock(self.descriptor, self.path if remove else None)
 
 
 def hold(path: Path, *, wait: bool) -> Lock | None:
@@ -73,13 +72,13 @@ def _hold(path: Path, wait: bool) -> Lock | None:
     while True:
         descriptor = _open(path)
         try:
-            fcntl.flock(descriptor, fcntl.LOCK_EX | (0 if wait else fcntl.LOCK_NB))
-        except BlockingIOError:
-            os.close(descriptor)
-            return None
+            is_ours = system.lock(descriptor, wait=wait)
         except BaseException:
             os.close(descriptor)
             raise
+        if not is_ours:
+            os.close(descriptor)
+            return None
         with contextlib.suppress(FileNotFoundError, NotADirectoryError):
             if os.path.samestat(os.stat(path), os.fstat(descriptor)):
                 return Lock(path, descriptor)
@@ -95,12 +94,12 @@ def _open(path: Path) -> int:
     """
     for flags in (os.O_RDWR, os.O_RDONLY):
         with contextlib.suppress(FileNotFoundError, PermissionError):
-            return os.open(path, flags | os.O_CLOEXEC | os.O_NOFOLLOW)
-    descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC | os.O_NOFOLLOW, 0o666)
+            return os.open(path, flags | system.NO_LINK)
+    descriptor = os.open(path, os.O_RDWR | os.O_CREAT | system.NO_LINK, 0o666)
     # In a shared folder, a umask of 077 would keep the other users out.
     if os.stat(path.parent).st_mode & stat.S_ISVTX:
         with contextlib.suppress(PermissionError):
-            os.fchmod(descriptor, 0o644)
+            os.chmod(descriptor, 0o644)
     return descriptor
 
 

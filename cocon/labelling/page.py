@@ -4,10 +4,10 @@ import os
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
-from urllib.parse import quote
 
 import numpy as np
 
+from cocon import system
 from cocon.datasets.columns import EMPTY
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.label_table import LabelTable, name_of
@@ -117,4 +117,4 @@ def _drawn_clip(video: Video, shards: Sequence[SignalShard], folder: Path) -> di
 
 
 def _link(file: Path, folder: Path) -> str:
-    return quote(os.fsencode(os.path.relpath(os.path.realpath(file), folder.resolve())))
+    return system.link_to(os.path.realpath(file), folder.resolve())

@@ -7,7 +7,6 @@ import gc
 import io
 import os
 import re
-import select
 import signal
 import sys
 import threading
@@ -17,6 +16,7 @@ from concurrent.futures import BrokenExecutor
 from types import FrameType, TracebackType
 from typing import TextIO
 
+from cocon import system
 from cocon.errors import CoConError
 from cocon.files import no_room
 from cocon.installation import missing_package
@@ -37,6 +37,7 @@ EXIT_STATUS = """exit status:
 """
 #: the signals that stop a command
 SIGNALS = (signal.SIGINT, signal.SIGTERM)
+_CLOSED_PIPE = 141  # 128 + SIGPIPE, as shells report it
 _HINTS = {
     errno.ENOSPC: "free some space, or write to another disk, and run it again",
     errno.EDQUOT: "free some of your quota, or write to another disk, and run it again",
@@ -73,6 +74,8 @@ def run(command: Callable[[], object], prefix: str, *, goes_on: str = "") -> int
     atexit.register(gc.freeze)  # or the exit searches all objects of torch for garbage, in every job
     if isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="backslashreplace")
+    system.write_utf8()
+    system.load_openmp_of_torch()
     try:
         with _signals_stop():
             try:
@@ -80,8 +83,8 @@ def run(command: Callable[[], object], prefix: str, *, goes_on: str = "") -> int
             finally:  # now, not at interpreter exit, where an error cannot be handled
                 flush()
     except Exception as error:
-        if isinstance(error, BrokenPipeError) and _close_unread():
-            return 128 + signal.SIGPIPE
+        if isinstance(error, OSError) and _close_unread(error):
+            return _CLOSED_PIPE
         explained = explain(error)
         if explained is None:
             raise
@@ -179,20 +182,15 @@ def _complain(text: str) -> None:
         _discard(sys.stderr)
 
 
-def _close_unread() -> bool:
-    """Drop the output of standard streams whose readers are gone, and return whether there were any."""
-    gone = [stream for stream in (sys.stdout, sys.stderr) if stream is not None and _is_unread(stream)]
+def _close_unread(error: OSError) -> bool:
+    """If an error means that readers of the standard streams are gone, drop their output and return True."""
+    if not isinstance(error, BrokenPipeError) and error.filename != STDOUT:
+        return False
+    streams = filter(None, (sys.stdout, sys.stderr))
+    gone = [stream for stream in streams if system.has_lost_reader(stream, error)]
     for stream in gone:
         _discard(stream)
     return bool(gone)
-
-
-def _is_unread(stream: TextIO) -> bool:
-    with contextlib.suppress(OSError, ValueError):
-        poll = select.poll()
-        poll.register(stream.fileno(), select.POLLOUT)
-        return any(event & (select.POLLERR | select.POLLHUP) for _, event in poll.poll(0))
-    return False
 
 
 def _discard(stream: TextIO) -> None:

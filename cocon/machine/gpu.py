@@ -18,6 +18,7 @@ from collections.abc import Callable
 from dataclasses import asdict, dataclass
 from typing import Any
 
+from cocon import system
 from cocon.errors import CoConError, ConfigError
 from cocon.files import fingerprint, read_json, write_json
 from cocon.files.assets import cache_folder
@@ -92,7 +93,8 @@ class Survey:
         if not self.cards and self.problem:
             raise ConfigError(self.problem, f"{self.cure}; or {gpu_check.USE_CPU}")
         if not self.cards:
-            raise ConfigError("there is no CUDA device", gpu_check.USE_CPU)
+            apple = ", and Apple's (mps) is not used, since it lacks float64" if system.HAS_APPLE_GPU else ""
+            raise ConfigError(f"there is no CUDA device{apple}", gpu_check.USE_CPU)
 
     def environment(self) -> dict[str, str]:
         """Return the variables that show a new process only the working cards, numbered from 0."""

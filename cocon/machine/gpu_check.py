@@ -19,6 +19,7 @@ from dataclasses import asdict, dataclass, replace
 from logging.handlers import BufferingHandler
 from typing import Any
 
+from cocon import system
 from cocon.errors import CoConError, ConfigError
 from cocon.files import file_lock, fingerprint, read_json, write_json
 from cocon.files.assets import cache_folder
@@ -30,7 +31,6 @@ from cocon.versions import __version__
 
 USE_CPU = "set device to cpu (in a run, `--config device=cpu`), which is far slower"
 _PATIENCE = 600  # seconds; Triton compiles its kernels meanwhile
-_CRASHES = (signal.SIGSEGV, signal.SIGABRT, signal.SIGBUS, signal.SIGILL, signal.SIGFPE)
 
 Trial = Callable[[Any], Sequence[Any]]
 """Computes a small example on a device of torch; its results are arrays or tensors of the host."""
@@ -137,7 +137,9 @@ def _try(part: str, index: int) -> Verdict:
         return Verdict(**answer_of(PARTS[part].program, [part, f"cuda:{index}"], _PATIENCE))
     except (subprocess.SubprocessError, ValueError) as error:
         # A segmentation fault or an abort is the driver's doing; a signal from outside or an import is not.
-        crashed = isinstance(error, subprocess.CalledProcessError) and -error.returncode in _CRASHES
+        crashed = (
+            isinstance(error, subprocess.CalledProcessError) and -error.returncode in system.CRASH_SIGNALS
+        )
         return Verdict(fault=last_words(error)) if crashed else Verdict(skipped=last_words(error))
 
 

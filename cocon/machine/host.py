@@ -6,6 +6,7 @@ import sys
 from collections.abc import Mapping
 from pathlib import Path
 
+from cocon import system
 from cocon.errors import ConfigError
 from cocon.files.locks import hold
 from cocon.machine.gpu_lease import visible_devices
@@ -30,7 +31,7 @@ def is_forked() -> bool:
 
 
 def available_cores() -> int:
-    """Return the number of CPU cores that this process may use; on macOS, these are all cores."""
+    """Return the number of CPU cores that this process may use; outside Linux, these are all cores."""
     return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
 
 
@@ -61,14 +62,11 @@ def code_for_others(scratch: Path = Path(".snakemake")) -> str:
     """
     code = Path(__file__).resolve().parents[2]
     if (code / "pyproject.toml").exists():
-        return os.path.relpath(code)
+        return system.relative_path(code)
     folder = scratch / "code"
     folder.mkdir(parents=True, exist_ok=True)
     for package in ("cocon", "view_extractors"):
-        link = folder / package
-        if not link.exists() or not link.samefile(code / package):
-            link.unlink(missing_ok=True)
-            link.symlink_to(code / package)
+        system.mirror_folder(code / package, folder / package)
     return str(folder)
 
 

@@ -36,6 +36,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NoReturn
 
+from cocon import system
 from cocon.machine import forked_usage, preloader_client
 from cocon.machine.gpu_lease import visible_devices
 from cocon.machine.host import available_cores
@@ -64,7 +65,7 @@ def preload_jobs(expected: Sequence[str] = ()) -> None:
     Args:
         expected: commands whose modules the server imports while it waits, if this call starts it.
     """
-    unsafe = sys.platform != "linux" or visible_devices() or "SLURM_JOB_ID" in os.environ
+    unsafe = not system.CAN_FORK or visible_devices() or "SLURM_JOB_ID" in os.environ
     if unsafe or os.environ.get("COCON_PRELOAD") == "0":
         return
     with contextlib.suppress(OSError):  # no temporary folder, or one whose name is too long for a socket

@@ -5,7 +5,6 @@ and their message behind its own.
 """
 
 import contextlib
-import ctypes
 import logging
 import os
 import shlex
@@ -20,6 +19,7 @@ from collections.abc import Sequence
 from types import FrameType
 from typing import IO
 
+from cocon import system
 from cocon.errors import CoConError
 
 log = logging.getLogger(__name__)
@@ -30,11 +30,10 @@ LISTENER = "COCON_LISTENER"
 LOST = 69
 #: seconds that the other processes get to end, once one has failed or stopped
 PATIENCE = 60.0
-_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGUSR1)
+_SIGNALS = (signal.SIGINT, signal.SIGTERM, *system.WARNING_SIGNALS)
 _HOST = "127.0.0.1"
 _POLL_SECONDS = 0.05
 _SHOWN_BYTES = 20_000
-_PR_SET_PDEATHSIG = 1
 _Process = subprocess.Popen[bytes]
 
 
@@ -98,7 +97,7 @@ def _start(
             stderr=errors if rank else None,
             close_fds=False,  # the GPUs are leased as long as one process has the locks open
             start_new_session=True,  # Ctrl-C comes once, from here
-            preexec_fn=_end_with_parent,
+            preexec_fn=system.end_with_parent,
         )
     except OSError as error:
         raise CoConError(f"'{command[0]}' cannot be run: {error.strerror}") from error
@@ -142,9 +141,3 @@ def _tell(rank: int, count: int, status: int, errors: IO[bytes]) -> None:
         errors.seek(max(0, errors.seek(0, os.SEEK_END) - _SHOWN_BYTES))
         shutil.copyfileobj(errors, sys.stderr.buffer)
         sys.stderr.flush()
-
-
-def _end_with_parent() -> None:
-    """Have the kernel send SIGTERM to this process when its parent dies."""
-    if sys.platform == "linux":
-        ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGTERM)

@@ -6,13 +6,13 @@ import multiprocessing
 import operator
 import os
 import signal
-import sys
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 from multiprocessing.connection import wait
 from typing import Any
 
+from cocon import system
 from cocon.machine.exit_status import SIGNALS
 from cocon.text import messages
 
@@ -42,14 +42,14 @@ def results_of(tasks: Sequence[Callable[[], Any]], workers: int) -> list[Any]:
     """
     if workers == 1:
         return [task() for task in tasks]
-    if sys.platform == "linux" and threading.active_count() == 1:
+    if system.CAN_FORK and threading.active_count() == 1:
         with _pool(min(workers, len(tasks)), "fork", tasks) as pool:
             # Blocked in a fork until it has replaced the handlers of its parent.
-            before = signal.pthread_sigmask(signal.SIG_BLOCK, SIGNALS)
+            system.block_signals(SIGNALS, blocked=True)
             try:
                 futures = [pool.submit(_run_task, number) for number in range(len(tasks))]
             finally:
-                signal.pthread_sigmask(signal.SIG_SETMASK, before)
+                system.block_signals(SIGNALS, blocked=False)
             return [future.result() for future in futures]
     with ThreadPoolExecutor(workers) as threads:
         return list(threads.map(operator.call, tasks))
@@ -82,7 +82,7 @@ def _begin(level: int, tasks: Sequence[Callable[[], Any]]) -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     if tasks:  # a fork
-        signal.pthread_sigmask(signal.SIG_UNBLOCK, SIGNALS)
+        system.block_signals(SIGNALS, blocked=False)
     _tasks[:] = tasks
     parent = multiprocessing.parent_process()
     assert parent is not None

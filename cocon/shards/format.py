@@ -16,6 +16,7 @@ from typing import Literal, NamedTuple, Self, get_type_hints
 
 import numpy as np
 
+from cocon import system
 from cocon.errors import ShardError
 from cocon.files import original_times
 
@@ -259,8 +260,7 @@ class ShardFile:
     def __init__(self, path: Path, identity: tuple[int, ...] = ()) -> None:
         self.path = path
         try:
-            # A pipe would block without a writer; for files it changes nothing.
-            self._descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK)
+            self._descriptor = os.open(path, system.READ_BYTES)
             state = os.fstat(self._descriptor)
         except OSError as error:
             if isinstance(error, FileNotFoundError) and not identity:
@@ -280,7 +280,7 @@ class ShardFile:
     def read(self, size: int, position: int) -> bytes:
         """Read exactly ``size`` bytes at ``position``, or raise ShardError."""
         try:
-            data = os.pread(self._descriptor, size, position)
+            data = system.read_at(self._descriptor, size, position)
         except OSError as error:
             raise ShardError(
                 f"{self.path} cannot be read ({error.strerror})",

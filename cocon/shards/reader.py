@@ -23,6 +23,7 @@ import h5py
 import numpy as np
 from xxhash import xxh64_intdigest
 
+from cocon import system
 from cocon.errors import ShardError
 from cocon.registry.backends import FROM_FILES
 from cocon.registry.views import view_named
@@ -49,11 +50,17 @@ Indices = Sequence[int] | np.ndarray
 
 #: In pixels. A Gaussian of this width covers any picture.
 _LARGEST_SIGMA = 1 << 16
-#: Limits the open files of a process, however many shards there are.
-_opened = lru_cache(maxsize=128)(ShardFile)
+#: Limits the open files of a process, however many shards there are. None stays open if that would keep it
+#: from being replaced or deleted.
+_opened = lru_cache(maxsize=128 if system.CAN_DELETE_OPEN_FILES else 0)(ShardFile)
 #: The codecs that store numbers instead of pictures, each with a noun for messages.
 _NUMERIC_CODECS = {"embedding": "embeddings", "samples": "samples"}
 _UNREADABLE = (AttributeError, KeyError, MemoryError, OSError, RuntimeError, TypeError, ValueError)
+
+
+def close_files() -> None:
+    """Close the shard files that this process keeps open. A later read opens its file again."""
+    _opened.cache_clear()
 
 
 class Shard:

@@ -1,10 +1,8 @@
 """Sets up the device, threads and process group of a run, from torchrun's environment variables."""
 
 import contextlib
-import ctypes
 import os
 import re
-import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, TypeVar
@@ -17,12 +15,9 @@ from cocon.machine.gpu import choose_device
 from cocon.machine.host_to_device import PendingCopy
 from cocon.machine.process_group import LISTENER, LOST
 from cocon.machine.threads import flushed_denormals
+from cocon.system import keep_freed_memory
 
 ResultT = TypeVar("ResultT")
-# Options of mallopt, from glibc's malloc.h.
-_M_TRIM_THRESHOLD = -1
-_M_MMAP_MAX = -4
-_M_ARENA_MAX = -8
 
 
 class LostContactError(CoConError):
@@ -134,20 +129,6 @@ def autocast(device: torch.device, amp: str) -> torch.autocast:
     """Return the context of a mixed precision: ``off``, ``bf16`` or ``fp16``."""
     precision = {"off": torch.float32, "bf16": torch.bfloat16, "fp16": torch.float16}[amp]
     return torch.autocast(device.type, precision, enabled=amp != "off")
-
-
-def keep_freed_memory() -> None:
-    """Make malloc reuse large blocks instead of returning them to the system after every use.
-
-    A training step frees and takes hundreds of megabytes, and each time the kernel clears the pages again.
-    On a CPU this cost nearly half of the time of a step (measured: 0.75 s against 0.42 s).
-    """
-    if sys.platform == "linux":
-        with contextlib.suppress(OSError, AttributeError):  # another C library than glibc
-            libc = ctypes.CDLL(None)
-            libc.mallopt(_M_MMAP_MAX, 0)
-            libc.mallopt(_M_TRIM_THRESHOLD, -1)
-            libc.mallopt(_M_ARENA_MAX, 1)  # the arenas of further threads return memory regardless
 
 
 @contextlib.contextmanager

@@ -6,10 +6,11 @@ from collections.abc import Iterator
 from types import FrameType
 from typing import Any
 
+from cocon import system
 from cocon.errors import CoConError
 
-#: SLURM can send SIGUSR1 some time before the limit
-SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGUSR1)
+#: the signals at which a training saves its state and ends
+SIGNALS = (signal.SIGINT, signal.SIGTERM, *system.WARNING_SIGNALS)
 
 
 class TrainingInterruptedError(CoConError):

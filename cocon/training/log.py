@@ -2,7 +2,6 @@
 
 import json
 import logging
-import resource
 import sys
 from collections.abc import Iterable, Iterator
 from pathlib import Path
@@ -11,6 +10,7 @@ from typing import Any, TypeVar
 import torch
 from tqdm import tqdm
 
+from cocon import system
 from cocon.files import write_text
 from cocon.text.messages import has_bars
 
@@ -19,7 +19,6 @@ Row = dict[str, Any]
 ItemT = TypeVar("ItemT")
 #: names of the figure that selects the best epoch, by view and as their mean
 GROUP_KNN = "group_knn"
-_RSS_PER_MIB = 2**20 if sys.platform == "darwin" else 2**10
 
 
 def timing_row(seconds: dict[str, float], clips: int, device: torch.device) -> Row:
@@ -33,7 +32,7 @@ def timing_row(seconds: dict[str, float], clips: int, device: torch.device) -> R
     if device.type == "cuda":
         peak = torch.cuda.max_memory_allocated(device) / 2**20
     else:
-        peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / _RSS_PER_MIB
+        peak = system.peak_memory()
     return {
         "data_seconds": data,
         "compute_seconds": compute,

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import unquote
 
+from cocon import system
 from cocon.video.span import Span
 
 _NAME = re.compile(
@@ -107,5 +108,5 @@ def decoding_key(video_id: str, path: Path, span: Span | None = None) -> Hashabl
 def _escaped_relative_path(folder: Path, file: Path) -> str:
     """Return a file's path relative to a folder, with the fragment's special characters escaped."""
     # Links are resolved, because ".." leads from a linked folder to its real parent.
-    relative = os.path.relpath(file.parent.resolve() / file.name, folder.resolve())
+    relative = system.relative_path(file.parent.resolve() / file.name, folder.resolve())
     return _RESERVED.sub(lambda match: f"%{ord(match[0]):02X}", relative)

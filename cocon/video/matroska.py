@@ -9,7 +9,6 @@ from __future__ import annotations
 import bisect
 import io
 import math
-import os
 import re
 from pathlib import Path
 from typing import BinaryIO
@@ -44,11 +43,12 @@ def part_before(path: Path, ticks: float) -> range:
 
 def _next_cluster(file: BinaryIO, offset: int) -> tuple[int, float]:
     """Return the offset and timestamp of the next cluster. The timestamp is infinite if there is none."""
-    while block := os.pread(file.fileno(), _BLOCK + _OVERLAP, offset):
+    file.seek(offset)
+    while block := file.read(_BLOCK + _OVERLAP):
         if match := _CLUSTER.search(block):
             timestamp_length = match[1][0] - 128
             return offset + match.start(), int.from_bytes(match[2][:timestamp_length])
-        offset += _BLOCK
+        offset = file.seek(offset + _BLOCK)
     return offset, math.inf
 
 

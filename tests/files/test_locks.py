@@ -45,7 +45,7 @@ def lustre(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.M
     folder.mkdir()
 
     def without(descriptor: int, operation: int) -> None:
-        if Path(os.readlink(f"/proc/self/fd/{descriptor}")).is_relative_to(folder):
+        if any(os.path.samestat(os.fstat(descriptor), path.stat()) for path in folder.rglob("*")):
             raise OSError(request.param, os.strerror(request.param))
         flock(descriptor, operation)
 
@@ -118,13 +118,13 @@ def test_a_file_that_vanishes_while_it_is_locked_is_made_again(
             path.touch()
 
     monkeypatch.setattr(fcntl, "flock", vanishing)
-    before = len(os.listdir("/proc/self/fd"))
+    before = len(os.listdir("/dev/fd"))
     lock = hold(path, wait=False)
     assert lock is not None
     assert len(taken) == 3
     assert os.path.samestat(os.stat(path), os.fstat(lock.descriptor))
     lock.release(remove=True)
-    assert len(os.listdir("/proc/self/fd")) == before
+    assert len(os.listdir("/dev/fd")) == before
 
 
 def test_threads_wait_for_each_other_and_say_so(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:

@@ -4,8 +4,8 @@ import signal
 import subprocess
 import sys
 import time
-from pathlib import Path
 
+import psutil
 import pytest
 
 from cocon.machine.process_group import LOST
@@ -38,8 +38,8 @@ def lines_of(process: subprocess.Popen[str], count: int) -> list[str]:
 def is_gone(number: str) -> bool:
     """Whether a process has ended; a zombie has."""
     try:
-        return "\nState:\tZ" in Path(f"/proc/{number}/status").read_text()
-    except (FileNotFoundError, ProcessLookupError):
+        return psutil.Process(int(number)).status() == psutil.STATUS_ZOMBIE
+    except psutil.NoSuchProcess:
         return True
 
 

@@ -1,5 +1,6 @@
 import os
 import re
+import sys
 from dataclasses import replace
 from pathlib import Path
 
@@ -57,6 +58,7 @@ def test_links_are_followed_but_not_in_circles():
     assert list(from_names([Path("videos/run")])) == ["walk/a.b", "walk/b", "x", "y"]
 
 
+@pytest.mark.skipif(sys.platform == "darwin", reason="its file system refuses such a name")
 def test_name_that_is_no_utf8_gives_an_id_that_is():
     name = Path(os.fsdecode(b"videos/walk/\xff.mp4"))
     name.touch()

@@ -2,11 +2,10 @@
 
 import contextlib
 import logging
-import os
 from collections.abc import Sequence
 from pathlib import Path
-from urllib.parse import quote
 
+from cocon import system
 from cocon.files import write_text
 from cocon.files.written import replacing
 from cocon.inference.outputs.result import Result
@@ -80,8 +79,7 @@ def _video_sources(footage: Footage, folder: Path) -> list[dict[str, object]]:
         starts = file_starts(footage.path)
     sources: list[dict[str, object]] = []
     for file, start in zip(footage.files, starts, strict=False):
-        relative = os.path.relpath(file.parent.resolve() / file.name, folder.resolve())
-        url = f"./{quote(os.fsencode(relative))}"
+        url = system.link_to(file.parent.resolve() / file.name, folder.resolve(), prefix="./")
         sources.append({"source": url, "start": start, "offset": browser_offset(file) - start})
     return sources
 

@@ -6,10 +6,10 @@ import os
 from collections.abc import Iterable, Sequence
 from importlib.resources import files
 from pathlib import Path
-from urllib.parse import quote
 
 import cv2
 
+from cocon import system
 from cocon.errors import ConfigError
 from cocon.files import write_text
 from cocon.files.written import replacing
@@ -65,11 +65,10 @@ def write_page(path: Path, query: str, hits: Sequence[Hit]) -> None:
     results = []
     for hit in hits:
         file, offset = for_browser(Path(hit.video), hit.start)
-        relative = os.path.relpath(os.path.realpath(file), path.parent.resolve())
         results.append(
             {
                 "name": printable(hit.video),
-                "link": quote(os.fsencode(relative)),
+                "link": system.link_to(os.path.realpath(file), path.parent.resolve()),
                 "offset": offset,
                 "pictures": _thumbnails(hit),
                 **hit._asdict(),

@@ -15,6 +15,7 @@ from cocon.registry.views import ENSEMBLE, view_named
 from cocon.report.charts import element, svg
 from cocon.report.inputs import Inputs, Missing, Values
 from cocon.report.pictures import spaced
+from cocon.system import without_second_openmp
 from cocon.training.class_similarity import unit_rows
 
 #: at most so many test videos: t-SNE of 2,000 takes about 10 s per view, pairs grow with the square
@@ -135,7 +136,8 @@ def embed(x_ND: np.ndarray) -> np.ndarray:
         method = "exact" if n <= _EXACT else "barnes_hut"
         iterations = 500 if _EXACT < n <= _SETTLES_EARLY else 1000
         tsne = TSNE(2, perplexity=perplexity, init="pca", method=method, max_iter=iterations, random_state=0)
-        places_N2 = tsne.fit_transform(x_ND)
+        with without_second_openmp():
+            places_N2 = tsne.fit_transform(x_ND)
     low = places_N2.min(0)
     high = places_N2.max(0)
     centred_N2 = (places_N2 - (low + high) / 2) / max(float((high - low).max()), 1e-12)

@@ -10,6 +10,7 @@ from urllib.parse import quote, unquote
 from xml.etree import ElementTree
 from xml.etree.ElementTree import SubElement
 
+from cocon import system
 from cocon.errors import DatasetError
 from cocon.text.terminal import printable
 from cocon.timelines.annotations.annotation import (
@@ -204,14 +205,16 @@ def write_elan(
     )
     header = SubElement(root, "HEADER", MEDIA_FILE="", TIME_UNITS="milliseconds")
     video = video.parent.resolve() / video.name
-    relative = os.path.relpath(video, path.parent.resolve())
+    relative = system.relative_path(video, path.parent.resolve())
+    if not relative.startswith("../") and not os.path.isabs(relative):
+        relative = f"./{relative}"
     mime_type = mimetypes.guess_type(video.name)[0] or ""
     SubElement(
         header,
         "MEDIA_DESCRIPTOR",
-        MEDIA_URL=f"file://{_link(str(video))}",
+        MEDIA_URL="file:///" + _link(video.as_posix()).removeprefix("/"),
         MIME_TYPE=mime_type if mime_type.startswith("video/") else "video/*",
-        RELATIVE_MEDIA_URL=_link(relative if relative.startswith("../") else f"./{relative}"),
+        RELATIVE_MEDIA_URL=_link(relative),
     )
     order = SubElement(root, "TIME_ORDER")
     slots: list[int] = []  # milliseconds

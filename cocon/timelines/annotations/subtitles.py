@@ -7,6 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from urllib.parse import quote, unquote
 
+from cocon import system
 from cocon.datasets.columns import to_type
 from cocon.errors import DatasetError
 from cocon.files import write_text
@@ -140,7 +141,7 @@ def write_subtitles(
         segments: the timeline. Every segment but background becomes a cue.
         warnings: sentences about the recording, which become comments.
     """
-    relative = os.path.relpath(video.parent.resolve() / video.name, path.parent.resolve())
+    relative = system.relative_path(video.parent.resolve() / video.name, path.parent.resolve())
     blocks = ["WEBVTT", _OF_VIDEO + quote(os.fsencode(relative))]
     blocks += [f"NOTE Warning: {html.escape(shown(warning), quote=False)}" for warning in warnings]
     for number, (start, end, label, _) in enumerate(segments, start=1):

@@ -5,6 +5,8 @@ from collections.abc import Sequence
 
 import numpy as np
 
+from cocon import system
+
 #: The cost of a change of the cluster, in halved squared distances to a centre.
 _CHANGE_COST = 0.5
 #: How often the paths and the centres are estimated in turn.
@@ -43,7 +45,10 @@ def k_means(x_ND: np.ndarray, count: int, seed: int) -> tuple[np.ndarray, float]
     from sklearn.exceptions import ConvergenceWarning
 
     sample_MD = x_ND[:: 1 + len(x_ND) // _STEPS_FOR_START]
-    with warnings.catch_warnings(action="ignore", category=ConvergenceWarning):  # of identical steps
+    with (
+        warnings.catch_warnings(action="ignore", category=ConvergenceWarning),  # of identical steps
+        system.without_second_openmp(),
+    ):
         fitted = KMeans(min(count, len(sample_MD)), n_init=3, random_state=seed).fit(sample_MD)
     return fitted.cluster_centers_, fitted.inertia_ / len(sample_MD)
 

@@ -139,7 +139,8 @@ def test_a_file_is_found_in_any_form_of_its_letters(tmp_path: Path, written: str
     (before,) = list_videos(settings)
     put(tmp_path / there)
     (video,) = list_videos(settings)
-    assert (before.path, video.path) == (tmp_path / written, tmp_path / there)
+    assert before.path == tmp_path / written
+    assert video.path.samefile(tmp_path / there)  # on macOS, both forms name it
     assert video.id == before.id == written.removesuffix(".mp4")
 
 
