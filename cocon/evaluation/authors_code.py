@@ -27,6 +27,13 @@ ON_PURPOSE = (
         file="process_data/src/extract_features.py",
     ),
     Difference(
+        topic="threshold of the masks",
+        ours="Detectron2 masks the persons whose score is 0.8 or more, so a frame without one is blank.",
+        theirs="The mask is the softmax of the semantic branch, which no score of a detection touches.",
+        reason="That branch cannot tell persons from other things. `confidence: things` gives their masks.",
+        file="process_data/src/extract_features.py",
+    ),
+    Difference(
         topic="heatmaps",
         ours="A Gaussian is drawn around each stored keypoint.",
         theirs="The heatmaps of the detector are stored.",
@@ -74,6 +81,13 @@ ON_PURPOSE = (
         theirs="Three of four batches make a step.",
         reason="Their condition for accumulating gradients is inverted.",
         file="train/model_trainer.py",
+    ),
+    Difference(
+        topic="precision",
+        ours="A GPU that has bfloat16 trains in that mixed precision, and with TF32.",
+        theirs="All training is in float32.",
+        reason="It saves time and memory. `amp: off` and `tf32: false` turn it off.",
+        file="train/model_trainer.py, test/test.py",
     ),
     Difference(
         topic="validation",

@@ -1,12 +1,12 @@
 """Check a backend of mask or pose against MoveNet, on a few frames that clearly show a person.
 
 Wrong weights or an incompatible version of a package give wrong results without an error. This finds them
-before a long extraction. With too few such frames it says that nothing was checked.
+before a long extraction. The backend runs with the settings of that extraction, so a detector whose frames
+are too small fails too. With too few such frames it says that nothing was checked.
 """
 
 import argparse
 import itertools
-import json
 import math
 import random
 import subprocess
@@ -18,8 +18,6 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from cocon.config import merged
-from cocon.config.schema import RcnnParameters
 from cocon.errors import AssetError, CoConError
 from cocon.machine.host import environment_for_others
 from cocon.shards import Shard
@@ -36,10 +34,9 @@ _MAX_FRAMES = 12
 _MIN_AGREEMENT = 0.7
 #: This share of the frames must agree. BlazePose finds blurred ice hockey players in only a third of them.
 _MIN_SHARE = 0.25
-#: An R-CNN with a small input is checked on frames up to this many times as large: 480 px for 192.
-_ENLARGEMENT = 2.5
 _SWITCH_OFF = "switch this check off with `--config 'jobs={extract: {check_backends: false}}'`"
 _HINT = f"its weights or its installation are probably wrong; choose another backend, or {_SWITCH_OFF}"
+_HINT_IF_MISSED = f"an R-CNN may need a larger frame_short_side for these videos. Otherwise {_HINT}"
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -109,24 +106,8 @@ def require_agreement(
     if agreeing_if_exchanged > max(agreeing, needed):
         raise CoConError(f"{fault}: x and y seem to be exchanged", _HINT)
     if agreeing < needed:
-        raise CoConError(fault, _HINT)
+        raise CoConError(fault, _HINT_IF_MISSED)
     return agreeing
-
-
-def settings_for_check(view: str, settings: str) -> str:
-    """Return a view's settings as JSON, with a larger input for an R-CNN that has less than its default.
-
-    At the paper's 192 px, a sound detector may miss persons that MoveNet finds. Wrong weights or a wrong
-    installation show at any size.
-    """
-    section = extractor_of(view, settings).settings
-    detector = getattr(section, section.backend, None)
-    usual_side = RcnnParameters().frame_short_side
-    if not isinstance(detector, RcnnParameters) or detector.frame_short_side >= usual_side:
-        return settings
-    side = min(usual_side, round(_ENLARGEMENT * detector.frame_short_side))
-    given = section.model_dump(mode="json", exclude_unset=True)
-    return json.dumps(merged(given, {section.backend: {"frame_short_side": side}}))
 
 
 def _choose_references(manifest: Path) -> list[Reference]:
@@ -143,13 +124,12 @@ def _choose_references(manifest: Path) -> list[Reference]:
 def _extract(references: Sequence[Reference], options: argparse.Namespace) -> list[np.ndarray]:
     """Extract the frames into a shard, with the command of a real extraction, and return what it stores."""
     names = [str(number) for number in range(len(references))]
-    settings = settings_for_check(options.view, options.settings)
     with tempfile.TemporaryDirectory(prefix="cocon-check-") as temporary:
         folder = Path(temporary)
         for name, reference in zip(names, references, strict=True):
             _write_still_video(folder / name, reference.frame)
         command = [options.python, "-m", "view_extractors", options.view, *(folder / name for name in names)]
-        command += ["--settings", settings, "--output", folder / "shard.h5", "--quiet"]
+        command += ["--settings", options.settings, "--output", folder / "shard.h5", "--quiet"]
         command += ["--device", options.device, "--threads", "1", "--max-failed-fraction", "0"]
         if options.batch_size:
             command += ["--batch-size", str(options.batch_size)]

@@ -11,7 +11,7 @@ from cocon.errors import AssetError, CoConError
 from cocon.files import assets, write_csv
 from view_extractors.cli import main
 from view_extractors.scoring.agreement import Reference
-from view_extractors.scoring.check import require_agreement, settings_for_check
+from view_extractors.scoring.check import require_agreement
 
 #: an upright person in the middle, where exchanging x and y changes least
 POSE_PJ3 = np.stack([np.full(17, 0.5), np.linspace(0.25, 0.75, 17), np.ones(17)], axis=1)[None]
@@ -84,9 +84,11 @@ def test_without_movenet_the_check_fails(tmp_path: Path, monkeypatch: pytest.Mon
     assert "not checked, because MoveNet is not available: no network" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize("view", ["mask", "pose"])
-@pytest.mark.parametrize(("side", "checked"), [(192, 480), (320, 480), (800, 800)])
-def test_a_detector_is_not_blamed_for_its_small_input(view: str, side: int, checked: int) -> None:
-    settings = {"backend": "detectron2", "detectron2": {"frame_short_side": side, "score": 0.5}}
-    used = json.loads(settings_for_check(view, json.dumps(settings)))
-    assert used == settings | {"detectron2": {"frame_short_side": checked, "score": 0.5}}
+def test_a_detector_is_checked_at_the_size_of_the_extraction(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr("view_extractors.scoring.check._choose_references", lambda _: REFERENCES)
+    python = tmp_path / "python"
+    python.write_text(f'#!/bin/sh\necho "$@" > {tmp_path}/arguments\nexit 1\n')
+    python.chmod(0o755)
+    settings = json.dumps({"backend": "detectron2", "detectron2": {"frame_short_side": 192}})
+    assert check("mask", [tmp_path / "a.mp4"], tmp_path, "--settings", settings, "--python", str(python)) == 2
+    assert settings in (tmp_path / "arguments").read_text()
