@@ -4,7 +4,9 @@ A path may be a pattern of several files: ``evaluation/{cpc,cocon}/rgb/linear_sp
 """
 
 import argparse
+import os
 from collections.abc import Iterable
+from dataclasses import replace
 from pathlib import Path
 
 from pydantic import Field
@@ -16,9 +18,12 @@ from cocon.config.schema import Section
 from cocon.datasets.labelled_split import groups_in
 from cocon.errors import ConfigError
 from cocon.evaluation.ablation import format_ablation, gather, read_ablation, write_ablation
+from cocon.evaluation.summary import notes_of_training
 from cocon.evaluation.sweep import VariantFiles, gather_sweep
+from cocon.files.checked import parse_object
 from cocon.text.brace_paths import expanded
 from cocon.text.terminal import say
+from cocon.training.provenance import provenance
 
 
 class _Variant(Section):
@@ -55,6 +60,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--sizes", nargs="*", default=[], metavar="JSON", help="output of `cocon sizes`, by split"
     )
+    parser.add_argument(
+        "--logs", nargs="*", default=[], metavar="JSONL", help="logs of the trainings: repeats their warnings"
+    )
+    parser.add_argument(
+        "--settings", type=parse_object, default={}, metavar="JSON", help="the settings to note in the table"
+    )
     add_table_files(parser)
 
 
@@ -81,8 +92,24 @@ def run(args: argparse.Namespace) -> None:
             for variant in parse_settings(args.sweep, _Sweep).variants
         ]
         ablation = gather_sweep(variants, sizes, groups, seen)
+    ablation = replace(
+        ablation,
+        warnings=_warnings(_files(args.logs), args.output.parent),
+        settings=args.settings,
+        versions=provenance(),
+    )
     write_ablation(ablation, args.output, args.csv)
     say(format_ablation(ablation))
+
+
+def _warnings(logs: Iterable[Path], results: Path) -> list[str]:
+    """Return the warnings of trainings, each named by its place among the results: ``seed1/pretrain/cpc``."""
+    warnings = []
+    for log in logs:
+        view = log.name.removesuffix("log.jsonl").rstrip(".")  # stage 1 has a log per view
+        name = Path(os.path.relpath(log.parent, results), view).as_posix()
+        warnings += notes_of_training(log, name)
+    return list(dict.fromkeys(warnings))
 
 
 def _files(patterns: Iterable[str]) -> list[Path]:

@@ -30,7 +30,7 @@ from cocon.evaluation.metrics import Result, deviation
 from cocon.evaluation.paired import PairedDifference, compare, hits_of
 from cocon.evaluation.scores import groups_of, hits_in, read_scores
 from cocon.evaluation.summary import read_results, seen_sentence
-from cocon.files import write_csv, write_json
+from cocon.files import fingerprint, write_csv, write_json
 from cocon.files.checked import as_type, read_object, reading
 from cocon.training.class_similarity import NEAREST
 
@@ -94,13 +94,20 @@ class AblationCell:
 
 @dataclass(frozen=True)
 class AblationResult:
-    """The table and what it is made from: rows of ``summary.json`` and of ``cocon relations``."""
+    """The table and what it is made from: rows of ``summary.json`` and of ``cocon relations``.
+
+    ``warnings`` are those of its trainings. ``settings`` are the configuration that it was made with, and
+    ``versions`` those of the program and its packages when the table was written.
+    """
 
     cells: list[AblationCell]
     rows: list[dict[str, Any]]
     relations: list[dict[str, Any]]
     frame_sizes: list[FrameSize] = field(default_factory=list)
     seen: dict[str, tuple[int, int]] = field(default_factory=dict)
+    warnings: list[str] = field(default_factory=list)
+    settings: dict[str, Any] = field(default_factory=dict)
+    versions: dict[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
@@ -270,11 +277,13 @@ def write_ablation(ablation: AblationResult, output: Path, csv: Path) -> None:
     columns = [name for name in AblationCell.__dataclass_fields__ if name not in only_in_json]
     if not any(cell.variant for cell in ablation.cells):
         columns.remove("variant")
-    flat = [_flat(cell) for cell in ablation.cells]
+    # A table that is passed on alone can still be traced to its JSON file.
+    origin = {"version": ablation.versions.get("cocon", ""), "settings": fingerprint(ablation.settings)}
+    flat = [_flat(cell) | origin for cell in ablation.cells]
     compared = [f"{name}_{key}" for name in (FIRST_VARIANT, *REFERENCES) for key in _FLAT]
     used = [column for column in compared if any(column in row for row in flat)]
-    write_csv(csv, flat, [*columns, "ci95_low", "ci95_high", *used])
-    write_json(output, asdict(ablation))
+    write_csv(csv, flat, [*columns, "ci95_low", "ci95_high", *used, *origin])
+    write_json(output, asdict(ablation) | {"settings_fingerprint": origin["settings"]})
 
 
 def _flat(cell: AblationCell) -> dict[str, Any]:
@@ -318,9 +327,10 @@ def format_ablation(ablation: AblationResult) -> str:
         for cell in ablation.cells
         if cell.groups != cell.n
     )
-    tables += [f"Warning: {warning}" for warning in dict.fromkeys(few_groups) if warning]
     if ablation.seen:
         tables.append(seen_sentence(ablation.seen))
+    if warnings := [*filter(None, dict.fromkeys(few_groups)), *ablation.warnings]:
+        tables.append("\n".join(f"Warning: {warning}" for warning in warnings))
     return "\n\n".join(tables)
 
 

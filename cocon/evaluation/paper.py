@@ -16,7 +16,7 @@ from typing import Any
 
 from pydantic import Field
 
-from cocon.config.schema import EncoderName, Layers, PositiveInt, Protocol, Section
+from cocon.config.schema import Layers, PositiveInt, Protocol, Section
 from cocon.datasets.registry import source
 from cocon.evaluation.metrics import Result, deviation
 
@@ -110,7 +110,7 @@ class Setting(Section):
     kind: str = Field(description="kind of the data set that was tested on")
     pretrained_on: str = Field(description="kind of the data set of the pretraining")
     layers: Layers = Field(description="residual blocks per stage of the network of rgb")
-    encoder: EncoderName = Field("resnet2d3d", description="encoder of the network of rgb")
+    encoder: str = Field("resnet2d3d", description="encoder of the network of rgb")
     width: PositiveInt = Field(64, description="channels of the stem of the network of rgb")
     features: PositiveInt = Field(256, description="channels of the last stage of all networks")
     pixels: PositiveInt = Field(description="input of the network of rgb, px")

@@ -34,6 +34,7 @@ from cocon.evaluation.pretraining_gain import Gains, gain_sentence
 from cocon.evaluation.scores import groups_of, hits_in, read_scores
 from cocon.files import write_csv, write_json
 from cocon.files.checked import as_type, parse_object, read_object, reading
+from cocon.registry.encoders import ENCODERS
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.published_models import published_model
 from cocon.registry.views import PHOTOGRAPH
@@ -102,8 +103,21 @@ class Summary:
     def training_data(self) -> list[str]:
         """Sentences on what pretrained models were trained on, and on test videos in our pretraining."""
         views = ordered("view", (row.task.view for row in self.results if is_published(row.task.view)))
-        sentences = [*(published_model(view).trained_on for view in views), self.seen_note]
+        sentences = [*(published_model(view).trained_on for view in views), self.trunk_note, self.seen_note]
         return list(filter(None, sentences))
+
+    @property
+    def trunk_note(self) -> str:
+        """The sentence that "untrained" may mislead, if the encoder is a plugin's."""
+        if not self.setting or all(row.task.pretraining != RANDOM for row in self.results):
+            return ""
+        encoder = self.setting.encoder
+        if encoder in ENCODERS and not ENCODERS[encoder].part:
+            return ""
+        return (
+            f'"Untrained" is the encoder {encoder} as its plugin builds it, with any pretrained weights that '
+            "it loads."
+        )
 
     @property
     def seen_note(self) -> str:
@@ -298,17 +312,24 @@ def notes_on(results: Sequence[Result], encoders: Path | None = None) -> list[st
     notes: list[str] = []
     for name in dict.fromkeys(result.task.pretraining for result in results):
         for folder in [encoders, *encoders.parent.glob("split*/pretrain")]:
-            log = folder / name / "log.jsonl"
-            if log.is_file():
-                entries = list(read_lines(log))
-                last = entries[-1] if entries else {}
-                notes += [f"{name}: {finding}" for finding in last.get("findings", [])]
-            if weights := _initial_weights(folder / name / f"{PHOTOGRAPH}.safetensors"):
-                notes.append(
-                    f"The {PHOTOGRAPH} encoder starts from published weights, trained with the labels of "
-                    f"{source(weights).title}: its figures and its ensembles' are not self-supervised."
-                )
+            notes += notes_of_training(folder / name / "log.jsonl", name)
     return list(dict.fromkeys(notes))
+
+
+def notes_of_training(log: Path, name: str) -> list[str]:
+    """Return the warnings at the end of a training's log, each after a ``name``, and one of initial weights.
+
+    The log may be missing, as that of untrained encoders is.
+    """
+    entries = list(read_lines(log)) if log.is_file() else []
+    last = entries[-1] if entries else {}
+    notes = [f"{name}: {finding}" for finding in last.get("findings", [])]
+    if weights := _initial_weights(log.with_name(f"{PHOTOGRAPH}.safetensors")):
+        notes.append(
+            f"The {PHOTOGRAPH} encoder starts from published weights, trained with the labels of "
+            f"{source(weights).title}: its figures and its ensembles' are not self-supervised."
+        )
+    return notes
 
 
 def _initial_weights(checkpoint: Path) -> str:

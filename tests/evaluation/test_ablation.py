@@ -10,7 +10,8 @@ from cocon.datasets.manifest import Video, write_manifest
 from cocon.evaluation.ablation import AGREEMENT, COSINE, NEAR, AblationCell, read_ablation
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import ClassScores, write_result
-from cocon.files import read_json, write_json
+from cocon.files import read_json, write_json, write_text
+from cocon.versions import __version__
 from tests.evaluation.conftest import run
 from tests.tables import read_csv
 
@@ -96,6 +97,20 @@ def test_the_deviation_is_of_what_there_are_several(
 ) -> None:
     title, _, _, *rows = tables(metrics)
     assert (title, rows) == (f"Linear probe, top-1, % ({over})", [row, "chance 50.0"])
+
+
+def test_the_table_has_the_warnings_of_its_trainings_its_settings_and_its_version(tables: Tables) -> None:
+    write_text(Path("seed1/pretrain/cpc/log.jsonl"), '{}\n{"findings": ["different videos look alike"]}\n')
+    write_text(Path("pretrain/stage1/rgb.log.jsonl"), '{"findings": ["L_cpc ends at chance"]}\n')
+    logs = ["{seed1/,}pretrain/{cpc,random}/log.jsonl", "pretrain/stage1/rgb.log.jsonl"]
+    assert tables(ALL, "--logs", *logs, "--settings", '{"seed": 7}')[-2:] == [
+        "Warning: seed1/pretrain/cpc: different videos look alike",
+        "Warning: pretrain/stage1/rgb: L_cpc ends at chance",
+    ]
+    document = read_json(Path("a.json"))
+    assert (document["settings"], document["versions"]["cocon"]) == ({"seed": 7}, __version__)
+    origins = {(row["version"], row["settings"]) for row in read_csv(Path("a.csv"))}
+    assert origins == {(__version__, document["settings_fingerprint"])}
 
 
 def test_every_row_is_compared_with_random_cmc_and_cpc(tables: Tables) -> None:

@@ -132,6 +132,16 @@ def test_one_or_two_groups_tell_nothing(
     assert (f"{warning}, so the intervals tell nothing about new groups" in words) == bool(warning)
 
 
+def test_a_plugins_encoder_need_not_be_loaded_and_may_be_pretrained(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    setting = (
+        "{kind: folder, pretrained_on: folder, layers: [1, 1, 1, 1], pixels: 32, views: 1, encoder: own}"
+    )
+    words = " ".join(printed(capsys, "--setting", setting).split())
+    assert '"Untrained" is the encoder own as its plugin builds it, with any pretrained weights' in words
+
+
 def test_coverage_of_a_row_is_a_range() -> None:
     results = [_result("cocon", view, "linear", 0.5) for view in ("rgb", "flow")]
     text = format_tables([results[0], replace(results[1], coverage=0.5)])

@@ -17,9 +17,10 @@ rule relations:
     params:
         options=options_of(ablations.relations),
         features=BINDINGS.files_by_view,
+        seed=bind_wildcards(ablations.seed_in_words),
         record=record_of(ablations.relations),
     message:
-        "Comparing the classes of {wildcards.dataset} in all views of {wildcards.pretraining}"
+        "Comparing the classes of {wildcards.dataset} in all views of {wildcards.pretraining}{params.seed}"
     shell:
         "cocon relations --manifest {input.manifest:q} --features {params.features:q}"
         " --split {wildcards.split:q} {params.options:q} --output {output:q} > {log:q} 2>&1"
@@ -42,9 +43,10 @@ rule neighbours:
     params:
         options=options_of(ablations.neighbours),
         features=BINDINGS.files_by_view,
+        seed=bind_wildcards(ablations.seed_in_words),
         record=record_of(ablations.neighbours),
     message:
-        "Measuring the similarity within classes of {wildcards.dataset} for {wildcards.pretraining}"
+        "Measuring the similarity within classes of {wildcards.dataset} for {wildcards.pretraining}{params.seed}"
     shell:
         "cocon neighbours --manifest {input.manifest:q} --features {params.features:q}"
         " --split {wildcards.split:q} {params.options:q} --output {output:q} > {log:q} 2>&1"

@@ -17,9 +17,10 @@ rule initialise:
     params:
         options=options_of(encoders.initialise),
         folder=output_folder,
+        seed=bind_wildcards(ablations.seed_in_words),
         record=record_of(encoders.initialise),
     message:
-        "Initialising the encoder of {wildcards.view} at random for {wildcards.dataset}"
+        "Initialising the encoder of {wildcards.view} at random for {wildcards.dataset}{params.seed}"
     shell:
         "cocon init --views {wildcards.view} {params.options:q} --output-dir {params.folder:q} > {log:q} 2>&1"
         " && {params.record}"
@@ -48,9 +49,10 @@ rule pretrain_stage1:
         nodes=JOBS.pretrain_stage1.nodes,
         processes=JOBS.pretrain_stage1.gpus,
         folder=output_folder,
+        seed=bind_wildcards(ablations.seed_in_words),
         record=record_of(encoders.pretrain_stage1),
     message:
-        "Pretraining {wildcards.view} of {wildcards.dataset} alone (stage 1)"
+        "Pretraining {wildcards.view} of {wildcards.dataset} alone (stage 1){params.seed}"
     shell:
         "cocon launch --nodes {params.nodes} --processes {params.processes} --threads {threads}"
         " --gpus {resources.gpu} --"
@@ -83,9 +85,10 @@ rule pretrain_stage2:
         nodes=JOBS.pretrain_stage2.nodes,
         processes=JOBS.pretrain_stage2.gpus,
         init=lambda wildcards, input: common_folder(input.start),
+        seed=bind_wildcards(ablations.seed_in_words),
         record=record_of(encoders.pretrain_stage2),
     message:
-        "Pretraining all views of {wildcards.dataset} together with the loss {wildcards.pretraining} (stage 2)"
+        "Pretraining all views of {wildcards.dataset} together with the loss {wildcards.pretraining} (stage 2){params.seed}"
     shell:
         "cocon launch --nodes {params.nodes} --processes {params.processes} --threads {threads}"
         " --gpus {resources.gpu} --"

@@ -22,9 +22,10 @@ rule features:
     params:
         options=options_of(evaluation.features),
         shards=shards_folder,
+        seed=bind_wildcards(ablations.seed_in_words),
         record=record_of(evaluation.features),
     message:
-        "Computing the features {wildcards.pretraining}/{wildcards.view} of {wildcards.dataset}"
+        "Computing the features {wildcards.pretraining}/{wildcards.view} of {wildcards.dataset}{params.seed}"
     shell:
         "cocon lease --gpus {resources.gpu} -- cocon features"
         " --shards {params.shards:q} --view {wildcards.view} {params.options:q}"
@@ -49,9 +50,10 @@ rule evaluate_features:
         **resources_of_probe(),
     params:
         options=options_of(evaluation.evaluate_features),
+        seed=bind_wildcards(ablations.seed_in_words),
         record=record_of(evaluation.evaluate_features),
     message:
-        "Evaluating {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}: {wildcards.protocol}, split {wildcards.split}"
+        "Evaluating {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}: {wildcards.protocol}, split {wildcards.split}{params.seed}"
     shell:
         "cocon evaluate {params.options:q} --manifest {input.manifest:q} --features {input.features:q}"
         " --output {output.metrics:q} > {log:q} 2>&1 && {params.record}"
@@ -85,9 +87,10 @@ rule finetune:
     params:
         options=options_of(evaluation.finetune),
         shards=shards_folder,
+        seed=bind_wildcards(ablations.seed_in_words),
         record=record_of(evaluation.finetune),
     message:
-        "Evaluating {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}: {wildcards.protocol}, split {wildcards.split}"
+        "Evaluating {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}: {wildcards.protocol}, split {wildcards.split}{params.seed}"
     shell:
         "cocon launch --threads {threads} --gpus {resources.gpu} --"
         " cocon finetune {params.options:q} --manifest {input.manifest:q} --shards {params.shards:q}"
@@ -113,8 +116,9 @@ rule ensemble:
         **resources_of_probe(),
     params:
         options=options_of(evaluation.ensemble),
+        seed=bind_wildcards(ablations.seed_in_words),
         record=record_of(evaluation.ensemble),
     message:
-        "Evaluating {wildcards.pretraining}/{wildcards.name} on {wildcards.dataset}: {wildcards.protocol}, split {wildcards.split}"
+        "Evaluating {wildcards.pretraining}/{wildcards.name} on {wildcards.dataset}: {wildcards.protocol}, split {wildcards.split}{params.seed}"
     shell:
         "cocon ensemble {params.options:q} --output {output.metrics:q} > {log:q} 2>&1 && {params.record}"

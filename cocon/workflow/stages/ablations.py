@@ -101,7 +101,45 @@ def compare(project: Project, dataset: str, ablation: str) -> Job:
         **options,
         sizes=inputs.get("sizes"),
         seen={split: counts for split, counts in project.lists.seen(dataset).items() if split in splits},
+        logs=packed(_logs(project, ablation)),
+        settings=_settings(project.config, ablation),
     )
+
+
+def _logs(project: Project, ablation: str) -> list[str]:
+    """Return the logs of all trainings behind an ablation. Untrained encoders have a path, but no file."""
+    config = project.config
+    section = config.ablations[ablation]
+    compared = [(run, name) for (run, _), names in _runs(project, ablation).items() for name in names]
+    logs = set()
+    for changes in grid(section):
+        source = config.trained_on(variant_name(section.dataset, changes))
+        views = config.encoded_views_of(source, in_training=True)
+        for (run, name), view in product(with_starts(project.paths, source, compared), views):
+            logs.add(project.paths.log(source, run, name, view))
+    return sorted(logs)
+
+
+def _settings(config: Config, ablation: str) -> Document:
+    """Return the part of the configuration that an ablation is made with. Its recipes have every key."""
+    section = config.ablations[ablation]
+    datasets = dict.fromkeys([section.dataset, config.trained_on(section.dataset)])
+    return {
+        "seed": config.seed,
+        "views": list(config.views_of(section.dataset)),
+        "ablations": {ablation: section.model_dump(mode="json")},
+        "datasets": {name: changed_keys(config.datasets[name]) for name in datasets},
+        "recipes": {
+            config.datasets[name].recipe: config.recipe_of(name).model_dump(mode="json", by_alias=True)
+            for name in datasets
+        },
+    }
+
+
+def seed_in_words(project: Project, run: str) -> str:
+    """Return ", seed 1" for the message of a job of a further seed, and otherwise ""."""
+    seed = project.paths.seed_of(run)
+    return "" if seed == project.config.seed else f", seed {seed}"
 
 
 def _cells(project: Project, ablation: str) -> list[Cell]:
