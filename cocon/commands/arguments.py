@@ -146,6 +146,7 @@ def add_dataset(parser: argparse.ArgumentParser) -> None:
         "--configfile",
         type=Path,
         nargs="+",
+        action="extend",
         default=[],
         metavar="FILE",
         help="files that override it, as in Snakemake; later ones override earlier ones",

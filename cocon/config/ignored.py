@@ -15,6 +15,7 @@ from cocon.versions import __version__
 
 #: Our own recipes set these keys for the usual backends, so they are not reported when another is used.
 _SHIPPED = ("halve_short", "follow", "motion")
+_SHIPPED_TVL1 = {"preset": "fast"}
 #: The paper's recipes hold these options ready for Detectron2, whichever backend is chosen.
 _PAPERS_DETECTOR = {"frame_short_side": 192}
 _FOLDER_RECIPES = (
@@ -51,6 +52,9 @@ def _is_set(section: Section, key: str, prefix: str) -> bool:
         return False
     inner = getattr(section, key)
     if key == "detectron2" and inner.model_dump(exclude_unset=True) == _PAPERS_DETECTOR:
+        return False
+    is_of_ours = prefix.startswith(_FOLDER_RECIPES)
+    if key == "tvl1" and is_of_ours and inner.model_dump(exclude_unset=True) == _SHIPPED_TVL1:
         return False
     if not isinstance(inner, Section):
         return True

@@ -4,11 +4,13 @@ We read the files ourselves, and take from Snakemake only what it has changed, m
 """
 
 import json
+import shlex
 import sys
 from argparse import ArgumentParser
 from collections.abc import Mapping, Sequence
 from copy import deepcopy
 from functools import lru_cache
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +20,38 @@ from cocon.config.reading import read_file
 from cocon.errors import CoConError, ConfigError
 from cocon.text.tables import read_text
 
+#: The options for settings, each with its other name. Of a repeated option, Snakemake keeps only the last.
+_LISTS = {"--configfile": "--configfiles", "--config": "-C"}
+
+
+def _repeated_options(words: Sequence[str]) -> list[str]:
+    """Return one option with all the values, in their order, for each option of settings that is repeated."""
+    parser = ArgumentParser(add_help=False, allow_abbrev=False)
+    for option, other_name in _LISTS.items():
+        parser.add_argument(option, other_name, dest=option, nargs="*", action="append", default=[])
+    given, _ = parser.parse_known_args(words)
+    joined = []
+    for option, lists in vars(given).items():
+        if len(lists) > 1:
+            joined += [option, *chain.from_iterable(lists)]
+    return joined
+
+
+def with_joined_options(words: Sequence[str]) -> list[str]:
+    """Return arguments for Snakemake with which every ``--configfile`` and every ``--config`` counts."""
+    end = words.index("--") if "--" in words else len(words)
+    return [*words[:end], *_repeated_options(words[:end]), *words[end:]]
+
+
+def refuse_repeated_options() -> None:
+    """Raise a ``ConfigError`` if this is the command ``snakemake``, and it would drop some settings."""
+    is_snakemake = "snakemake" in (Path(sys.argv[0]).stem, Path(sys.argv[0]).parent.name)
+    if is_snakemake and (joined := _repeated_options(sys.argv[1:])):
+        raise ConfigError(
+            f"{joined[0]} is given more than once, and Snakemake would read only the last",
+            f"give it once, with all its values: {shlex.join(joined)}",
+        )
+
 
 def check_command_line() -> None:
     """End Snakemake with a sentence if it cannot read a configuration file of its command line.
@@ -25,12 +59,13 @@ def check_command_line() -> None:
     The profiles call this; Snakemake itself would end with a traceback, or not end.
     """
     options = ArgumentParser(add_help=False, allow_abbrev=False)
-    options.add_argument("--configfile", "--configfiles", nargs="+", type=Path, default=[])
+    options.add_argument("--configfile", "--configfiles", nargs="+", action="extend", type=Path, default=[])
     options.add_argument("--directory", "-d", type=Path, default=Path())
     given, _ = options.parse_known_args()
     local_file = given.directory / "config.yaml"
     files = [local_file, *given.configfile] if local_file.is_file() else given.configfile
     try:
+        refuse_repeated_options()
         for path in files:
             _check(path)
     except CoConError as error:

@@ -28,6 +28,12 @@ from cocon.workflow.stages import given_encoders
 
 _MARKER = Path(".snakemake/settings_changed")
 _SNAKEMAKE_METADATA = Path(".snakemake/metadata")
+_TRIGGERS_OF_PROFILES = {RerunTrigger.MTIME, RerunTrigger.PARAMS, RerunTrigger.INPUT}
+
+
+def _names_triggers() -> bool:
+    """Return whether the command line has ``--rerun-triggers``."""
+    return any(word.partition("=")[0] == "--rerun-triggers" for word in sys.argv)
 
 
 class Reruns:
@@ -55,15 +61,25 @@ class Reruns:
         """Note the function from wildcards to a job, for the rule that has this ``params.record``."""
         self._job_functions[record_parameter] = job_function
 
-    def before_planning(self) -> None:
-        """Apply ``--rerun-triggers``, ``--list-changes``, and a forced table for pretraining."""
+    def before_planning(self, own_rules: Collection[str]) -> None:
+        """Apply ``--rerun-triggers``, ``--list-changes``, and a forced table for pretraining.
+
+        Args:
+            own_rules: the names of our rules. Any others are a user's, and rerun as in plain Snakemake.
+        """
         triggers = set(self._workflow.dag_settings.rerun_triggers)
+        is_from_our_profile = triggers == _TRIGGERS_OF_PROFILES and not _names_triggers()
+        of_other_rules = set(RerunTrigger) if is_from_our_profile else set(triggers)
         self._wants_to_ignore_settings = RerunTrigger.PARAMS not in triggers
-        if triggers == set(RerunTrigger) and "--rerun-triggers" not in sys.argv:
+        if triggers == set(RerunTrigger) and not _names_triggers():
             triggers = set()  # Snakemake's default without a profile, which would repeat all after an upgrade
         self._records.repeats_edited_code = RerunTrigger.CODE in triggers
         triggers -= {RerunTrigger.PARAMS, RerunTrigger.INPUT}  # the records stand in for these two
         planning.set_rerun_triggers(self._workflow, {RerunTrigger.MTIME, *triggers})
+        rules = self._workflow.rules
+        ours = {rule.name for rule in rules if rule.name in own_rules or self._job_function_of(rule)}
+        if any(rule.name not in ours for rule in rules):
+            planning.add_rerun_triggers(self._workflow, of_other_rules, except_for=ours)
         # Later, Snakemake adds the incomplete files of an interrupted run, whose work must be continued.
         self._forced_rules, self._forced_files = planning.forced_rules_and_files(self._workflow)
         planning.list_changes_by(self._workflow.dag, self._has_changed)
@@ -194,9 +210,13 @@ class Reruns:
     def _with_jobs(self, nodes: Iterable[Any]) -> Iterator[tuple[Any, Job]]:
         """Yield the nodes that keep a record, each with its job."""
         for node in nodes:
-            record_parameter = node.rule.params.get("record")
-            if callable(record_parameter) and record_parameter in self._job_functions:
-                yield node, self._job_functions[record_parameter](node.wildcards)
+            if job_function := self._job_function_of(node.rule):
+                yield node, job_function(node.wildcards)
+
+    def _job_function_of(self, rule: Any) -> Callable[[Any], Job] | None:
+        """Return the function from wildcards to a job if a rule, or the one it inherits, keeps a record."""
+        record_parameter = rule.params.get("record")
+        return self._job_functions.get(record_parameter) if callable(record_parameter) else None
 
     def _is_repeated_for_code(self, node: Any) -> bool:
         return self._records.repeats_edited_code and self._has_changed(node, "code")

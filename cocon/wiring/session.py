@@ -14,6 +14,7 @@ from cocon.config.compat.defaults import kept_faults, kept_keys
 from cocon.config.compat.releases import keep_release, release_for
 from cocon.config.ignored import notices
 from cocon.config.sweeps import add_variants
+from cocon.config.unread import unread_files, unread_loss_keys
 from cocon.errors import OutputError
 from cocon.files import check_folder, original_times
 from cocon.machine.debugging import handle_breakpoints, passed_over_by_debugger
@@ -28,9 +29,9 @@ from cocon.text.terminal import printable
 from cocon.wiring import checked
 from cocon.wiring.downloads import Downloads
 from cocon.wiring.machine import Machine
-from cocon.wiring.patches import cluster, internal, options, planning, rule_names, scheduler
+from cocon.wiring.patches import cluster, conda, internal, options, planning, rule_names, scheduler
 from cocon.wiring.reruns import Reruns
-from cocon.wiring.settings import read_settings
+from cocon.wiring.settings import given_settings, read_settings
 from cocon.workflow.checks import plugins, prerequisites, trial
 from cocon.workflow.checks.locks import RunLocks
 from cocon.workflow.plain_errors import PlainErrors
@@ -84,12 +85,15 @@ class Session:
         self.reruns = Reruns(workflow, self.project, self.own_name)
         self._locks = RunLocks(Path.cwd())
         self._is_part_of_another = False
+        self._earlier_rules = {rule.name for rule in workflow.rules}
+        self._own_rules: set[str] = set()
 
     @checked
     def finish_rules(self) -> None:
         """Install the patches; the Snakefile calls this after its last rule."""
         own_folder = os.path.realpath(str(self.workflow.current_basedir))
         self._is_part_of_another = own_folder != os.path.realpath(self.workflow.basedir)
+        self._own_rules = {rule.name for rule in self.workflow.rules} - self._earlier_rules
         cluster.join_options(self.workflow.rules)
         rule_names.overwrite_as_named(self.workflow, logger.warning)
         rule_names.overwrite_trials(self.workflow, self.own_name)
@@ -117,7 +121,7 @@ class Session:
 
     def _report_settings(self) -> None:
         """Name the keys that nothing reads, and the defaults of earlier releases that still apply."""
-        for line in notices(self.config):
+        for line in (*notices(self.config), *self._unread_by_targets()):
             logger.warning(f"config: {line}")
         for dataset in self.config.datasets:
             if keys := kept_keys(self.config, dataset):
@@ -126,6 +130,21 @@ class Session:
                 logger.info(f"{dataset} keeps the defaults that it was made with: {values}; {hint}")
             for fault in kept_faults(self.config, dataset):
                 logger.warning(f"{dataset}: {fault}; `cocon run eval_{dataset} --new-defaults` corrects that")
+
+    def _unread_by_targets(self) -> list[str]:
+        """Return a line for each setting that the targets do not read; none if their needs are unknown."""
+        config = self.config
+        if not self.goals or (self._is_part_of_another and not self.targets):
+            return []
+        datasets = set()
+        pretrainings = defaultdict(set)
+        for goal in self.goals:
+            source = config.trained_on(goal.dataset)
+            datasets |= {goal.dataset, source, config.owner_of_shards(goal.dataset)}
+            if not config.datasets[source].encoders:
+                pretrainings[source].update(goal.pretrainings)
+        given = given_settings(self.workflow)
+        return [*unread_files(config, given, datasets), *unread_loss_keys(config, pretrainings)]
 
     @checked
     def _before_planning(self) -> None:
@@ -139,8 +158,9 @@ class Session:
             keep_configuration(Path(".snakemake/slurm_commands"))
         rule_names.group_as_named(self.workflow)
         options.delete_hidden_shards(self.workflow.dag)
+        conda.override_channels()
         self.downloads.before_planning()
-        self.reruns.before_planning()
+        self.reruns.before_planning(self._own_rules)
         for dataset in self.config.datasets:
             if self._is_real_run and not self._locks.is_in_use(dataset):
                 self.reruns.repair(dataset)

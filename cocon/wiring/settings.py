@@ -6,9 +6,9 @@ from typing import Any
 
 from snakemake.logging import logger
 
-from cocon.config.load import load_config
+from cocon.config.load import first_file, load_config
 from cocon.config.schema import Config
-from cocon.config.under_snakemake import config_files
+from cocon.config.under_snakemake import as_snakemake_reads, config_files, refuse_repeated_options
 from cocon.errors import ConfigError
 from cocon.workflow.compat.standalone import count_differences, was_made_standalone
 
@@ -23,6 +23,7 @@ def read_settings(workflow: Any, document: Mapping[str, Any]) -> tuple[Config, l
     Raises:
         ConfigError: the settings are not valid.
     """
+    refuse_repeated_options()
     replaces = workflow.config_settings.replace_workflow_config
     files = config_files(workflow.configfiles, workflow.overwrite_configfiles, replaces)
     standalone = _standalone_settings(workflow, files)
@@ -43,6 +44,16 @@ def read_settings(workflow: Any, document: Mapping[str, Any]) -> tuple[Config, l
     if config is standalone and workflow.is_main_process:
         logger.info("--configfile is read without the bundled config.yaml, as up to release 0.9.0")
     return config, list((standalone or config).listed_datasets)[:1]
+
+
+def given_settings(workflow: Any) -> dict[str, Mapping[str, Any]]:
+    """Return the content of each file of ``--configfile``, and that of ``--config``, by name."""
+    base = first_file().resolve()  # `cocon run` passes it on
+    given: dict[str, Mapping[str, Any]] = {}
+    for file in map(Path, workflow.overwrite_configfiles):
+        if file.resolve() != base:
+            given[file.name] = as_snakemake_reads(file)
+    return given | {"--config": workflow.config_settings.config or {}}
 
 
 def _standalone_settings(workflow: Any, files: list[Path]) -> Config | None:

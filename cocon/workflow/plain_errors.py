@@ -23,12 +23,21 @@ _USER_ERRORS = re.compile(
 _OPTION_ERROR = re.compile(
     r'\ATraceback.*snakemake/cli.py", line \d+, in parse_.*\nValueError: ([^\n]+)\s*\Z', re.S
 )
+#: the failure to create the environment of a backend that a light one can replace
+_NO_ENVIRONMENT = re.compile(r"Could not create conda environment from [^\n]*(detectron2|mmpose)\.yml")
 _PREFIX = "error: "
 
 
 def sentence(text: str) -> str:
     """Return Snakemake's error message without the place in the rules, wildcards and traceback."""
     return textwrap.dedent(_TRAILER.sub("", _HEADER.sub("", text))).strip().removeprefix(_PREFIX)
+
+
+def _without_conda() -> str:
+    from cocon.workflow.setup.backend_choice import configfile_option
+
+    option = configfile_option("light_backends.yaml")
+    return f"to go on with the light backends, which need no conda, add `{option}`; finished work is kept"
 
 
 class PlainErrors(logging.Filter):
@@ -56,6 +65,8 @@ class PlainErrors(logging.Filter):
         text = record.getMessage()
         if (match := _HEADER.match(text)) and _USER_ERRORS.fullmatch(match["cause"] or match["outer"]):
             record.msg = _PREFIX + _NO_RULE.sub(self._with_nearest, sentence(text))
+            if _NO_ENVIRONMENT.search(text):
+                record.msg += f"\n  hint: {_without_conda()}"
             record.args = ()
         elif match := _OPTION_ERROR.match(text):
             hint = "an option takes all words up to the next one as its values, so name the targets first"

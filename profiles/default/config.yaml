@@ -15,7 +15,7 @@ __definitions__:
 # a job that was cut off is done again without asking
 rerun-incomplete: true
 # Newer inputs, other settings and other videos always repeat a job. Add `code`, and an edited rule, loss or
-# model does too.
+# model does too. Rules of your own have all of Snakemake's triggers, unless you change this list.
 rerun-triggers:
   - mtime
   - params

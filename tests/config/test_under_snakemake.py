@@ -10,7 +10,7 @@ from snakemake.common.configfile import load_configfile
 from cocon.config import merged
 from cocon.config.load import load_config, stacked
 from cocon.config.schema import Config
-from cocon.config.under_snakemake import as_snakemake_reads, check_command_line
+from cocon.config.under_snakemake import as_snakemake_reads, check_command_line, with_joined_options
 from tests.config.written import write
 
 TEXT = """\
@@ -67,6 +67,19 @@ def test_a_file_that_snakemake_cannot_read(
     with pytest.raises(SystemExit) as end:
         check_command_line()
     assert f"error: {expected}" in str(end.value.code)
+
+
+@pytest.mark.parametrize("option", ["--configfile", "--config"])
+def test_a_repeated_option_is_joined_or_refused(option: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    from snakemake.cli import get_argument_parser
+
+    words = [option, "a=1", "b=2", "-n", f"{option}=c=3", "--", "eval_demo"]
+    parsed = get_argument_parser().parse_args(with_joined_options(words))
+    assert list(map(str, getattr(parsed, option.removeprefix("--")))) == ["a=1", "b=2", "c=3"]
+    assert parsed.targets == ["eval_demo"]
+    monkeypatch.setattr(sys, "argv", ["snakemake", *words])
+    with pytest.raises(SystemExit, match=f"give it once, with all its values: {option} a=1 b=2 c=3"):
+        check_command_line()
 
 
 @pytest.mark.parametrize(("release", "name"), [("0.1.0", "config.yaml"), ("0.2.0", "mine.yaml")])

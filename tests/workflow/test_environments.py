@@ -36,7 +36,10 @@ def configured(two_videos):
 
 @pytest.fixture
 def conda(tmp_path: Path, monkeypatch) -> None:
-    """A stand-in for conda that knows what Snakemake asks for in a dry run."""
+    """A stand-in for a Miniconda whose terms were never accepted, and that finds no package.
+
+    It answers what Snakemake asks in a dry run, and refuses whatever would use the configured channels.
+    """
     folder = tmp_path / "conda" / "bin"
     folder.mkdir(parents=True)
     (folder / "activate").touch()
@@ -49,7 +52,8 @@ def conda(tmp_path: Path, monkeypatch) -> None:
         "*--version*) echo 'conda 25.1.0' ;;\n"
         f"*info*) echo '{info}' ;;\n"
         f"*channel_priority*) echo '{priority}' ;;\n"
-        "*) exit 1 ;;\nesac\n"
+        "*'--override-channels --channel conda-forge --prefix'*) echo \"not found: $*\"; exit 1 ;;\n"
+        "*) echo CondaToSNonInteractiveError; exit 1 ;;\nesac\n"
     )
     command.chmod(0o755)
     monkeypatch.setenv("PATH", str(folder), prepend=":")
@@ -153,6 +157,13 @@ def test_with_a_gpu_and_conda_the_paper_gets_them_without_an_option(workflow, co
     output = workflow.run("-n", "results/hmdb51/shards/rgb/00000.h5")
     assert jobs_in(output) == {"extract": 1}
     assert "will be created" not in output
+
+
+def test_an_environment_is_of_conda_forge_alone_and_a_failure_has_a_way_out(configured, conda):
+    output = configured({"mask": "detectron2"}).fail("extract_mine", "--sdm", "conda")
+    assert re.search("not found: create .* python =3.12 .* detectron2 =0.6", output)
+    assert "CondaToS" not in output
+    assert re.search(r"hint: to go on with the light backends.*--configfile \S*light_backends.yaml", output)
 
 
 def test_the_check_of_a_backend_repeats_no_finished_shard(configured):
@@ -264,7 +275,7 @@ def imported(folder: Path) -> set[str]:
 def test_environments_hold_what_extraction_imports(repository: Path, name: str):
     text = (repository / "workflow" / "envs" / f"{name}.yml").read_text()
     environment = yaml.safe_load(text)
-    assert environment["channels"] == ["conda-forge"]
+    assert environment["channels"] == ["conda-forge", "nodefaults"]
     assert "python =3.12" in environment["dependencies"]
     needed = imported(repository / "view_extractors") | imported(repository / "cocon" / "shards")
     needed -= {*sys.stdlib_module_names, "cocon", "view_extractors"}

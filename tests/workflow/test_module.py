@@ -46,6 +46,38 @@ def test_a_module_plans_what_the_workflow_plans(repository: Path, tmp_path: Path
     assert jobs["eval_demo"] == 1
 
 
+OWN_RULE = """
+include: "{snakefile}"
+
+rule own:
+    output: "own.txt"
+    params: word="{word}"
+    shell: "{program} {{params.word}} > {{output}}"
+"""
+
+
+def test_a_rule_of_one_s_own_reruns_as_in_plain_snakemake(workflow: Workflow, repository: Path) -> None:
+    datasets = {"mine": tiny.own_videos(workflow.folder)}
+    workflow.configure({"views": ["rgb"], "datasets": datasets, "recipes": {"tiny": tiny.RECIPE}})
+    shutil.copytree(repository / "profiles", workflow.folder / "profiles")
+    workflow.snakefile = workflow.folder / "Snakefile"
+    targets = ("own.txt", "results/mine/manifest.csv")
+
+    def write(program: str, word: str) -> None:
+        text = OWN_RULE.format(snakefile=repository / "Snakefile", program=program, word=word)
+        workflow.snakefile.write_text(text)
+
+    write("echo", "first")
+    workflow.run(*targets)
+    for note in (workflow.folder / ".snakemake/metadata").iterdir():  # as after an upgrade
+        note.write_text(note.read_text().replace("cocon index", "cocon former"))
+    write("echo", "second")
+    assert workflow.plan(*targets) == {"own": 1}
+    write("printf", "first")
+    assert workflow.plan(*targets) == {"own": 1}
+    assert workflow.plan(*targets, "--rerun-triggers", "mtime") == {}
+
+
 @pytest.mark.e2e
 def test_the_manual_s_own_rules_and_its_renamed_module(workflow: Workflow, repository: Path) -> None:
     example, module = re.findall(

@@ -2,6 +2,7 @@
 # Where jobs get a GPU, the run pins the CUDA builds: see cocon/wiring/machine.py.
 channels:
   - conda-forge
+  - nodefaults
 dependencies:
   - python =3.12
   - av >=17,<19

@@ -4,6 +4,7 @@
 * ``options``: command-line options that would otherwise fail before a download, or leave files behind.
 * ``scheduler``: the speed of local runs.
 * ``benchmarks``: the time and memory of jobs that are forked from a server.
+* ``conda``: environments from their own channels alone.
 * ``cluster``: options, time limits and errors of SLURM jobs.
 * ``rule_names``: former and changed names of rules, and rules that share the resources of others.
 

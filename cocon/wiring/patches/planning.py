@@ -1,18 +1,26 @@
 """Patches of how Snakemake plans a run, that is, how it builds its graph of jobs (the DAG)."""
 
 import gc
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
 from snakemake import io
 from snakemake.logging import logger
-from snakemake.settings.types import DeploymentMethod
+from snakemake.settings.types import DeploymentMethod, RerunTrigger
 from snakemake_interface_logger_plugins.common import LogEvent
 from snakemake_interface_storage_plugins.io import Mtime
 
 from cocon.datasets.manifest import no_collection
 from cocon.wiring.patches import internal, optional, replace
+
+#: For each trigger, the method with which Snakemake compares a job with its notes.
+_COMPARISONS = {
+    RerunTrigger.CODE: "code_changed",
+    RerunTrigger.INPUT: "input_changed",
+    RerunTrigger.PARAMS: "params_changed",
+    RerunTrigger.SOFTWARE_ENV: "software_stack_changed",
+}
 
 
 def around_planning(workflow: Any, before: Callable[[], None], after: Callable[[], None]) -> None:
@@ -64,6 +72,21 @@ def set_rerun_triggers(workflow: Any, triggers: Iterable[Any]) -> None:
     workflow.dag_settings.rerun_triggers = frozenset(triggers)
     with optional():
         replace(workflow, "log_missing_metadata_info", lambda: None)
+
+
+@optional()
+def add_rerun_triggers(workflow: Any, triggers: Collection[Any], except_for: Collection[str]) -> None:
+    """Let Snakemake apply further triggers to all rules but the named ones. Its option is for all rules."""
+    persistence = internal(workflow, "persistence")
+
+    def skipping_named_rules(has_changed: Callable[..., Any]) -> Callable[..., Any]:
+        return lambda job, **options: () if job.rule.name in except_for else has_changed(job, **options)
+
+    added = _COMPARISONS.keys() & set(triggers) - workflow.dag_settings.rerun_triggers
+    for trigger in added:
+        name = _COMPARISONS[trigger]
+        replace(persistence, name, skipping_named_rules(internal(persistence, name)))
+    workflow.dag_settings.rerun_triggers |= added
 
 
 def forced_rules_and_files(workflow: Any) -> tuple[set[Any], set[str]]:

@@ -1,0 +1,94 @@
+"""Finds the settings that other targets would read, but those of this run do not.
+
+:mod:`cocon.config.ignored` finds those that no target reads.
+"""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from typing import Any
+
+from cocon.config import flat
+from cocon.config.compat.defaults import frozen_recipes
+from cocon.config.schema import Config
+from cocon.registry.pretrainings import PRESETS, STAGE1, keys_read, start_of
+from cocon.registry.views import VIEWS, view_named
+from cocon.text.words import listed
+from cocon.versions import __version__
+
+#: the loss that every view has by itself in stage 1
+_OF_STAGE1 = "cpc"
+
+
+def unread_files(
+    config: Config, given: Mapping[str, Mapping[str, Any]], datasets: Collection[str]
+) -> Iterator[str]:
+    """Yield a line for each source of settings whose recipes, data sets or views the targets do not use.
+
+    A file may hold settings for several targets, so it is named only if none of a kind applies.
+
+    Args:
+        config: the configuration.
+        given: the content of each file of ``--configfile``, and that of ``--config``, by name.
+        datasets: the data sets that the targets evaluate or pretrain on.
+    """
+    recipes = {config.datasets[dataset].recipe for dataset in datasets}
+    views = {
+        view_named(view).like
+        for dataset in datasets
+        for view in config.encoded_views_of(dataset, in_training=True)
+    }
+    for source, document in given.items():
+        set_recipes = document.get("recipes") or {}
+        set_datasets = document.get("datasets") or {}
+        if set_recipes and recipes.isdisjoint(set_recipes):
+            keys = [f"recipes.{name}" for name in set_recipes]
+            yield _line(source, keys, f"the target's recipe is {_names(sorted(recipes))}")
+        elif set(document) == {"datasets"} and set_datasets and set(datasets).isdisjoint(set_datasets):
+            keys = [f"datasets.{name}" for name in set_datasets]
+            yield _line(source, keys, f"the target is of {_names(sorted(datasets))}")
+        elif not set_datasets:  # the settings that `cocon run` writes for a folder have keys for all views
+            for name in sorted(recipes.intersection(set_recipes)):
+                extraction = (set_recipes[name] or {}).get("extraction") or {}
+                for view in sorted(extraction.keys() & VIEWS.keys() - views):
+                    key = f"recipes.{name}.extraction.{view}"
+                    yield _line(source, [key], f"{view} is not among the views")
+
+
+def _line(source: str, keys: Iterable[str], reason: str) -> str:
+    return f"{_names(keys)} of {source}: not read, since {reason}"
+
+
+def _names(names: Iterable[str]) -> str:
+    return listed(names, 4, quoted=False)
+
+
+def unread_loss_keys(config: Config, pretrainings: Mapping[str, Collection[str]]) -> Iterator[str]:
+    """Yield a line for each key of a loss that the user has changed, and that no planned pretraining reads.
+
+    Args:
+        config: the configuration.
+        pretrainings: the pretrainings of the targets, by the data set that they are trained on.
+    """
+    read: dict[str, set[str]] = defaultdict(set)
+    trained: dict[str, set[str]] = defaultdict(set)
+    for dataset, names in pretrainings.items():
+        recipe = config.datasets[dataset].recipe
+        values = config.recipes[recipe].pretraining.loss.model_dump()
+        together = len(config.encoded_views_of(dataset, in_training=True)) > 1
+        for name in set(names).intersection([*PRESETS, STAGE1]):
+            trained[recipe].add(name)
+            if name != STAGE1:
+                read[recipe] |= keys_read(name, values, together=together)
+            if name == STAGE1 or start_of(name) == STAGE1:
+                read[recipe] |= keys_read(_OF_STAGE1, values, together=False)
+    shipped = frozen_recipes(__version__)
+    for recipe, names in sorted(trained.items()):
+        loss = config.recipes[recipe].pretraining.loss
+        as_shipped = shipped.get(recipe, shipped["small"])  # which a recipe of one's own usually starts from
+        for key, value in flat(loss.model_dump(mode="json", exclude_unset=True)).items():
+            is_changed = value != as_shipped.get(f"pretraining.loss.{key}")
+            if is_changed and key.partition(".")[0] not in {*read[recipe], *loss.idle}:
+                yield (
+                    f"recipes.{recipe}.pretraining.loss.{key} is not read by {_names(sorted(names))}, "
+                    f"whose keys are {', '.join(sorted(read[recipe]))}"
+                )
