@@ -1,5 +1,6 @@
 """Training, prediction and search from Python, with the conventions of scikit-learn."""
 
+import contextlib
 import json
 import logging
 import os
@@ -19,6 +20,7 @@ from cocon.datasets.given_views import Folders, GivenViews, Rates
 from cocon.datasets.manifest import Video
 from cocon.errors import CheckpointError, ConfigError, DatasetError
 from cocon.inference.embedding import space_of_model
+from cocon.inference.in_memory import AnyVideos, InMemory, as_files, is_in_memory
 from cocon.inference.labeller import Labeller, zero_shot_labeller
 from cocon.inference.metrics import classification_metrics, learned_among, true_labels, warn_of_learned
 from cocon.inference.observed import own_files, with_signals
@@ -51,8 +53,11 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
     """Learns classes from videos, and labels new ones.
 
     Wherever videos are asked for, give one path or several, of files, folders or tables; or a ``DataFrame``.
+    Except for :meth:`fit` and :meth:`search`, a video may also be the bytes of a file, a file object, or RGB
+    frames, ``uint8`` (T, H, W, 3), whose frames per second are given as ``rate``.
     Results have a row per video, in the order of :meth:`list_videos`. Networks stay loaded between calls,
-    until :meth:`close` or the end of a ``with`` block. A pickle holds the model.
+    until :meth:`close` or the end of a ``with`` block. Threads may share a fitted model; their calls take
+    turns, and each uses all of ``n_jobs``. A pickle holds the model.
 
     Args:
         workdir: where :meth:`fit` keeps its results and the report. A second fit reuses what it can; fits
@@ -177,7 +182,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             return self._open(folder, labels, used)
 
     def predict(
-        self, videos: Videos, *, views: Folders | None = None, rate: Rates | None = None
+        self, videos: AnyVideos, *, views: Folders | None = None, rate: Rates | None = None
     ) -> np.ndarray:
         """Return the likeliest class of each video, (N,); an unreadable one gets None and a warning.
 
@@ -186,8 +191,12 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         Examples:
             >>> cocon.load("run/results/videos/model").predict("new/a.mp4").tolist()
             ['jump']
+            >>> cocon.load("run/results/videos/model").predict(Path("new/b.mp4").read_bytes()).tolist()
+            ['walk']
         """
-        p_NC = self.predict_proba(videos, views=views, rate=rate)
+        return self._likeliest(self.predict_proba(videos, views=views, rate=rate))
+
+    def _likeliest(self, p_NC: np.ndarray) -> np.ndarray:
         labels_N: np.ndarray = self.classes_[p_NC.argmax(1)]
         unreadable_N = np.isnan(p_NC[:, 0])
         if unreadable_N.any():
@@ -195,7 +204,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         return labels_N
 
     def predict_proba(
-        self, videos: Videos, *, views: Folders | None = None, rate: Rates | None = None
+        self, videos: AnyVideos, *, views: Folders | None = None, rate: Rates | None = None
     ) -> np.ndarray:
         """Return the probabilities of ``classes_``, (N, C); an unreadable video gets NaN and a warning.
 
@@ -208,13 +217,15 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             >>> cocon.load("run/results/videos/model").predict_proba(["new/a.mp4", "new/b.mp4"]).shape
             (2, 2)
         """
-        results = self.annotate(videos, views=views, rate=rate)
+        return self._probabilities(self.annotate(videos, views=views, rate=rate))
+
+    def _probabilities(self, results: Results) -> np.ndarray:
         _warn_if_unreadable({result.video: result.reason for result in results if not result.usable})
         labels = list(self._labels.values())
         rows = [[result.scores.get(labels[column], np.nan) for column in self._columns] for result in results]
         return np.array(rows, np.float32 if all(result.usable for result in results) else np.float64)
 
-    def score(self, X: Videos, y: Iterable[Any], sample_weight: Sequence[float] | None = None) -> float:
+    def score(self, X: AnyVideos, y: Iterable[Any], sample_weight: Sequence[float] | None = None) -> float:
         """Return the accuracy; a video that cannot be read counts as wrong.
 
         If the model was fitted on some of the videos, a warning counts them and gives the others' accuracy.
@@ -223,14 +234,13 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             >>> cocon.load("run/results/videos/model").score(["new/a.mp4", "gone.mp4"], ["jump", "walk"])
             0.5
         """
-        if isinstance(X, Iterator):  # it is read twice
-            X = list(X)
-        predicted = self.predict(X).tolist()
+        with self._given(X, None, None) as (model, listed):
+            predicted = self._likeliest(self._probabilities(_results(model, listed, self._labels))).tolist()
+            is_learned = self._learned_among(listed)
         pairs = zip(predicted, per_video(y, "labels", len(predicted)), strict=True)
         correct_N = np.array([label is not None and label == true for label, true in pairs])
         weights_N = np.ones(len(predicted)) if sample_weight is None else np.asarray(sample_weight)
         accuracy = float(np.average(correct_N, weights=weights_N))
-        is_learned = self._learned_among(self._listed(X, None, None))
         if is_learned and any(is_learned):
             new_N = ~np.array(is_learned)
             others = (
@@ -241,7 +251,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
 
     def evaluate(
         self,
-        videos: Videos,
+        videos: AnyVideos,
         y: Iterable[Any] | None = None,
         *,
         table: PathLike | None = None,
@@ -276,29 +286,30 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             >>> metrics["learned"], metrics["others"]["n"]
             (0, 2)
         """
-        model = self._model
-        listed = self._listed(videos, views, rate)
-        if table is not None:
-            if y is not None or not isinstance(videos, str | os.PathLike):
-                raise ConfigError(_TABLE, 'call evaluate("new/", table="events.csv")')
-            with own_files(listed):
-                annotated = true_events(Path(videos), Path(table), model.config.table, columns, unmarked)
-                names = list(self._labels)
-                listed = [video for video in listed if video.path.resolve() in annotated]
-                timelines = _results(model, listed, dict(zip(names, names, strict=True)), timeline=True)
-                return scored_timelines(annotated, timelines, names, model.learned).as_dict()
-        if y is None:
-            true = [self._labels.get(name or "", name) for name in true_labels(listed, self._labels)]
-        else:
-            true = per_video(y, "labels", len(listed))
-        results = _results(model, listed, self._labels)
-        _warn_if_unreadable({result.video: result.reason for result in results if not result.usable})
-        predicted = [result.label for result in results]
-        return classification_metrics(true, predicted, self.classes_.tolist(), self._learned_among(listed))
+        with self._given(videos, views, rate) as (model, listed):
+            if table is not None:
+                if y is not None or not isinstance(videos, str | os.PathLike):
+                    raise ConfigError(_TABLE, 'call evaluate("new/", table="events.csv")')
+                with own_files(listed):
+                    annotated = true_events(Path(videos), Path(table), model.config.table, columns, unmarked)
+                    names = list(self._labels)
+                    listed = [video for video in listed if video.path.resolve() in annotated]
+                    timelines = _results(model, listed, dict(zip(names, names, strict=True)), timeline=True)
+                    return scored_timelines(annotated, timelines, names, model.learned).as_dict()
+            if y is None:
+                true = [self._labels.get(name or "", name) for name in true_labels(listed, self._labels)]
+            else:
+                true = per_video(y, "labels", len(listed))
+            results = _results(model, listed, self._labels)
+            _warn_if_unreadable({result.video: result.reason for result in results if not result.usable})
+            predicted = [result.label for result in results]
+            return classification_metrics(
+                true, predicted, self.classes_.tolist(), self._learned_among(listed)
+            )
 
     def timeline(
         self,
-        video: PathLike,
+        video: PathLike | InMemory,
         *,
         threshold: float | None = None,
         min_duration: float | None = None,
@@ -322,18 +333,18 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             >>> [segment.label for segment in segments], segments[0].start
             (['jump', 'walk'], 0.0)
         """
-        model = self._model
-        if len(listed := self._listed(video, views, rate)) > 1:
-            hint = "use annotate(videos, timeline=True)"
-            raise ConfigError(f"a timeline is of one video, not of {len(listed)}", hint)
-        (result,) = _results(model, listed, self._labels, True, threshold, min_duration)
+        with self._given(video, views, rate) as (model, listed):
+            if len(listed) > 1:
+                hint = "use annotate(videos, timeline=True)"
+                raise ConfigError(f"a timeline is of one video, not of {len(listed)}", hint)
+            (result,) = _results(model, listed, self._labels, True, threshold, min_duration)
         if not result.usable:
             raise DatasetError(f"{result.video} cannot be read: {result.reason}")
         return list(result.segments)
 
     def annotate(
         self,
-        videos: Videos,
+        videos: AnyVideos,
         *,
         timeline: bool = False,
         threshold: float | None = None,
@@ -345,13 +356,14 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         """Return each video's label, scores or segments, and any fault, as ``cocon predict`` does.
 
         Args:
-            videos: any number of files, folders or tables.
+            videos: any number of files, folders or tables, or of videos in memory.
             timeline: segments along each video, instead of a label of the whole.
             threshold: the score below which a segment has no class; None: the model's.
             min_duration: the shortest segment, s; None: the model's.
             fast: use the model's second classifier, of cheaper views.
             views: the folders of observed views, as for :meth:`timeline`.
-            rate: their rows per second; None: as in training.
+            rate: their rows per second; None: as in training. For frames in memory it is their frames per
+                second; beside observed views, write that as ``{"video": 25}``.
 
         Examples:
             >>> model = cocon.load("run/results/videos/model")
@@ -359,10 +371,12 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             [('new/a.mp4', 'jump'), ('new/b.mp4', 'walk')]
             >>> model.annotate("match.mp4", timeline=True).save("match.html")
         """
-        listed = self._listed(videos, views, rate)
-        return _results(self._model, listed, self._labels, timeline, threshold, min_duration, fast)
+        with self._given(videos, views, rate) as (model, listed):
+            return _results(model, listed, self._labels, timeline, threshold, min_duration, fast)
 
-    def embed(self, videos: Videos, *, views: Folders | None = None, rate: Rates | None = None) -> np.ndarray:
+    def embed(
+        self, videos: AnyVideos, *, views: Folders | None = None, rate: Rates | None = None
+    ) -> np.ndarray:
         """Return a vector per video, float32 (N, E); their dot products are the similarities of search.
 
         A video that cannot be read has NaN, with a warning. This works without classes as well.
@@ -373,9 +387,10 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             >>> round(float(vectors[0] @ vectors[0]), 3)
             1.0
         """
-        space = space_of_model(self._model, GivenViews.of(views, rate))
-        listed = space.with_files(listed_videos(videos, space.reads_signals))
-        embeddings = space.embed(unique_videos(listed))
+        with as_files(videos, rate, self._model.config.reads_signals) as given, self._copy.lock:
+            space = space_of_model(self._model, GivenViews.of(views, given.rate))
+            listed = space.with_files(given.videos)
+            embeddings = space.embed(unique_videos(listed))
         _warn_if_unreadable(embeddings.skipped)
         vectors = dict(zip(embeddings.ids, embeddings.multi_view, strict=True))
         missing = np.full(sum(space.widths.values()), np.nan)
@@ -398,15 +413,19 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             >>> hits[0].video, round(hits[0].score, 3)
             ('videos/walk/3.mp4', 1.0)
         """
-        model = self._model
+        check_is_fitted(self)
         where = self._folder.parent if place is None else Path(place)
         given = GivenViews.of(views, rate)
-        return searching.search(
-            os.fspath(query), where, k, model.features.machine, rank=rank, model=model, views=given
-        )
+        with self._copy.lock:
+            model = self._model
+            return searching.search(
+                os.fspath(query), where, k, model.features.machine, rank=rank, model=model, views=given
+            )
 
     def close(self) -> None:
-        """End the processes that keep the networks loaded; the next call starts new ones.
+        """End the processes that keep the networks loaded, and remove the temporary files.
+
+        A call that another thread is making is finished first. The next call starts new processes.
 
         Examples:
             >>> with cocon.load("run/results/videos/model") as model:  # closes it
@@ -434,7 +453,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             'model'
         """
         check_is_fitted(self)
-        return self._folder if self._copy.is_in(self._folder) else self._model.folder
+        return self._folder if self._copy.is_in(self._folder) else self._copy.folder()
 
     def __enter__(self) -> Self:
         return self
@@ -461,14 +480,20 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
     @property
     def _model(self) -> Model:
         check_is_fitted(self)
-        return self._copy.open(self._machine(self._interpreters))
+        return self._copy.open(self._machine(self._interpreters), self._folder)
 
-    def _listed(self, videos: Videos, views: Folders | None, rate: Rates | None) -> list[Video]:
-        """Return the videos, each with its files of tracks and sensors."""
-        given = GivenViews.of(views, rate)
-        with reading_for(self._model.config, given).applied():
-            listed = listed_videos(videos, self._model.config.reads_signals)
-        return with_signals(listed, self._model, given)
+    @contextlib.contextmanager
+    def _given(
+        self, videos: AnyVideos, views: Folders | None, rate: Rates | None
+    ) -> Iterator[tuple[Model, list[Video]]]:
+        """Yield the model for this thread alone, and the videos with their files of tracks and sensors."""
+        config = self._model.config
+        with contextlib.ExitStack() as stack:
+            with reading_for(config, GivenViews.of(views, rate)).applied():
+                listed, rate = stack.enter_context(as_files(videos, rate, config.reads_signals))
+            with self._copy.lock:  # only now, so that a slow upload keeps nobody waiting
+                model = self._model
+                yield model, with_signals(listed, model, GivenViews.of(views, rate))
 
     def _learned_among(self, videos: Sequence[Video]) -> list[bool] | None:
         with own_files(videos):
@@ -490,7 +515,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         """Load a model; its classes get the types that they have among ``labels``, or had in its fit."""
         folder = model_folder(Path(folder))
         copy = ModelCopy.of(folder)
-        config = copy.open(self._machine(interpreters or {})).config
+        config = copy.open(self._machine(interpreters or {}), folder.absolute()).config
         self.close()
         self._copy: ModelCopy = copy
         self._folder = folder.absolute()
@@ -538,7 +563,7 @@ def load(
 
 
 def zero_shot(
-    videos: Videos,
+    videos: AnyVideos,
     labels: Sequence[str],
     *,
     timeline: bool = False,
@@ -550,7 +575,7 @@ def zero_shot(
     """Label videos by the names of classes, without any training, as ``cocon predict --labels`` does.
 
     Args:
-        videos: one path or several, of files, folders or tables.
+        videos: one path or several, of files, folders or tables; or bytes or file objects.
         labels: two or more names or descriptions, in English.
         timeline: segments along each video, instead of a label of the whole.
         threshold: the score below which a segment has no class; None: 0.5.
@@ -565,9 +590,11 @@ def zero_shot(
     """
     if isinstance(labels, str):
         raise ConfigError("the labels are one text", 'give a list, for instance ["waving", "sitting down"]')
-    listed = listed_videos(videos)
     source = os.path.abspath(published_model) if os.path.isdir(published_model) else published_model
-    with published_features([source], Machine(device, quiet=False)) as features:
+    with (
+        as_files(videos) as (listed, _),
+        published_features([source], Machine(device, quiet=False)) as features,
+    ):
         labeller = zero_shot_labeller(labels, features)
         return _results(labeller, listed, {name: name for name in labels}, timeline, threshold, min_duration)
 
@@ -646,6 +673,8 @@ def _training_data(
         return Path(videos).absolute(), []
     if table is not None:
         raise ConfigError(_TABLE, 'call fit("videos/", table="events.csv")')
+    if is_in_memory(videos):
+        raise ConfigError("training needs the paths of videos", "write them to files first")
     listed = listed_videos(videos)
     labels = []
     if y is not None:

@@ -9,9 +9,8 @@ import json
 import logging
 import os
 import signal
-import sys
 import threading
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from pathlib import Path
 from queue import SimpleQueue
@@ -19,14 +18,17 @@ from typing import Any
 
 from pydantic import TypeAdapter
 
+from cocon.files import assets
 from cocon.machine.exit_status import explain
 from cocon.registry.plugins import load_plugins
+from cocon.registry.published_models import PUBLISHED
+from cocon.registry.views import view_named
 from cocon.shards.codecs import pack_lightly
 from cocon.text.messages import set_up
 from cocon.video import Span
 from cocon.video.reading import Reading
 from cocon.video.subject import Subject
-from view_extractors.base import Output, Resources
+from view_extractors.base import Extractor, Output, Resources
 from view_extractors.mask.motion import MotionMask
 from view_extractors.pipeline.progress import Progress, Summary
 from view_extractors.pipeline.run import extract
@@ -75,6 +77,8 @@ def main() -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C reaches the whole process group; the parent decides
     replies = os.fdopen(os.dup(1), "w")
     os.dup2(2, 1)  # what libraries print must not get between the replies
+    lines = os.fdopen(os.dup(0))
+    os.dup2(os.open(os.devnull, os.O_RDONLY), 0)  # on Windows, a library that is loaded waits for its reader
     sending = threading.Lock()
 
     def send(**message: Any) -> None:
@@ -86,7 +90,7 @@ def main() -> None:
     load_plugins(lenient=True)
     pack_lightly()
     requests: SimpleQueue[str] = SimpleQueue()
-    threading.Thread(target=_read, args=(requests,), daemon=True).start()
+    threading.Thread(target=_read, args=(lines, requests), daemon=True).start()
     networks: dict[Any, Any] = {}
     while True:
         try:
@@ -101,17 +105,25 @@ def main() -> None:
             send(done=True)
 
 
-def _read(requests: SimpleQueue[str]) -> None:
+def _read(lines: Iterable[str], requests: SimpleQueue[str]) -> None:
     """Queue the lines of standard input, and end the process when it closes."""
-    for line in sys.stdin:
+    for line in lines:
         requests.put(line)
     os._exit(0)  # also in the middle of a video: nobody waits for it
 
 
+def _extractor(view: str, settings: str) -> Extractor:
+    """Return the extractor of a view. That of a pretrained model keeps its name if its folder has another."""
+    if not view_named(view).is_pretrained:
+        return extractor_of(view, settings)
+    extractor = extractor_of(PUBLISHED, settings)
+    extractor.view = view
+    return extractor
+
+
 def _extract(request: Mapping[str, Any], networks: dict[Any, Any], progress: Progress) -> None:
-    outputs = [
-        Output(extractor_of(view, settings), Path(path)) for view, settings, path in request["outputs"]
-    ]
+    assets.bundles[:] = map(Path, request["bundles"])
+    outputs = [Output(_extractor(view, settings), Path(path)) for view, settings, path in request["outputs"]]
     for extractor in (output.extractor for output in outputs):
         if isinstance(extractor, Precomputed):
             folders = request["precomputed"][extractor.view]

@@ -5,7 +5,6 @@ from typing import NamedTuple
 
 import numpy as np
 import torch
-import torch.nn.functional as F
 from torch import Tensor
 from torch.utils.data import Dataset
 
@@ -15,9 +14,11 @@ from cocon.data.cropping import centre_crop as centre_crop
 from cocon.data.cropping import check_crop as check_crop
 from cocon.data.cropping import crop_size as crop_size
 from cocon.data.cropping import resized_crop_at as resized_crop_at
+from cocon.data.cropping import scaled as scaled
 from cocon.data.observed import ObservedClips, substitute
 from cocon.data.reader import ClipReader as ClipReader
 from cocon.data.reader import FrameCache as FrameCache
+from cocon.data.reader import read_windows as read_windows
 from cocon.data.signal_clips import SignalClips
 from cocon.data.windows import are_uneven, frames_at, lie_apart, middles_of, nearest_frames, places_of
 from cocon.data.windows import clip_frames as clip_frames
@@ -30,17 +31,6 @@ from cocon.shards.ranges import range_of
 
 #: Identifies a clip in a data set by the epoch and the clip's number.
 Key = tuple[int, int]
-
-
-def scaled(frames_THWC: np.ndarray, size: int) -> np.ndarray:
-    """Resize ``uint8`` frames to squares of ``size`` px (bilinear, averaging when they shrink)."""
-    if frames_THWC.shape[1:3] == (size, size):
-        return frames_THWC
-    x_TCHW = torch.from_numpy(np.ascontiguousarray(frames_THWC)).permute(0, 3, 1, 2)
-    result: np.ndarray = (
-        F.interpolate(x_TCHW, (size, size), mode="bilinear", antialias=True).permute(0, 2, 3, 1).numpy()
-    )
-    return result
 
 
 def rescale_vectors(frames_THWC: np.ndarray, view: str, crop: Crop, size: int) -> np.ndarray:
@@ -307,48 +297,3 @@ class ClipDataset(Dataset[Clips]):
         candidates = settings.crop_candidates if view_named(view).sparse else 1
         crops = [crop_from(numbers) for numbers in generator.random((candidates, 4))]
         return best_crop(frames_FHWC[rows], view, crops) if candidates > 1 else crops[0]
-
-
-def read_windows(
-    shards: ShardSet,
-    video_id: str,
-    clip: Clip,
-    view: str,
-    *,
-    corners: bool = False,
-    whole_height: bool = False,
-    part: slice = slice(None),
-) -> np.ndarray:
-    """Return the evaluation windows of a video, each cut to its box or to the centre crop.
-
-    Args:
-        shards: the frames.
-        video_id: the video.
-        clip: frames, framing and crop of a window.
-        view: name of the view.
-        corners: also crop every window at the four corners, five crops in all.
-        whole_height: the middle crop is the largest square of the frames, scaled to the size of a crop.
-        part: which of the windows; by default all.
-
-    Returns:
-        ``uint8`` (W, T, C, crop, crop), W half-overlapping windows (see :func:`eval_windows`); with
-        ``corners`` (5 W, ...), first all windows of the middle. Of tracks or a sensor, their blocks, float16
-        (W, N, K, C).
-    """
-    length = shards.videos[video_id].frames
-    windows = eval_windows(length, clip)[part]
-    if isinstance(shards, SignalClips):
-        return np.stack([shards.blocks(video_id, places_of(window, length), clip) for window in windows])
-    reader = ClipReader({view: shards}, clip)
-    if clip.framing == "centre":  # windows overlap: their frames are decoded once
-        frames_FHWC, rows = reader.read(video_id, np.concatenate(windows), corners)[view]
-        sources = [(frames_FHWC, window_rows) for window_rows in np.split(rows, len(windows))]
-    else:
-        sources = [reader.read(video_id, window, corners)[view] for window in windows]
-    height, width = sources[0][0].shape[1:3]
-    size = crop_size(clip, view)
-    crops = [centre_crop(height, width, min(height, width) if whole_height else size)]
-    if corners:
-        crops += [crop_at(height, width, size, (top, left)) for top in (0.0, 1.0) for left in (0.0, 1.0)]
-    parts = (scaled(crop.of(frames)[rows], size) for crop in crops for frames, rows in sources)
-    return np.stack([part_THWC.transpose(0, 3, 1, 2) for part_THWC in parts])

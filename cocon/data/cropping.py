@@ -56,7 +56,7 @@ def crop_at(height: int, width: int, size: int, position: Position) -> Crop:
 def resized_crop_at(height: int, width: int, position: Position, area: float, aspect: float) -> Crop:
     """Return a crop with the given area and aspect ratio, as far as the frame allows.
 
-    It is meant to be scaled to a square, see :func:`cocon.data.clips.scaled`.
+    It is meant to be scaled to a square, see :func:`scaled`.
 
     Args:
         height: height of the frames, px.
@@ -90,3 +90,17 @@ def check_crop(height: int, width: int, clip: Clip, view: str) -> None:
     """Raise a ConfigError if the crop of a view is cut from frames of this size (px) and does not fit."""
     if clip.framing == "centre":
         centre_crop(height, width, crop_size(clip, view))
+
+
+def scaled(frames_THWC: np.ndarray, size: int) -> np.ndarray:
+    """Resize ``uint8`` frames to squares of ``size`` px (bilinear, averaging when they shrink)."""
+    if frames_THWC.shape[1:3] == (size, size):
+        return frames_THWC
+    import torch  # not at the top: a prediction scales nothing, and runs without it
+    import torch.nn.functional as F
+
+    x_TCHW = torch.from_numpy(np.ascontiguousarray(frames_THWC)).permute(0, 3, 1, 2)
+    result: np.ndarray = (
+        F.interpolate(x_TCHW, (size, size), mode="bilinear", antialias=True).permute(0, 2, 3, 1).numpy()
+    )
+    return result

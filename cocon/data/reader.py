@@ -5,8 +5,10 @@ import sys
 import numpy as np
 
 from cocon.config.schema import Clip
-from cocon.data.cropping import crop_size
+from cocon.data.cropping import centre_crop, crop_at, crop_size, scaled
 from cocon.data.framing import Box, box_of_clip, cut_frames, draw_keypoints, zoom_of
+from cocon.data.signal_clips import SignalClips
+from cocon.data.windows import eval_windows, places_of
 from cocon.registry.views import view_named
 from cocon.shards import ShardSet
 
@@ -123,3 +125,48 @@ class ClipReader:
                 zoom = zoom_of(shards, video_id) if self.clip.follows == "mask" else 1.0
                 frames_by_view[view] = cut_frames(frames_FHWC, view, box, side, needed_rows, zoom), rows
         return frames_by_view
+
+
+def read_windows(
+    shards: ShardSet,
+    video_id: str,
+    clip: Clip,
+    view: str,
+    *,
+    corners: bool = False,
+    whole_height: bool = False,
+    part: slice = slice(None),
+) -> np.ndarray:
+    """Return the evaluation windows of a video, each cut to its box or to the centre crop.
+
+    Args:
+        shards: the frames.
+        video_id: the video.
+        clip: frames, framing and crop of a window.
+        view: name of the view.
+        corners: also crop every window at the four corners, five crops in all.
+        whole_height: the middle crop is the largest square of the frames, scaled to the size of a crop.
+        part: which of the windows; by default all.
+
+    Returns:
+        ``uint8`` (W, T, C, crop, crop), W half-overlapping windows (see :func:`eval_windows`); with
+        ``corners`` (5 W, ...), first all windows of the middle. Of tracks or a sensor, their blocks, float16
+        (W, N, K, C).
+    """
+    length = shards.videos[video_id].frames
+    windows = eval_windows(length, clip)[part]
+    if isinstance(shards, SignalClips):
+        return np.stack([shards.blocks(video_id, places_of(window, length), clip) for window in windows])
+    reader = ClipReader({view: shards}, clip)
+    if clip.framing == "centre":  # windows overlap: their frames are decoded once
+        frames_FHWC, rows = reader.read(video_id, np.concatenate(windows), corners)[view]
+        sources = [(frames_FHWC, window_rows) for window_rows in np.split(rows, len(windows))]
+    else:
+        sources = [reader.read(video_id, window, corners)[view] for window in windows]
+    height, width = sources[0][0].shape[1:3]
+    size = crop_size(clip, view)
+    crops = [centre_crop(height, width, min(height, width) if whole_height else size)]
+    if corners:
+        crops += [crop_at(height, width, size, (top, left)) for top in (0.0, 1.0) for left in (0.0, 1.0)]
+    parts = (scaled(crop.of(frames)[rows], size) for crop in crops for frames, rows in sources)
+    return np.stack([part_THWC.transpose(0, 3, 1, 2) for part_THWC in parts])

@@ -250,7 +250,7 @@ def replaced_folder(final: Path) -> Iterator[Path]:
     try:
         with full_disk_named(final, temporary):
             yield temporary
-            for path in temporary.iterdir():
+            for path in filter(Path.is_file, temporary.rglob("*")):
                 with path.open("rb") as written:
                     os.fsync(written.fileno())
         sync_folder(temporary)

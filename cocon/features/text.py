@@ -34,10 +34,13 @@ _FOREIGN = re.compile(
 _MULTILINGUAL_VOCABULARY = 60_000
 
 
-def prepare(settings: str) -> None:
-    """Load a model with the settings of ``view-extractors published``, so that its conversion is cached."""
+def prepare(settings: str, copy_to: Path | None = None) -> None:
+    """Load a model with the settings of ``view-extractors published``, so that its conversion is cached.
+
+    If there is a conversion, the folder ``copy_to`` gets it as well.
+    """
     with tempfile.TemporaryDirectory(prefix="cocon-") as folder:
-        _call(Path(folder), "prepare", settings)
+        _call(Path(folder), "prepare", settings, *([str(copy_to)] if copy_to else []))
 
 
 def embed_texts(texts: Sequence[str], source: str = DEFAULT_TEXT_MODEL) -> np.ndarray:

@@ -1,7 +1,8 @@
 """The files of pretrained models: found in a folder, or downloaded once into the Hugging Face cache.
 
 Files are hashed once. A record in our own cache keeps the revision and the hashes, and stays valid while
-sizes and times are unchanged, so that later calls need neither the network nor a second reading.
+sizes and times are unchanged, so that later calls need neither the network nor a second reading. If they
+have changed, the hashes decide, and a cache that cannot be written costs only that reading.
 """
 
 import contextlib
@@ -31,6 +32,9 @@ _SOURCES_HINT = (
 #: Matches the files that we read: weights, configuration and tokenizer, but no code and no pickles.
 _MODEL_FILE = re.compile(r"model(-\d+-of-\d+)?\.safetensors|[^/.][^/]*\.(json|txt|model)")
 _PACKAGES = ("torch", "transformers", "huggingface_hub", "onnx", "onnxruntime")
+_ON_HUB = re.compile(r"\w[\w.-]*/\w[\w.-]*(@[\w./-]+)?", re.ASCII)
+LEFT_OUT = "left_out.json"
+"""In a folder that has only the converted network: the sha256 of the weights that it was made from."""
 
 
 @dataclass(frozen=True)
@@ -94,6 +98,10 @@ class ModelFiles:
         return "text_config" in self.document("config.json") and "tokenizer_config.json" in self.files
 
 
+#: The records that this process keeps to itself, by source.
+_unsaved: dict[str, ModelFiles] = {}
+
+
 def model_files(source: str) -> ModelFiles:
     """Return the verified files of a model. If they are missing, log their size and download them.
 
@@ -104,7 +112,14 @@ def model_files(source: str) -> ModelFiles:
     source = _canonical_source(source)
     if files := _valid_record(source):
         return files
-    with cache_lock(_record_path(source).stem):
+    lock = None
+    if not _left_out(source):  # no other model must take such a folder for the whole one
+        with contextlib.suppress(AssetError):  # the cache is read-only
+            lock = cache_lock(_record_path(source).stem)
+    if lock is None:
+        _unsaved[source] = _fetch_and_verify(source)
+        return _unsaved[source]
+    with lock:
         if files := _valid_record(source):
             return files
         files = _fetch_and_verify(source)
@@ -137,6 +152,32 @@ def is_cached(source: str) -> bool:
     return os.path.isabs(source) or bool(_valid_record(source))
 
 
+def is_on_hub(source: str) -> bool:
+    """Return whether a :attr:`ModelFiles.source` of any machine is a name on the hub, and no folder."""
+    return source in PINNED or bool(_ON_HUB.fullmatch(source))
+
+
+def was_used(source: str) -> bool:
+    """Return whether the cache has a record of a model, be its files unchanged or not."""
+    return _last_record(source) is not None
+
+
+def find_weights(checksum: str, folders: Iterable[Path]) -> str | None:
+    """Return the source of a model with this :attr:`ModelFiles.checksum`, or None. Nothing is downloaded.
+
+    It is the first of ``folders`` that has these weights, or else one that the cache has a record of.
+    """
+    for folder in folders:
+        with contextlib.suppress(AssetError, OSError):
+            if folder.is_dir() and (files := model_files(str(folder))).checksum == checksum:
+                return files.source
+    for path in sorted((cache_folder() / "published").glob("*.json")):
+        record = _read_record(path)
+        if record and record.checksum == checksum and _valid_record(record.source) == record:
+            return record.source
+    return None
+
+
 def _canonical_source(source: str) -> str:
     """Return a pinned model's short name, an absolute folder, or a valid repository name."""
     if (model := published_model(source)).repository:
@@ -144,7 +185,7 @@ def _canonical_source(source: str) -> str:
     folder = os.path.expanduser(source)
     if os.path.isdir(folder):
         return os.path.abspath(folder)
-    if not re.fullmatch(r"\w[\w.-]*/\w[\w.-]*(@[\w./-]+)?", source, re.ASCII):
+    if not _ON_HUB.fullmatch(source):
         raise AssetError(f"'{source}' is neither a folder nor the name of a pretrained model", _SOURCES_HINT)
     return source
 
@@ -159,8 +200,12 @@ def _file_states(folder: str, names: Iterable[str]) -> dict[str, list[int]]:
 
 
 def _last_record(source: str) -> ModelFiles | None:
+    return _unsaved.get(source) or _read_record(_record_path(source))
+
+
+def _read_record(path: Path) -> ModelFiles | None:
     with contextlib.suppress(OSError, TypeError, ValueError):
-        return ModelFiles(**read_json(_record_path(source)))
+        return ModelFiles(**read_json(path))
     return None
 
 
@@ -169,7 +214,10 @@ def _valid_record(source: str) -> ModelFiles | None:
     pinned = published_model(source).files
     if (record := _last_record(source)) and (not pinned or pinned == record.files):
         with contextlib.suppress(OSError):
-            if record.states == _file_states(record.folder, pinned or _model_file_names(record.folder)):
+            states = _file_states(record.folder, pinned or _model_file_names(record.folder))
+            # The layers of a container's image keep whole seconds.
+            rounded = {name: [size, time - time % 10**9] for name, (size, time) in record.states.items()}
+            if states in (record.states, rounded):
                 return record
     return None
 
@@ -202,8 +250,14 @@ def _hash_files(source: str, folder: str, licence: str, names: list[str]) -> Mod
     return ModelFiles(source, folder, licence, files, _file_states(folder, names))
 
 
+def _left_out(source: str) -> dict[str, str]:
+    """Return the content of a folder's :data:`LEFT_OUT`; nothing for any other source."""
+    path = Path(source, LEFT_OUT)
+    return _read_document(source, path) if path.is_absolute() and path.is_file() else {}
+
+
 def _check_folder(source: str, folder: str) -> None:
-    _check_complete(source, _model_file_names(folder))
+    _check_complete(source, [*_model_file_names(folder), *_left_out(folder)])
     check_config(source, _read_document(source, Path(folder, "config.json")))
 
 
@@ -298,7 +352,14 @@ def _fetch_and_verify(source: str) -> ModelFiles:
     model = published_model(source)
     if os.path.isabs(source):
         _check_folder(source, source)
-        return _hash_files(source, source, model.licence, _model_file_names(source))
+        hashed = _hash_files(source, source, model.licence, _model_file_names(source))
+        return replace(hashed, files=_left_out(source) | hashed.files)
+    if (record := _last_record(source)) and (not model.files or model.files == record.files):
+        with contextlib.suppress(OSError):  # if only their times have changed, no client of the hub is needed
+            names = list(model.files) or _model_file_names(record.folder)
+            hashed = _hash_files(record.source, record.folder, record.licence, names)
+            if hashed.files == record.files:
+                return hashed
     snapshot = _locate(source)
     if not (folder := snapshot.folder):
         amount = f"{snapshot.size / 1e6:,.0f} MB" if snapshot.size else "size not stated"

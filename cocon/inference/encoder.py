@@ -1,18 +1,15 @@
 """Loads an exported encoder and computes embeddings of any videos, from one or several views."""
 
 import logging
-import math
 import os
 import tempfile
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
-from fractions import Fraction
 from functools import partial
 from pathlib import Path
 from typing import Any, cast
 
-import av
 import numpy as np
 import torch
 from numpy.typing import ArrayLike
@@ -28,6 +25,7 @@ from cocon.export.embeddings import Embeddings
 from cocon.features.clips.encode import apply_to_windows
 from cocon.files.checked import check_finite, parse_object, reading
 from cocon.inference.embedding import EmbeddingSpace
+from cocon.inference.in_memory import write_losslessly
 from cocon.inference.observed import with_files_to_embed
 from cocon.inference.saved_model.config import ModelConfig
 from cocon.inference.views.extraction import Machine
@@ -123,7 +121,7 @@ class Encoder:
         """
         with tempfile.TemporaryDirectory(prefix="cocon-frames-") as folder:
             path = Path(folder, "frames.mov")
-            _write_losslessly(path, np.asarray(frames), fps)
+            write_losslessly(path, np.asarray(frames), fps)
             return self.embed({"frames": path}, **options)
 
     def encode(
@@ -327,22 +325,6 @@ def _differing_keys(stored: Mapping[str, Any], expected: Mapping[str, Any]) -> l
         elif stored[key] != expected[key]:
             keys.append(key)
     return keys
-
-
-def _write_losslessly(path: Path, frames_THWC: np.ndarray, fps: float) -> None:
-    """Write a video file, so that frames take the same way through decoder and backends as any video."""
-    if frames_THWC.dtype != np.uint8 or frames_THWC.shape[3:] != (3,) or not frames_THWC.size:
-        given = f"{frames_THWC.dtype} {frames_THWC.shape}"
-        raise ConfigError(f"frames must be RGB as uint8 (T, H, W, 3), and these are {given}")
-    if not 0 < fps < math.inf:
-        raise ConfigError(f"fps must be more than 0, and it is {fps}")
-    with av.open(str(path), "w") as container:
-        stream = container.add_stream("qtrle", rate=Fraction(float(fps)).limit_denominator(1001))
-        stream.height, stream.width = frames_THWC.shape[1:3]
-        stream.pix_fmt = "rgb24"
-        for frame_HWC in frames_THWC:
-            container.mux(stream.encode(av.VideoFrame.from_ndarray(np.ascontiguousarray(frame_HWC), "rgb24")))
-        container.mux(stream.encode())
 
 
 def _as_video_list(videos: Videos, signals: bool) -> list[Video]:

@@ -1,11 +1,13 @@
 """What ``cocon`` asks of a pretrained model, in a process of its own.
 
-``prepare SETTINGS`` converts the model if the settings need that. ``text SOURCE OUTPUT.npz`` embeds the texts
-of a JSON list on the standard input.
+``prepare SETTINGS [FOLDER]`` converts the model if the settings need that, and copies the result to a folder.
+``text SOURCE OUTPUT.npz`` embeds the texts of a JSON list on the standard input.
 """
 
 import json
+import shutil
 import sys
+from pathlib import Path
 
 import numpy as np
 
@@ -13,14 +15,19 @@ from cocon.files.hub import model_files
 from cocon.machine.exit_status import run
 from cocon.registry.published_models import PUBLISHED
 from view_extractors.base import Resources
+from view_extractors.published.extractor import Published
+from view_extractors.published.int8 import converted_path
 from view_extractors.registry import extractor_of
 
 
 def _command() -> None:
     match sys.argv[1:]:
-        case ["prepare", settings]:
+        case ["prepare", settings, *folders]:
             extractor = extractor_of(PUBLISHED, settings)
             extractor.prepare(Resources(device="cpu"))
+            if folders and isinstance(extractor, Published) and extractor.precision == "int8":
+                path = converted_path(extractor.files, extractor.inputs)
+                shutil.copyfile(path, Path(folders[0], path.name))
         case ["text", source, output]:
             from view_extractors.published.networks import embed_texts
 

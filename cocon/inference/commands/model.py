@@ -1,7 +1,8 @@
 """``cocon model``: write the model of a data set, one folder with all that predict and search need.
 
 Its classifier is fitted on all labelled videos. Without classes it has none: it then embeds and searches.
-With --output alone, it adds the ONNX files to a model of recordings that an earlier release wrote.
+With --bundle, it copies a model with all networks that it runs, for a machine without a network or torch.
+With --output alone, it adds the ONNX files to a model that an earlier release wrote.
 """
 
 import argparse
@@ -33,6 +34,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--annotated", type=Path, help="the --table of `cocon events`: the time that the model has learned")
     add("--motifs", type=Path, help="motifs.json of `cocon motifs`, in the place of --events")
     add("--settings", default="{}", help="JSON or a file: clip, mirror, ensemble_views, linear, ...")
+    about = "an existing model, to copy with all its networks and their licences"
+    add("--bundle", type=Path, metavar="MODEL", help=about)
     add("--output", type=output_folder, required=True, help="the output folder; an earlier model is replaced")
     add_device(parser)
     parser.set_defaults(default_of=parser.get_default)
@@ -42,8 +45,17 @@ def run(args: argparse.Namespace) -> None:
     """Write the folder."""
     missing = [f"--{name}" for name in _INPUTS if not getattr(args, name)]
     if len(missing) == len(_INPUTS):
-        _add_onnx(args)
+        unread = "--frozen --features --split --summary --metrics --events --annotated --motifs --settings"
+        warn_if_given(
+            args, f"{unread} --shard-count --device --threads", "without --encoders no model is fitted"
+        )
+        if args.bundle:
+            _bundle(args.bundle, args.output)
+        else:
+            _add_onnx(args.output)
         return
+    if args.bundle:
+        raise ConfigError("--bundle copies a finished model", "leave out --manifest, --shards and --encoders")
     if missing:
         raise ConfigError(f"a new model needs {' and '.join(missing)} as well", "see `cocon model --help`")
     if args.events and args.motifs:
@@ -75,20 +87,27 @@ def run(args: argparse.Namespace) -> None:
     log.info("%s: %d classes; %s", args.output, len(config.classes), ", ".join(config.views))
 
 
-def _add_onnx(args: argparse.Namespace) -> None:
-    """Add the ONNX files to the existing model in ``--output``."""
+def _bundle(model: Path, output: Path) -> None:
+    """Copy a model with its networks, and say what the copy holds and needs."""
+    from cocon.inference.saved_model.bundle import write_bundle
+    from cocon.inference.saved_model.load import model_folder
+
+    networks = write_bundle(model_folder(model), output)
+    size = sum(path.stat().st_size for path in output.rglob("*") if path.is_file())
+    titles = ", ".join(dict.fromkeys(network.title for network in networks)) or "no further network"
+    log.info("%s has the model and %s: %s MB", output, titles, f"{size / 1e6:,.1f}")
+    if with_torch := dict.fromkeys(network.title for network in networks if network.needs_torch):
+        log.info("it needs torch for %s", " and ".join(with_torch))
+
+
+def _add_onnx(model: Path) -> None:
+    """Add the ONNX files to an existing model."""
     from cocon.inference.saved_model.config import read_config
     from cocon.inference.saved_model.load import model_folder
     from cocon.inference.saved_model.onnx_export import write_onnx
-    from cocon.timelines.classifier.files import EVENTS
+    from cocon.inference.saved_model.onnx_files import kinds_of
 
-    unread = "--frozen --features --split --summary --metrics --events --motifs --settings --shard-count"
-    warn_if_given(args, f"{unread} --annotated --device --threads", "without --encoders no model is fitted")
-    folder = model_folder(args.output)
+    folder = model_folder(model)
     config = read_config(folder)
-    if EVENTS not in config.files:
-        raise ConfigError(
-            f"{folder} is a model of clips, and only those of recordings have ONNX files",
-            "to fit a new model, give --manifest, --shards and --encoders",
-        )
-    log.info("%s has %s", folder, ", ".join(path.name for path in write_onnx(folder, config, folder)))
+    paths = [path for kind in kinds_of(config) for path in write_onnx(folder, config, folder, kind)]
+    log.info("%s has %s", folder, ", ".join(path.name for path in paths) or "no encoder to convert")

@@ -9,7 +9,9 @@ from cocon.evaluation.headline import Headline
 from cocon.evaluation.metrics import TRADEOFFS, Result
 from cocon.evaluation.summary import Summary
 from cocon.export.card import labels_used
+from cocon.features.clips.selection import stored_views
 from cocon.inference.saved_model.config import ModelConfig
+from cocon.inference.saved_model.networks import Network, networks_of
 from cocon.registry.parts import PARTS
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.published_models import published_model
@@ -54,7 +56,7 @@ def model_card(
         fast: the views of its fast classifier, if it has one.
         timelines: the evaluation of a model of untrimmed recordings.
         motifs: what a model of recordings without labels has found.
-        onnx_fault: why the encoders of a model of recordings could not be written as ONNX.
+        onnx_fault: why the encoders could not be written as ONNX.
     """
     labels = labels_used([info.network for info in encoders], [info.extra for info in encoders])
     training = f"trained here ({config.pretraining}) {labels}"
@@ -98,7 +100,7 @@ def model_card(
     shares = (
         "The shares are those of search and of whole clips."
         if marks_events
-        else "A view without a share is not extracted."
+        else "A view without a share is not extracted, unless the crops follow it."
     )
     results = ""
     if timelines:
@@ -107,6 +109,8 @@ def model_card(
         results = _motifs(motifs)
     if config.labelled_videos or not marks_events:
         results += f"## Accuracy on held-out videos\n\n{_accuracy(config, summary, training)}"
+    predicted_from = config.views if marks_events else list(dict.fromkeys([*weights, *fast]))
+    networks = networks_of(config.extraction, stored_views(predicted_from, config.clip))
     versions = ", ".join(f"{program} {version}" for program, version in config.made_with.items())
     return f"""\
 ---
@@ -123,7 +127,7 @@ import cocon
 {use}
 ```
 
-{_requirements(config, encoders, onnx_fault)}{results}
+{_requirements(config, encoders, networks, onnx_fault)}{results}
 {_speed(config, weights, fast)}
 ## Views
 
@@ -131,8 +135,11 @@ import cocon
 | --- | --- | --- |
 {views}
 
-{shares} Pretrained models are not in this folder: they are downloaded at their
-first use and compared with their hash. Nothing in this folder is executed. Made with {versions}.
+{shares} Nothing in this folder is executed. Made with {versions}.
+
+## Networks
+
+{_networks(config, predicted_from, networks)}
 
 ## Limits
 
@@ -176,7 +183,9 @@ def _timelines(evaluation: Evaluation) -> str:
     )
 
 
-def _requirements(config: ModelConfig, encoders: Sequence[EncoderInfo], onnx_fault: str) -> str:
+def _requirements(
+    config: ModelConfig, encoders: Sequence[EncoderInfo], networks: Sequence[Network], onnx_fault: str
+) -> str:
     """Return a paragraph for each thing that the model needs beyond the usual: plugins, and torch."""
     parts = [info.network.entry.part for info in encoders]
     for view, parameters in config.extraction.items():
@@ -186,7 +195,39 @@ def _requirements(config: ModelConfig, encoders: Sequence[EncoderInfo], onnx_fau
         text += f"It needs {_text(named)}: use `--plugin FILE`, or `cocon.plugins.load(FILE)`.\n\n"
     if onnx_fault:
         text += f"It needs torch to predict, since {_text(onnx_fault)}.\n\n"
+    elif titles := dict.fromkeys(network.title for network in networks if network.needs_torch):
+        text += f"It needs torch to predict, for {_text(' and '.join(titles))}.\n\n"
     return text
+
+
+def _networks(config: ModelConfig, views: Sequence[str], networks: Sequence[Network]) -> str:
+    """Return the table of all that a prediction from these views runs: own encoders, and ``networks``."""
+    rows = [("network", "for", "licence")]
+    encoded = [view for view in views if view_named(view).is_encoded]
+    rows += [(f"the encoder of {view}", view, "part of this model") for view in encoded]
+    rows += [(f"the encoders of {name}", name, "part of this model") for name in config.signals_of_recordings]
+    read = stored_views(views, config.clip.model_copy(update={"framing": "centre"}))
+    for (title, licence), same in _grouped(networks).items():
+        purposes = [view if view in read else f"{view}, which the crops follow" for view in same]
+        rows.append((title, "; ".join(purposes), licence))
+    for view in stored_views(views, config.clip):
+        if part := PARTS.get(("backend", f"{view}/{config.extraction.get(view, {}).get('backend')}")):
+            rows.append((f"whatever {part} runs", view, "see the plugin"))
+    text = f"A prediction runs these, and no others.\n\n{_table(rows)}"
+    if networks:
+        text += (
+            "\n\nThose that are not part of this model are downloaded at their first use, and compared with "
+            "their hash.\n`cocon model --bundle model --output FOLDER` writes a copy that holds them all."
+        )
+    return text
+
+
+def _grouped(networks: Sequence[Network]) -> dict[tuple[str, str], list[str]]:
+    """Return the views of each network, by its title and licence. Masks and poses may share one."""
+    views: dict[tuple[str, str], list[str]] = {}
+    for network in networks:
+        views.setdefault((network.title, network.licence), []).append(network.view)
+    return views
 
 
 def _origin(view: str, config: ModelConfig, training: str) -> str:

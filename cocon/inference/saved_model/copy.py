@@ -3,15 +3,17 @@
 import os
 import shutil
 import tempfile
+import threading
 import weakref
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Any, Self
 
 from cocon.files import full_disk_named
 from cocon.inference.saved_model.config import CARD, NAME, read_config
 from cocon.inference.saved_model.load import Model
-from cocon.inference.saved_model.onnx_files import INDEX, verified_onnx
+from cocon.inference.saved_model.onnx_files import onnx_names
 from cocon.inference.views.extraction import Machine
 
 
@@ -28,13 +30,20 @@ class ModelCopy:
     def __init__(self, files: Mapping[str, bytes]) -> None:
         self.files = files
         self._model: Model | None = None
+        self._remove_folder: Callable[[], object] = lambda: None
+        self._lent: Path | None = None
+        self._locks: dict[int, AbstractContextManager[Any]] = {}
+
+    @property
+    def lock(self) -> AbstractContextManager[Any]:
+        """Held while the model is used, so that threads take turns. A forked process gets a free one."""
+        return self._locks.setdefault(os.getpid(), threading.RLock())
 
     @classmethod
     def of(cls, folder: Path) -> Self:
         """Read a folder; raises CheckpointError if it is no model, of a later release, or damaged."""
         config = read_config(folder)
-        onnx = [INDEX, *(path.name for path in verified_onnx(folder, config).values())]
-        names = {*config.files, *onnx, NAME, CARD}
+        names = {*config.files, *onnx_names(folder, config), NAME, CARD}
         return cls({path.name: path.read_bytes() for path in folder.iterdir() if path.name in names})
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -47,24 +56,40 @@ class ModelCopy:
         except OSError:
             return False
 
-    def open(self, machine: Machine) -> Model:
-        """Return the model. As long as the machine is the same, its networks stay loaded."""
-        model = self._model
-        if model and model.features.machine == machine and {*self.files} <= _names_in(model.folder):
-            return model
-        self.close()
+    def open(self, machine: Machine, origin: Path) -> Model:
+        """Return the model that came from ``origin``. While the machine is the same, its networks stay."""
+        with self.lock:
+            model = self._model
+            if model and model.features.machine == machine and {*self.files} <= _names_in(model.folder):
+                return model
+            self.close()
+            folder, self._remove_folder = self._written()
+            self._model = Model(folder, machine, origin=origin)
+            return self._model
+
+    def folder(self) -> Path:
+        """Return a folder with the model that stays as long as this object, also after :meth:`close`."""
+        with self.lock:
+            if self._lent is None or not {*self.files} <= _names_in(self._lent):
+                self._lent, _ = self._written()
+            return self._lent
+
+    def close(self) -> None:
+        """Wait for a call that is running, end the processes, and remove the temporary files."""
+        with self.lock:
+            if self._model:
+                self._model.close()
+            self._model = None
+            self._remove_folder()
+
+    def _written(self) -> tuple[Path, Callable[[], object]]:
+        """Write a temporary folder. Return it, and a function that removes it before this object ends."""
         folder = Path(tempfile.mkdtemp(prefix="cocon-model-"))
-        weakref.finalize(self, _remove, folder, os.getpid())
+        remove = weakref.finalize(self, _remove, folder, os.getpid())
         for name, content in self.files.items():
             with full_disk_named(folder / name):
                 (folder / name).write_bytes(content)
-        self._model = Model(folder, machine)
-        return self._model
-
-    def close(self) -> None:
-        """End the processes of the extraction."""
-        if self._model:
-            self._model.close()
+        return folder, remove
 
 
 def _names_in(folder: Path) -> set[str]:

@@ -29,7 +29,7 @@ from cocon.inference.saved_model.config import (
     read_config,
 )
 from cocon.inference.saved_model.learned import Learned
-from cocon.inference.saved_model.onnx_files import verified_onnx
+from cocon.inference.saved_model.onnx_files import Encodes, verified_onnx
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.kept_chunks import KeptChunks
@@ -61,13 +61,18 @@ class Model:
         folder: written by ``cocon model``, or the ``results/<name>`` that has it.
         machine: device, threads and interpreters; None: all that there is, and no progress is shown.
         batch_size: windows per forward pass.
+        origin: if ``folder`` is a temporary copy, the original, in or near which its networks may lie.
 
     Raises:
         CheckpointError: the folder is no model, is of a later release, or is damaged.
     """
 
     def __init__(
-        self, folder: str | os.PathLike[str], machine: Machine | None = None, batch_size: int = 16
+        self,
+        folder: str | os.PathLike[str],
+        machine: Machine | None = None,
+        batch_size: int = 16,
+        origin: Path | None = None,
     ) -> None:
         folder = model_folder(Path(folder))
         self.config = config = read_config(folder)
@@ -76,7 +81,7 @@ class Model:
         encoders = {
             view: self.folder / encoder_file(view) for view in config.views if view_named(view).is_encoded
         }
-        onnx = verified_onnx(self.folder, config)
+        onnx = {kind: verified_onnx(self.folder, config, kind) for kind in Encodes}
         reference = None
         if REFERENCE in config.files:
             reference = Reference.model_validate_json((self.folder / REFERENCE).read_bytes())
@@ -92,6 +97,7 @@ class Model:
             reference,
             self.observed,
             self.untrimmed,
+            origin or self.folder,
         )
 
     def __enter__(self) -> Self:

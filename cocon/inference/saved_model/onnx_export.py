@@ -1,4 +1,4 @@
-"""Writes the encoders of a model of recordings as ONNX."""
+"""Writes the encoders of a model as ONNX."""
 
 import contextlib
 import io
@@ -14,9 +14,11 @@ from cocon.errors import CheckpointError
 from cocon.export.onnx_operations import ExportableOperations
 from cocon.files import atomic_path, sha256_of, write_json
 from cocon.inference.saved_model.config import ModelConfig, encoder_file
-from cocon.inference.saved_model.onnx_files import INDEX, onnx_file, source_checksum, verified_onnx
+from cocon.inference.saved_model.onnx_files import Encodes, source_checksum, verified_onnx
 from cocon.inference.views.onnx_encoder import INPUT, OUTPUT, OnnxEncoder
+from cocon.inference.views.window_network import WindowNetwork
 from cocon.machine.gpu_errors import first_line
+from cocon.registry.encoders import TCN_STEPS
 from cocon.registry.views import view_named
 from cocon.timelines.features.network import StepNetwork
 from cocon.training.network_file import load_network
@@ -26,54 +28,77 @@ _OPSET = 17
 _TOLERANCE = 1e-3
 
 
-def write_onnx(model: Path, config: ModelConfig, output: Path) -> list[Path]:
+def write_onnx(model: Path, config: ModelConfig, output: Path, kind: Encodes) -> list[Path]:
     """Convert the encoders of a model unless that is done, and return the ONNX files and their index.
 
     Args:
         model: the folder with the encoders.
         config: the settings of the model.
         output: the folder for the ONNX files.
+        kind: what they encode.
 
     Raises:
         CheckpointError: an encoder cannot be converted.
     """
     with contextlib.suppress(CheckpointError):  # damaged files are written again
-        if paths := verified_onnx(output, config):
-            return [*paths.values(), output / INDEX]
-    paths = {view: output / onnx_file(view) for view in config.views if view_named(view).is_encoded}
+        if paths := verified_onnx(output, config, kind):
+            return [*paths.values(), output / kind.index]
+    paths = kind.files(output, config)
+    if not paths:
+        return []
+    wrapper = StepNetwork if kind is Encodes.STEPS else WindowNetwork
     for view, path in paths.items():
         network, _ = load_network(model / encoder_file(view), view=view)
         with atomic_path(path) as temporary:
-            temporary.write_bytes(converted(StepNetwork(network, view, config.clip, config.mirror)))
+            temporary.write_bytes(converted(wrapper(network, view, config.clip, config.mirror)))
     files = {path.name: sha256_of(path) for path in paths.values()}
-    write_json(output / INDEX, {"source": source_checksum(config), "files": files})
-    return [*paths.values(), output / INDEX]
+    write_json(output / kind.index, {"source": source_checksum(config, kind), "files": files})
+    return [*paths.values(), output / kind.index]
 
 
-def converted(network: StepNetwork) -> bytes:
-    """Return a network in ONNX format, for batches of any size.
+def converted(network: StepNetwork | WindowNetwork) -> bytes:
+    """Return a network in ONNX format: for batches of any number of steps, or for one window at a time.
+
+    The fixed size spares the unrolled aggregator thousands of operations on shapes, which are slow to load.
 
     Raises:
         CheckpointError: ONNX lacks one of its operations, or ONNX Runtime computes other features with it.
     """
-    side = crop_size(network.block, network.view)
     file = io.BytesIO()
-    shape = 5, network.block.frames_per_block, side, side, view_named(network.view).channels
-    x_BKHWC = np.random.default_rng(0).integers(256, size=shape, dtype=np.uint8)
     # Tracing can take a size or a value for a constant, so the result is tried on another batch.
-    traced_BKHWC = torch.from_numpy(x_BKHWC[:2])
-    tried_BKHWC = x_BKHWC[2:]
-    expected_BD = network.encode(tried_BKHWC)
+    is_of_steps = isinstance(network, StepNetwork)
+    traced, tried = (
+        np.split(_random_input(network, 5), [2]) if is_of_steps else _random_input(network, 2)[:, None]
+    )
+    expected_BD = network.encode(tried)
     options: dict[str, Any] = {"input_names": [INPUT], "output_names": [OUTPUT], "opset_version": _OPSET}
-    options["dynamic_axes"] = {INPUT: {0: "steps"}, OUTPUT: {0: "steps"}}
+    if is_of_steps:
+        options["dynamic_axes"] = {INPUT: {0: "steps"}, OUTPUT: {0: "steps"}}
     failure = f"the encoder of {network.view} cannot be converted to ONNX"
     try:
         with warnings.catch_warnings(action="ignore"), torch.no_grad(), ExportableOperations():
-            torch.onnx.export(network, (traced_BKHWC,), file, dynamo=False, **options)  # type: ignore[arg-type]
-        actual_BD = OnnxEncoder(file.getvalue())(tried_BKHWC)
+            torch.onnx.export(network, (torch.from_numpy(traced),), file, dynamo=False, **options)  # type: ignore[arg-type]
+        actual_BD = OnnxEncoder(file.getvalue())(tried)
     except Exception as error:  # those of ONNX Runtime have no other base in common
         raise CheckpointError(f"{failure}: {first_line(error)}") from error
     limit = _TOLERANCE * np.abs(expected_BD).max()
     if actual_BD.shape != expected_BD.shape or not np.allclose(actual_BD, expected_BD, rtol=0, atol=limit):
-        raise CheckpointError(f"{failure}: it would give other features")
+        raise CheckpointError(f"{failure}: its output differs from torch's")
     return file.getvalue()
+
+
+def _random_input(network: StepNetwork | WindowNetwork, batch: int) -> np.ndarray:
+    """Return a batch of blocks, or of windows of frames or of a signal."""
+    generator = np.random.default_rng(0)
+    view = view_named(network.view)
+    if isinstance(network, StepNetwork):
+        side = crop_size(network.block, network.view)
+        shape = batch, network.block.frames_per_block, side, side, view.channels
+    elif view.is_observed:
+        return generator.normal(size=(batch, network.clip.blocks, TCN_STEPS, view.channels)).astype(
+            np.float16
+        )
+    else:
+        side = crop_size(network.clip, network.view)
+        shape = batch, network.clip.frames, view.channels, side, side
+    return generator.integers(256, size=shape, dtype=np.uint8)

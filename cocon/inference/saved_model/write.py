@@ -42,6 +42,7 @@ from cocon.inference.saved_model.config import (
 from cocon.inference.saved_model.ingredients import Ingredients
 from cocon.inference.saved_model.learned import Learned
 from cocon.inference.saved_model.onnx_export import write_onnx
+from cocon.inference.saved_model.onnx_files import needed_to_predict
 from cocon.inference.views.extraction import Machine
 from cocon.registry.views import SECOND_VIDEO, by_origin
 from cocon.shards.ranges import range_of
@@ -196,9 +197,7 @@ def write_model(
         )
         weights = weighted.weights if weighted else {}
         fast = list(classifiers[FAST_CLASSIFIER].weights) if FAST_CLASSIFIER in classifiers else []
-        onnx_fault = ""
-        if step_result and ingredients.checkpoints:
-            onnx_fault = _add_onnx(folder, config, output.with_name(f".{output.name}.onnx"))
+        onnx_fault = _add_onnx(folder, config, output.with_name(f".{output.name}.onnx"))
         card = model_card(
             config, ingredients.infos, weights, evaluated, fast, timelines, found_motifs, onnx_fault
         )
@@ -326,8 +325,9 @@ def _add_onnx(folder: Path, config: ModelConfig, kept: Path) -> str:
     They are cached in ``kept``, since each new label replaces the model.
     """
     try:
-        for path in write_onnx(folder, config, kept):
-            shutil.copyfile(path, folder / path.name)
+        for kind in needed_to_predict(config):
+            for path in write_onnx(folder, config, kept, kind):
+                shutil.copyfile(path, folder / path.name)
     except CheckpointError as error:
         log.warning("%s; the model will need torch to predict", error.message)
         return error.message

@@ -99,9 +99,13 @@ class Extractor:
     do depends on the model and the video, and it takes over the cores when the others are done.
 
     A ``subject`` with a contrast is found even where it keeps its place, and is stored at its usual size.
+    Weights in the folder ``networks`` are used before those of the cache.
     """
 
-    def __init__(self, machine: Machine, subject: Subject | None = None) -> None:
+    def __init__(
+        self, machine: Machine, subject: Subject | None = None, networks: Path | None = None
+    ) -> None:
+        self._bundles = [str(networks)] if networks else []
         self.machine = machine
         self._subject = asdict(subject) if subject and subject.contrast else None
         self._workers: dict[tuple[_Key, int], Worker] = {}
@@ -250,6 +254,7 @@ class Extractor:
                 "threads": threads,
                 "device": self.machine.device,
                 "subject": self._subject,
+                "bundles": self._bundles,
             }
             futures.append(self._worker(key, replica, self._folder).submit(request, listeners[key]))
         return _Batch(folder, len(videos), replica, futures)
@@ -317,9 +322,10 @@ def _end(workers: Mapping[Any, Worker], folder: Path, process: int) -> None:
 
 def _compare(view: str, expected: Mapping[str, Any], actual: Mapping[str, Any]) -> None:
     """Raise CheckpointError if a view was extracted with other parameters than in training."""
-    different = differences(
-        {key: value for key, value in expected.items() if key not in (*VERSIONS, "version", READING)}, actual
-    )
+    ignored = [*VERSIONS, "version", READING]
+    if "weights" in expected:  # they identify a pretrained model, wherever it lies
+        ignored.append("model")
+    different = differences({key: value for key, value in expected.items() if key not in ignored}, actual)
     if different:
         listed = "".join(f"\n    {key}: {change}" for key, change in different.items())
         raise CheckpointError(

@@ -13,12 +13,16 @@ from typing import TYPE_CHECKING, Self
 import numpy as np
 
 from cocon.config.schema import Clip
+from cocon.data.reader import read_windows
 from cocon.data.signal_clips import SignalClips, open_view
+from cocon.data.windows import eval_windows
 from cocon.datasets.manifest import SKIPPED, Video
 from cocon.datasets.partners.cameras import second_clip
 from cocon.errors import CheckpointError, ConfigError
 from cocon.export.embeddings import video_status
 from cocon.features.clips.selection import stored_views
+from cocon.inference.saved_model.networks import NETWORKS, check_runnable, place_of
+from cocon.inference.saved_model.onnx_files import Encodes
 from cocon.inference.views.extraction import Extractor, Machine, Parameters
 from cocon.inference.views.observed import ObservedModel, about_file
 from cocon.inference.views.onnx_encoder import OnnxEncoder
@@ -58,11 +62,12 @@ class FeatureExtractor:
         mirror: whether the skeleton and temporal pooling ignore mirroring.
         machine: device, threads and interpreters.
         batch_size: windows per forward pass.
-        onnx: the ONNX files of the trained views. They encode the time steps unless a GPU does.
+        onnx: the ONNX files of the trained views, by what they encode. They are used unless a GPU is.
         subject: the size and contrast of the subject in training, if the model remembers them.
         reference: the training data, with which new videos are compared.
         observed: the tracks and sensors of recordings, by name.
         untrimmed: whether stored videos are recordings, whose views are joined second by second.
+        home: the folder of the model, in or near which the networks of its extraction may lie.
     """
 
     def __init__(
@@ -73,11 +78,12 @@ class FeatureExtractor:
         mirror: bool = True,
         machine: Machine | None = None,
         batch_size: int = 16,
-        onnx: Mapping[str, Path] | None = None,
+        onnx: Mapping[Encodes, Mapping[str, Path]] | None = None,
         subject: Subject | None = None,
         reference: Reference | None = None,
         observed: Mapping[str, ObservedModel] | None = None,
         untrimmed: bool = False,
+        home: Path | None = None,
     ) -> None:
         if batch_size < 1:
             raise ConfigError("the number of windows at a time must be at least 1")
@@ -97,8 +103,10 @@ class FeatureExtractor:
         self._encoders = encoders or {}
         self._onnx = onnx or {}
         self._block_encoders: dict[str, BlockEncoder] = {}
+        self._window_encoders: dict[str, OnnxEncoder] = {}
         self.networks: dict[str, ViewNetwork] = {}
-        self._extractor = Extractor(self.machine, subject)
+        self._home = home
+        self._extractor = Extractor(self.machine, subject, home / NETWORKS if home else None)
 
     def __enter__(self) -> Self:
         return self
@@ -112,9 +120,9 @@ class FeatureExtractor:
 
     @property
     def published(self) -> dict[str, str]:
-        """The sources of the pretrained models, by view."""
+        """The sources of the pretrained models on this machine, by view."""
         return {
-            view: str(parameters.get("model"))
+            view: place_of(view, parameters, self._home, for_texts=True)
             for view, parameters in self.extraction.items()
             if view_named(view).is_pretrained
         }
@@ -163,7 +171,7 @@ class FeatureExtractor:
         if origin := view_named(views[0]).origin:
             videos = [_second_video(video, origin) for video in videos]
         parameters = self._parameters(views, self.clip)
-        # Importing torch takes seconds, in which the first videos are extracted.
+        # The encoders are loaded while the first videos are extracted.
         for part, shards in self._extractor.batches(videos, parameters, at_once, partial(self.load, views)):
             for windows in self.windows(shards, [video.id for video in part], views, clip):
                 yield _with_doubts(windows, self.reference.about_pictures(shards, windows.id))
@@ -208,7 +216,13 @@ class FeatureExtractor:
         return self._extractor.batches(videos, parameters, at_once, load, side_by_side=True)
 
     def _parameters(self, views: Collection[str], clip: Clip) -> Parameters:
-        return {view: self.extraction[view] for view in stored_views(views, clip)}
+        """Return the parameters of the stored views that ``views`` need, with the places of their models."""
+        parameters = {view: dict(self.extraction[view]) for view in stored_views(views, clip)}
+        for view, view_parameters in parameters.items():
+            if view_named(view).is_pretrained:
+                view_parameters["model"] = place_of(view, view_parameters, self._home)
+        check_runnable(parameters, self.machine.interpreters)
+        return parameters
 
     def of_shards(
         self, folder: Path, ids: Sequence[str], views: Collection[str], shard_count: int | None = None
@@ -255,13 +269,38 @@ class FeatureExtractor:
         """Load the encoders of those views that have one, unless they are loaded."""
         for view in views:
             has_network = view_named(view).is_encoded and not view_named(view).is_signal_of_recording
-            if has_network and view not in self.networks:
-                from cocon.training.devices import resolve_device
-                from cocon.training.network_file import load_network
+            if not has_network or view in self._window_encoders:
+                continue
+            if onnx := self._onnx_of(view, Encodes.WINDOWS):
+                self._window_encoders[view] = OnnxEncoder(onnx, self._threads, part=1)
+            else:
+                self._load_in_torch(view)
 
-                with borrowed_torch(self.machine.threads):
-                    device = resolve_device(self.machine.device)
-                    self.networks[view], _ = load_network(self._encoders[view], device, view=view)
+    @property
+    def _threads(self) -> int:
+        return self.machine.threads or available_cores()
+
+    def _onnx_of(self, view: str, kind: Encodes) -> bytes | None:
+        """Return a view's ONNX file, or None if torch encodes. On a CPU, ONNX Runtime starts much sooner."""
+        has_torch = is_installed("torch")
+        path = self._onnx.get(kind, {}).get(view)
+        if path and not self.machine.on_gpu and (is_installed("onnxruntime") or not has_torch):
+            return path.read_bytes()
+        if not has_torch:
+            raise CheckpointError(
+                "this model has no ONNX files for this, so it needs torch, which is not installed",
+                f"`cocon model --output FOLDER` adds them where torch is; or {how_to_install('torch')}",
+            )
+        return None
+
+    def _load_in_torch(self, view: str) -> None:
+        from cocon.training.devices import resolve_device
+        from cocon.training.network_file import load_network
+
+        if view not in self.networks:
+            with borrowed_torch(self.machine.threads):
+                device = resolve_device(self.machine.device)
+                self.networks[view], _ = load_network(self._encoders[view], device, view=view)
 
     def windows(
         self, shards: Mapping[str, ShardSet], ids: Sequence[str], views: Collection[str], clip: Clip
@@ -311,16 +350,9 @@ class FeatureExtractor:
                 self._block_encoders[view] = self._block_encoder(view)
 
     def _block_encoder(self, view: str) -> BlockEncoder:
-        """Return a view's encoder of time steps. On a CPU, ONNX Runtime is preferred for its quick start."""
-        has_torch = is_installed("torch")
-        if view in self._onnx and not self.machine.on_gpu and (is_installed("onnxruntime") or not has_torch):
-            return OnnxEncoder(self._onnx[view].read_bytes(), self.machine.threads or available_cores())
-        if not has_torch:
-            raise CheckpointError(
-                "this model has no ONNX files, so it needs the package torch, which is not installed",
-                f"`cocon model --output FOLDER` adds them where torch is; or {how_to_install('torch')}",
-            )
-        self.load([view])
+        if onnx := self._onnx_of(view, Encodes.STEPS):
+            return OnnxEncoder(onnx, self._threads)
+        self._load_in_torch(view)
         return partial(self._encode_blocks, view)
 
     def _encode_blocks(self, view: str, x_BKHWC: np.ndarray) -> np.ndarray:
@@ -336,11 +368,22 @@ class FeatureExtractor:
 
             yield from (frozen_windows(view, shards, video, clip, self.mirror) for video in ids)
             return
+        if view in self._window_encoders:
+            yield from (self._encode_by_onnx(view, shards, video, clip) for video in ids)
+            return
         outputs = self._encode(view, shards, ids, clip)
         for _ in ids:
             with borrowed_torch(self.machine.threads):
                 x_WD = next(outputs)
             yield x_WD
+
+    @without_numba()
+    def _encode_by_onnx(self, view: str, shards: ShardSet, video_id: str, clip: Clip) -> np.ndarray:
+        """Return the features (W, D) of one video. Memory holds the frames of one batch of windows."""
+        count = len(eval_windows(shards.videos[video_id].frames, clip))
+        parts = [slice(first, first + self.batch_size) for first in range(0, count, self.batch_size)]
+        batches = (read_windows(shards, video_id, clip, view, part=part) for part in parts)
+        return np.concatenate(list(map(self._window_encoders[view], batches)))
 
     def _encode(self, view: str, shards: ShardSet, ids: Sequence[str], clip: Clip) -> Iterator[np.ndarray]:
         """Yield the features (W, D) of each video from the network of a trained view."""

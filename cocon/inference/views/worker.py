@@ -73,14 +73,14 @@ class Worker:
         """End the process at once, and drop the requests that wait."""
         self._process.kill()
         self._thread.shutdown(cancel_futures=True)
-        with contextlib.suppress(BrokenPipeError), self._stderr, self._process:
+        with contextlib.suppress(OSError), self._stderr, self._process:
             pass  # closes the files, and waits for the process
 
     def _ask(self, request: Mapping[str, Any], listener: Listener) -> None:
         """Send a request as a line of JSON, and handle the replies until it is done or the process dies."""
         assert self._process.stdin
         assert self._process.stdout
-        with contextlib.suppress(BrokenPipeError):
+        with contextlib.suppress(OSError):
             self._process.stdin.write(json.dumps(request) + "\n")
             self._process.stdin.flush()
         for line in self._process.stdout:
@@ -111,7 +111,8 @@ def _finds_code(python: str) -> bool:
 
     Setting that is avoided, because each worker would then import torch to ask for a GPU.
     """
-    return python == sys.executable and str(Path(errors.__file__).parents[1]) in site.getsitepackages()
+    installed_in = map(Path, [*site.getsitepackages(), site.getusersitepackages()])
+    return python == sys.executable and Path(errors.__file__).parents[1] in installed_in
 
 
 #: Holds the worker of :func:`head_start`, by interpreter, until it is taken.
@@ -126,7 +127,7 @@ def new_worker(python: str, scratch: Path) -> Worker:
 @contextlib.contextmanager
 def head_start() -> Iterator[None]:
     """Start the block's first worker now. Its imports take as long as the caller's, and run beside them."""
-    with tempfile.TemporaryDirectory(prefix="cocon-extract-") as scratch:
+    with tempfile.TemporaryDirectory(prefix="cocon-extract-", ignore_cleanup_errors=True) as scratch:
         _early[sys.executable] = Worker(sys.executable, Path(scratch))
         try:
             yield

@@ -73,7 +73,7 @@ def test_the_delivered_model_learns_from_all_labels_and_its_card_has_the_held_ou
     metrics, summary = sorted(tmp_path.glob("*.json")), tmp_path / "summary.json"
     assert cocon("summary", "--metrics", *metrics, "--output", summary, "--csv", tmp_path / "s.csv") == 0
     folder = project.model(tmp_path / "model", ["rgb", "tiny"], "--summary", summary, without=())
-    assert {path.suffix for path in folder.iterdir()} == {".json", ".md", ".npz", ".safetensors"}
+    assert {path.suffix for path in folder.iterdir()} == {".json", ".md", ".npz", ".onnx", ".safetensors"}
     card = (folder / "README.md").read_text()
     assert "fitted on all 18 labelled videos" in card
     assert "fitted without the 6 test videos" in card
@@ -216,7 +216,7 @@ def test_a_timeline_has_true_times_across_a_pause_and_in_a_range(model: Model, t
 
 
 def test_windows_of_a_timeline_are_as_short_as_the_training_clips(model: Model, tmp_path: Path) -> None:
-    longer = model.config.clip.model_copy(update={"frames_per_block": 10})
+    longer = model.config.clip.model_copy(update={"stride": 4})
     labeller = replace(model.labeller, typical_frames=10)
     videos = videos_from([write_video(tmp_path / "a.mp4", [0] * 40)])
     with pytest.MonkeyPatch.context() as patch:

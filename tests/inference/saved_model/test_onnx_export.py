@@ -7,16 +7,21 @@ import pytest
 import cocon
 from cocon.cli import main
 from cocon.config.schema import Clip, Network
+from cocon.data.reader import read_windows
 from cocon.errors import CheckpointError
+from cocon.features.clips.encode import window_features
 from cocon.inference.saved_model.config import read_config
 from cocon.inference.saved_model.load import Model
 from cocon.inference.saved_model.onnx_export import converted
 from cocon.inference.saved_model.onnx_files import verified_onnx
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.onnx_encoder import OnnxEncoder
+from cocon.inference.views.window_network import WindowNetwork
 from cocon.registry.views import VIEWS
+from cocon.shards import ShardSet
 from cocon.timelines.features.network import StepNetwork
 from cocon.training.initialise import initial_network
+from tests.inference.project import CLIP, Project
 from tests.releases.archives import unpacked
 
 RESNET = Network(layers=(1, 1, 1, 1), width=4, features=8, keypoint_encoder=True)
@@ -37,11 +42,26 @@ def test_both_engines_give_the_same_features(view: str, settings: Network) -> No
     np.testing.assert_allclose(found_BD, network.encode(x_BKHWC), atol=1e-4)
 
 
+@pytest.mark.parametrize(
+    ("view", "pooling", "mirror"),
+    [("rgb", "plain", True), ("flow", "temporal", True), ("pose", "temporal", False)],
+)
+def test_windows_have_the_features_of_the_training(
+    project: Project, view: str, pooling: str, mirror: bool
+) -> None:
+    clip = CLIP.model_copy(update={"pooling": pooling, "blocks": 3, "frames_per_block": 2})
+    network = initial_network(view, RESNET, seed=0)
+    shards = ShardSet.of_folder(project.folder / "shards" / view)
+    (expected_WD,) = window_features(view, shards, ["0_5"], clip, network=network, mirror=mirror)
+    encoder = OnnxEncoder(converted(WindowNetwork(network, view, clip, mirror)), part=1)
+    np.testing.assert_allclose(encoder(read_windows(shards, "0_5", clip, view)), expected_WD, atol=1e-4)
+
+
 def test_an_encoder_that_is_traced_wrongly_is_refused() -> None:
     network = step_network("rgb", CONVNET)
     network.encoder.grid = lambda x_FCKHW: x_FCKHW.mean((2, 3, 4)) * len(x_FCKHW)
     with pytest.raises(
-        CheckpointError, match="rgb cannot be converted to ONNX: it would give other features"
+        CheckpointError, match="rgb cannot be converted to ONNX: its output differs from torch's"
     ):
         converted(network)
 

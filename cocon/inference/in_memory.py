@@ -1,0 +1,138 @@
+"""Writes videos that are in memory to temporary files, so that they take the same way as any other video."""
+
+import contextlib
+import math
+import shutil
+import tempfile
+from collections.abc import Iterable, Iterator, Mapping
+from fractions import Fraction
+from pathlib import Path
+from typing import IO, Any, NamedTuple
+
+import av
+import numpy as np
+
+from cocon.datasets.arrays import PathLike, listed_videos
+from cocon.datasets.given_views import Rates
+from cocon.datasets.manifest import Video
+from cocon.errors import ConfigError
+from cocon.files import full_disk_named
+
+InMemory = bytes | bytearray | memoryview | IO[bytes] | np.ndarray
+"""The content of a video file, an open file, or RGB frames: ``uint8`` (T, H, W, 3)."""
+AnyVideos = PathLike | InMemory | Iterable[PathLike | InMemory]
+
+_BYTES = (bytes, bytearray, memoryview)
+#: Among the rates by name, that of the videos themselves.
+_VIDEO = "video"
+
+
+class Listed(NamedTuple):
+    """Videos that all have files, and the rates that remain after frames in memory have taken theirs."""
+
+    videos: list[Video]
+    rate: Rates | None
+
+
+@contextlib.contextmanager
+def as_files(videos: Any, rate: Rates | None = None, signals: bool = False) -> Iterator[Listed]:
+    """List any videos. Those in memory have files within the block, and ids such as ``<video 1>``.
+
+    Args:
+        videos: one or several of :data:`AnyVideos`, or a ``DataFrame``.
+        rate: the frames per second of arrays: a number, or the entry ``video``.
+        signals: whether paths are those of tracks or channels.
+
+    Raises:
+        CoConError: there is no video or something else, or frames have no rate or another shape.
+    """
+    given = _one_by_one(videos)
+    if given is None or not any(map(is_in_memory, given)):
+        yield Listed(listed_videos(videos if given is None else given, signals), rate)
+        return
+    if signals:
+        raise ConfigError("the model reads tracks or channels, and these are given by their paths")
+    fps = rate.get(_VIDEO) if isinstance(rate, Mapping) else rate
+    listed = []
+    with tempfile.TemporaryDirectory(prefix="cocon-given-") as folder:
+        for number, video in enumerate(given, 1):
+            if is_in_memory(video):
+                path = Path(folder, f"{number}.mov")  # the decoder tells the format by the content
+                with full_disk_named(path):
+                    _write(path, video, fps)
+                listed.append(Video(f"<video {number}>", path, "", "", {}))
+            else:
+                listed += listed_videos([video])
+        if any(map(_is_frames, given)) and not any(video.path.is_dir() for video in listed):
+            rate = _without_frame_rate(rate)
+        yield Listed(listed, rate)
+
+
+def is_in_memory(video: Any) -> bool:
+    """Return whether something is one video, and no path."""
+    return isinstance(video, _BYTES) or hasattr(video, "read") or _is_frames(video)
+
+
+def write_losslessly(path: Path, frames_THWC: np.ndarray, fps: float) -> None:
+    """Write RGB frames to a ``.mov`` file. Raises ConfigError for another type or shape, or a wrong rate."""
+    if frames_THWC.dtype != np.uint8 or frames_THWC.shape[3:] != (3,) or not frames_THWC.size:
+        given = f"{frames_THWC.dtype} {frames_THWC.shape}"
+        raise ConfigError(f"frames must be RGB as uint8 (T, H, W, 3), and these are {given}")
+    if not 0 < fps < math.inf:
+        raise ConfigError(f"fps must be more than 0, and it is {fps}")
+    with av.open(str(path), "w") as container:
+        stream = container.add_stream("qtrle", rate=Fraction(float(fps)).limit_denominator(1001))
+        stream.height, stream.width = frames_THWC.shape[1:3]
+        stream.pix_fmt = "rgb24"
+        for frame_HWC in frames_THWC:
+            container.mux(stream.encode(av.VideoFrame.from_ndarray(np.ascontiguousarray(frame_HWC), "rgb24")))
+        container.mux(stream.encode())
+
+
+def _one_by_one(videos: Any) -> list[Any] | None:
+    """Return the entries of what was given; None for a single path and for a table or column of paths."""
+    if is_in_memory(videos):
+        return [videos]
+    if isinstance(videos, str) or not isinstance(videos, Iterable) or hasattr(videos, "columns"):
+        return None
+    return list(videos)
+
+
+def _is_frames(video: Any) -> bool:
+    """Return whether something is an array of a video's frames, or a list of them. Five axes are a batch."""
+    if isinstance(video, list | tuple):
+        return bool(video) and getattr(video[0], "ndim", 0) == 3
+    return getattr(video, "ndim", 0) in (3, 4)
+
+
+def _write(path: Path, video: Any, fps: float | None) -> None:
+    if isinstance(video, _BYTES):
+        path.write_bytes(video)
+    elif hasattr(video, "read"):
+        _copy(video, path)
+    elif fps is None:
+        raise ConfigError("frames need their rate", "give the frames per second, as in rate=25")
+    elif len({np.shape(frame) for frame in video}) > 1:
+        raise ConfigError("the frames of a video must all have one size")
+    else:
+        write_losslessly(path, np.asarray(video), fps)
+
+
+def _copy(file: IO[Any], path: Path) -> None:
+    """Copy a whole file, and leave its position as it was; of a stream, copy what is left."""
+    if not isinstance(file.read(0), bytes):
+        raise ConfigError("a video file must be open in binary mode", 'open it with "rb"')
+    with path.open("wb") as copy:
+        if hasattr(file, "seekable") and file.seekable():
+            position = file.tell()
+            file.seek(0)
+            shutil.copyfileobj(file, copy)
+            file.seek(position)
+        else:
+            shutil.copyfileobj(file, copy)
+
+
+def _without_frame_rate(rate: Rates | None) -> Rates | None:
+    if isinstance(rate, Mapping):
+        return {name: hertz for name, hertz in rate.items() if name != _VIDEO}
+    return None

@@ -1,0 +1,154 @@
+"""Copies a model with all networks that it runs, so that the copy needs no download and no cache."""
+
+import logging
+import shutil
+from collections.abc import Mapping, Sequence
+from importlib import metadata
+from pathlib import Path
+from typing import Any
+
+from cocon.errors import AssetError, CheckpointError
+from cocon.export.parameters import settings_of
+from cocon.export.write import replaced_folder
+from cocon.features.text import prepare
+from cocon.files import assets, weights, write_json, write_text
+from cocon.files.hub import LEFT_OUT, model_files
+from cocon.inference.saved_model.config import CARD, FOLDER, NAME, ModelConfig, read_config
+from cocon.inference.saved_model.networks import NETWORKS, Network, networks_of, place_of
+from cocon.inference.saved_model.onnx_export import write_onnx
+from cocon.inference.saved_model.onnx_files import kinds_of, onnx_names
+from cocon.registry.backends import BACKENDS
+from cocon.registry.published_models import PINNED
+from cocon.registry.views import view_named
+
+log = logging.getLogger(__name__)
+
+LICENCES = "LICENCES.md"
+#: The files of a pretrained model that say how frames are prepared for it.
+_SETTINGS = ("config.json", "preprocessor_config.json")
+#: The terms of the MIT licence, as SPDX lists them. They ask to be passed on with each copy.
+_MIT = """\
+MIT License
+
+Copyright (c) the publishers of each network that is listed under this licence in LICENCES.md
+
+Permission is hereby granted, free of charge, to any person obtaining a copy of this software and associated
+documentation files (the "Software"), to deal in the Software without restriction, including without
+limitation the rights to use, copy, modify, merge, publish, distribute, sublicense, and/or sell copies of the
+Software, and to permit persons to whom the Software is furnished to do so, subject to the following
+conditions:
+
+The above copyright notice and this permission notice shall be included in all copies or substantial portions
+of the Software.
+
+THE SOFTWARE IS PROVIDED "AS IS", WITHOUT WARRANTY OF ANY KIND, EXPRESS OR IMPLIED, INCLUDING BUT NOT LIMITED
+TO THE WARRANTIES OF MERCHANTABILITY, FITNESS FOR A PARTICULAR PURPOSE AND NONINFRINGEMENT. IN NO EVENT SHALL
+THE AUTHORS OR COPYRIGHT HOLDERS BE LIABLE FOR ANY CLAIM, DAMAGES OR OTHER LIABILITY, WHETHER IN AN ACTION OF
+CONTRACT, TORT OR OTHERWISE, ARISING FROM, OUT OF OR IN CONNECTION WITH THE SOFTWARE OR THE USE OR OTHER
+DEALINGS IN THE SOFTWARE.
+"""
+
+
+def write_bundle(model: Path, output: Path) -> list[Network]:
+    """Write the copy, and return the networks in it. Those that are missing are downloaded and converted.
+
+    Args:
+        model: the folder of a model of any release. It is only read.
+        output: the folder to write; an earlier model is replaced.
+
+    Raises:
+        CoConError: the model is damaged, a network is out of reach, or ``output`` is something else.
+    """
+    config = read_config(model)
+    FOLDER.check_replaceable(output)
+    _warn_of_plugins(config)
+    with replaced_folder(output) as folder:
+        for name in (*config.files, *onnx_names(model, config), NAME, CARD):
+            if (model / name).is_file():
+                shutil.copyfile(model / name, folder / name)
+        try:
+            for kind in kinds_of(config):
+                write_onnx(folder, config, folder, kind)
+        except CheckpointError as error:
+            log.warning("%s; the copy will need torch for it", error.message)
+        (folder / NETWORKS).mkdir()
+        networks = [
+            _copy(network, config.extraction[network.view], model.absolute(), folder / NETWORKS)
+            for network in networks_of(config.extraction, config.extraction)
+        ]
+        _write_licences(folder / NETWORKS, networks)
+    return networks
+
+
+def _warn_of_plugins(config: ModelConfig) -> None:
+    for view, parameters in config.extraction.items():
+        backend = BACKENDS.get(view_named(view).like, {}).get(parameters.get("backend", ""))
+        if backend and backend.part:
+            log.warning("%s extracts %s: neither it nor its weights are copied", backend.part, view)
+
+
+def _copy(network: Network, parameters: Mapping[str, Any], model: Path, folder: Path) -> Network:
+    """Copy a network into ``folder``, and return it with the licence that its source states."""
+    if network.kind == "published":
+        return _copy_published(network, parameters, model, folder / network.view)
+    assets.bundles.append(model / NETWORKS)  # the model may be such a copy itself
+    try:
+        path = assets.fetch(network.name) if network.kind == "asset" else weights.resolve(network.name)
+    finally:
+        assets.bundles.pop()
+    shutil.copyfile(path, folder / path.name)
+    return network
+
+
+def _copy_published(network: Network, parameters: Mapping[str, Any], model: Path, folder: Path) -> Network:
+    """Copy a pretrained model. Of a pinned one that runs in int8, the converted network is enough."""
+    source = place_of(network.view, parameters, model)
+    if Path(source) == model / NETWORKS / network.view:
+        shutil.copytree(source, folder, copy_function=shutil.copyfile)
+        return network
+    files = model_files(source)
+    if files.checksum != parameters["weights"]:
+        raise AssetError(f"{source} has other weights than the model was trained with", "put those back")
+    folder.mkdir()
+    names = list(files.files)
+    if network.name in PINNED and not network.needs_torch:
+        write_json(folder / LEFT_OUT, {name: files.files[name] for name in names if ".safetensors" in name})
+        names = [name for name in names if name in _SETTINGS]
+    notices = [path.name for path in Path(files.folder).glob("*") if path.stem in ("LICENSE", "NOTICE")]
+    for name in (*names, *notices):
+        shutil.copyfile(Path(files.folder, name), folder / name)
+    if not files.is_video_encoder:  # those are converted each time that they are loaded
+        prepare(settings_of(network.view, {**parameters, "model": source}), copy_to=folder)
+    return network if network.name in PINNED else network._replace(licence=files.licence)
+
+
+def _write_licences(folder: Path, networks: Sequence[Network]) -> None:
+    """Write the list of the networks, and the terms of the licences that we know."""
+    rows = [
+        f"| {network.title} | {network.licence} | {network.origin or 'a folder of the trainer'} |"
+        for network in networks
+    ]
+    lines = [
+        "# The networks in this folder",
+        "",
+        "They are the work of others, and stay under their own licences. A file with `int8` in its name is",
+        "changed: its weights are rounded to 8 bits and written as ONNX. All other weights are unchanged.",
+        "",
+        "| network | licence | source |",
+        "| --- | --- | --- |",
+        *dict.fromkeys(rows),
+    ]
+    write_text(folder / LICENCES, "\n".join(lines) + "\n")
+    licences = {network.licence.lower() for network in networks}
+    if "mit" in licences:
+        write_text(folder / "MIT.txt", _MIT)
+    if "apache-2.0" in licences:
+        write_text(folder / "Apache-2.0.txt", _own_licence())
+
+
+def _own_licence() -> str:
+    """Return the terms of Apache-2.0, which this project is under as well."""
+    in_clone = Path(__file__).parents[3] / "LICENSE"
+    if in_clone.with_name("pyproject.toml").is_file():
+        return in_clone.read_text(encoding="utf-8")
+    return metadata.distribution("cocon").read_text("licenses/LICENSE") or ""

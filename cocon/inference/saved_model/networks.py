@@ -1,0 +1,140 @@
+"""The networks of others that a model runs: those for flow, masks and poses, and pretrained models."""
+
+from collections.abc import Container, Iterable, Iterator, Mapping
+from pathlib import Path, PureWindowsPath
+from typing import Any, Literal, NamedTuple
+
+from cocon.errors import AssetError
+from cocon.files.assets import ASSETS
+from cocon.files.hub import LEFT_OUT, find_weights, is_on_hub, was_used
+from cocon.files.weights import WEIGHTS
+from cocon.installation import how_to_install, is_installed
+from cocon.registry.backends import BACKENDS
+from cocon.registry.published_models import PUBLISHED, published_model
+from cocon.registry.views import view_named
+
+#: The folder of a bundled model that holds these networks.
+NETWORKS = "networks"
+_BUNDLE = "`cocon model --bundle MODEL --output FOLDER`"
+_ASSET_TITLES = {
+    "movenet": "MoveNet MultiPose Lightning",
+    "selfie": "MediaPipe's selfie segmentation",
+    "blazepose_detector": "BlazePose's detector",
+    "blazepose_landmarks": "BlazePose's landmarks",
+}
+_SEE_SOURCE = "see its source"
+
+
+class Network(NamedTuple):
+    """A network that the extraction of a view runs.
+
+    Attributes:
+        view: the stored view.
+        kind: whether ``name`` is a key of ``ASSETS``, one of ``WEIGHTS``, or a pretrained model's source.
+        name: identifies it.
+        title: its name for people.
+        licence: that of its weights.
+        origin: the address at which it is published; empty for a model from the user's folder.
+        needs_torch: whether it needs torch on a CPU.
+    """
+
+    view: str
+    kind: Literal["asset", "weights", "published"]
+    name: str
+    title: str
+    licence: str
+    origin: str
+    needs_torch: bool
+
+
+def networks_of(extraction: Mapping[str, Mapping[str, Any]], views: Iterable[str]) -> list[Network]:
+    """Return the networks behind some stored ``views``, given a model's ``extraction``. Plugins list none."""
+    networks = []
+    for view in views:
+        parameters = extraction.get(view, {})
+        if view_named(view).is_pretrained:
+            networks.append(_published(view, parameters))
+        elif backend := BACKENDS.get(view_named(view).like, {}).get(parameters.get("backend", "")):
+            for name in backend.assets:
+                asset = ASSETS[name]
+                title = _ASSET_TITLES.get(name, name)
+                networks.append(Network(view, "asset", name, title, asset.licence, asset.url, False))
+            for name in (name.format_map(parameters.get(backend.name, {})) for name in backend.weights):
+                if name in WEIGHTS:
+                    title = f"{backend.title}: {name}"
+                    networks.append(
+                        Network(view, "weights", name, title, _SEE_SOURCE, WEIGHTS[name].url, True)
+                    )
+    return networks
+
+
+def _published(view: str, parameters: Mapping[str, Any]) -> Network:
+    source = str(parameters["model"])
+    model = published_model(source)
+    repository = model.repository or (source.partition("@")[0] if is_on_hub(source) else "")
+    origin = f"https://huggingface.co/{repository}" if repository else ""
+    is_converted = parameters.get("precision") == "int8" and "video" not in parameters
+    needs_torch = not is_converted or bool(parameters.get("own_processor"))
+    return Network(view, "published", source, model.title, model.licence, origin, needs_torch)
+
+
+def place_of(view: str, parameters: Mapping[str, Any], home: Path | None, for_texts: bool = False) -> str:
+    """Return the source on this machine of the pretrained model that has the weights of the training.
+
+    Args:
+        view: the name of its view.
+        parameters: those of the training's shards.
+        home: the folder of the saved model. The pretrained one may lie in it, or have moved with it.
+        for_texts: whether the converted encoder of frames is not enough.
+
+    Raises:
+        AssetError: it lay in a folder, and cannot be found.
+    """
+    source = str(parameters["model"])
+    if home is None or "weights" not in parameters:
+        return source
+    bundled = home / NETWORKS / view
+    if bundled.is_dir() and not (for_texts and (bundled / LEFT_OUT).exists()):
+        return str(bundled)
+    if is_on_hub(source):
+        return source if was_used(source) else find_weights(parameters["weights"], ()) or source
+    if found := find_weights(parameters["weights"], _likely_folders(source, home)):
+        return found
+    if Path(source).is_dir():  # the extraction names the difference
+        return source
+    raise AssetError(
+        f"the pretrained model {view} is no longer in {source}, nor in a folder of that name near the model",
+        f"run `cocon download FOLDER` with its new place, or copy the model with {_BUNDLE} where it works",
+    )
+
+
+def _likely_folders(source: str, home: Path) -> Iterator[Path]:
+    """Yield a folder's former path, and then each end of that path below the folders around a model."""
+    yield Path(source)
+    _, *names = PureWindowsPath(source).parts  # it reads the paths of all systems
+    for parent in (home, *home.parents, Path.cwd()):
+        for first in reversed(range(len(names))):
+            yield parent.joinpath(*names[first:])
+
+
+def check_runnable(extraction: Mapping[str, Mapping[str, Any]], interpreters: Container[str]) -> None:
+    """Raise AssetError before any download if torch is not installed, and one of these views needs it.
+
+    Args:
+        extraction: the parameters of the views, with the :func:`place_of` each pretrained model.
+        interpreters: the backends that run in another environment.
+    """
+    if is_installed("torch"):
+        return
+    views = [view for view, keys in extraction.items() if keys.get("backend", PUBLISHED) not in interpreters]
+    for network in networks_of(extraction, views):
+        if network.needs_torch:
+            install = how_to_install("transformers" if network.kind == "published" else "torch")
+            raise AssetError(
+                f"the view {network.view} needs the package torch, which is not installed", install
+            )
+        if network.kind == "published" and is_on_hub(network.name) and not was_used(network.name):
+            raise AssetError(
+                f"{network.title} is converted with torch at its first use, and torch is not installed",
+                f"{_BUNDLE} writes a copy that needs none; or {how_to_install('transformers')}",
+            )
