@@ -273,7 +273,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
 
         Returns:
             ``n``, ``accuracy`` with its 95 % ``interval``, ``balanced_accuracy``, and by label ``classes``:
-            ``n``, ``precision``, ``recall`` and ``f1``. A video that cannot be read counts as wrong.
+            ``n``, ``precision``, ``recall`` and ``f1``. A video that cannot be read counts as wrong. The
+            interval respects a table's column ``group``, and ``groups`` is their number.
             With a ``table``, the figures of timelines, as in the last row of ``metrics_``.
             ``learned`` counts the videos, or with a ``table`` the seconds, that the model was fitted on, and
             ``others`` has the figures of the rest, or None if nothing is left. Both are None for a model
@@ -303,9 +304,9 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             results = _results(model, listed, self._labels)
             _warn_if_unreadable({result.video: result.reason for result in results if not result.usable})
             predicted = [result.label for result in results]
-            return classification_metrics(
-                true, predicted, self.classes_.tolist(), self._learned_among(listed)
-            )
+            is_learned = self._learned_among(listed)
+            groups = [video.group for video in listed]
+            return classification_metrics(true, predicted, self.classes_.tolist(), is_learned, groups)
 
     def timeline(
         self,

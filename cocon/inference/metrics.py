@@ -5,16 +5,26 @@ import os
 from collections import Counter
 from collections.abc import Collection, Sequence
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
+
+import numpy as np
 
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
-from cocon.evaluation.metrics import wilson_interval
+from cocon.evaluation.intervals import interval_of, too_few_groups
 from cocon.inference.saved_model.learned import Learned
 from cocon.text.terminal import aligned, printable
 from cocon.text.words import counted
 
 log = logging.getLogger(__name__)
+
+
+class _Answer(NamedTuple):
+    """The true and the predicted label of a video, and its group; "" if it has none."""
+
+    true: Any
+    predicted: Any
+    group: str
 
 
 def true_labels(videos: Sequence[Video], classes: Collection[str]) -> list[str | None]:
@@ -76,6 +86,7 @@ def classification_metrics(
     predicted: Sequence[Any],
     classes: Sequence[Any],
     is_learned: Sequence[bool] | None = None,
+    groups: Sequence[str] = (),
 ) -> dict[str, Any]:
     """Compute accuracies, from 0 to 1, over the videos that have a true label.
 
@@ -86,34 +97,40 @@ def classification_metrics(
         predicted: the predicted label of each video.
         classes: the labels that the model knows.
         is_learned: whether the model was fitted on each video, which gives a warning; None: unknown.
+        groups: the group of each video, such as its person; "" for one that is independent of the others.
 
     Returns:
-        ``n``, ``accuracy`` with its 95 % Wilson ``interval``, ``balanced_accuracy``, and by label
-        ``classes``: ``n``, ``precision``, ``recall`` and ``f1``; None where nothing was predicted or true.
+        ``n``, ``accuracy`` with its 95 % ``interval`` and the number of ``groups`` behind that,
+        ``balanced_accuracy``, and by label ``classes``: ``n``, ``precision``, ``recall`` and ``f1``; None
+        where nothing was predicted or true.
         ``learned`` is the number of training videos among the ``n``, and ``others`` has the former keys for
         the rest. Both are None if that is unknown, and ``others`` also if there is no other video.
 
     Raises:
         DatasetError: no video has a label.
     """
-    all_pairs = list(zip(true, predicted, strict=True))
+    answers = [_Answer(*row) for row in zip(true, predicted, groups or [""] * len(true), strict=True)]
     labelled = [number for number, label in enumerate(true) if label is not None]
     if not labelled:
         raise DatasetError("no video has a label")
-    metrics = _accuracies([all_pairs[number] for number in labelled], classes)
+    metrics = _accuracies([answers[number] for number in labelled], classes)
     if unknown := [label for label in metrics["classes"] if label not in classes]:
         log.warning("the model has no class %s: counted as wrong", printable(", ".join(map(repr, unknown))))
     if is_learned is None:
         return metrics | {"learned": None, "others": None}
-    new_pairs = [all_pairs[number] for number in labelled if not is_learned[number]]
-    others = _accuracies(new_pairs, classes) if new_pairs else None
-    if learned := len(labelled) - len(new_pairs):
+    new = [answers[number] for number in labelled if not is_learned[number]]
+    others = _accuracies(new, classes) if new else None
+    if learned := len(labelled) - len(new):
         warn_of_learned(learned, len(labelled), others["accuracy"] if others else None)
     return metrics | {"learned": learned, "others": others}
 
 
-def _accuracies(pairs: Sequence[tuple[Any, Any]], classes: Sequence[Any]) -> dict[str, Any]:
-    """Return the figures of some pairs of a true and a predicted label."""
+def _accuracies(answers: Sequence[_Answer], classes: Sequence[Any]) -> dict[str, Any]:
+    """Return the figures of some videos."""
+    pairs = [(answer.true, answer.predicted) for answer in answers]
+    groups = {f"#{number}": answer.group for number, answer in enumerate(answers)}
+    hits_N = np.array([label == prediction for label, prediction in pairs], float)
+    interval = interval_of(hits_N, list(groups), groups)
     true_counts = Counter(label for label, _ in pairs)
     predicted_counts = Counter(prediction for _, prediction in pairs)
     hits = Counter(label for label, prediction in pairs if label == prediction)
@@ -131,7 +148,8 @@ def _accuracies(pairs: Sequence[tuple[Any, Any]], classes: Sequence[Any]) -> dic
     return {
         "n": len(pairs),
         "accuracy": hits.total() / len(pairs),
-        "interval": wilson_interval(hits.total(), len(pairs)),
+        "interval": (interval.low, interval.high),
+        "groups": interval.groups,
         "balanced_accuracy": sum(hits[label] / count for label, count in true_counts.items())
         / len(true_counts),
         "classes": by_class,
@@ -140,16 +158,14 @@ def _accuracies(pairs: Sequence[tuple[Any, Any]], classes: Sequence[Any]) -> dic
 
 def describe(metrics: dict[str, Any]) -> str:
     """Format the result of :func:`classification_metrics` for the terminal."""
-    text = _table_and_accuracy(metrics)
-    if metrics["learned"] == 0:
-        return f"{text}; all are new to the model"
-    if metrics["others"]:
+    text = _table_and_accuracy(metrics, "; all are new to the model" if metrics["learned"] == 0 else "")
+    if metrics["learned"] and metrics["others"]:
         heading = f"without the {counted(metrics['learned'], 'video')} that the model has learned:"
         return f"{text}\n\n{heading}\n{_table_and_accuracy(metrics['others'])}"
     return text
 
 
-def _table_and_accuracy(metrics: dict[str, Any]) -> str:
+def _table_and_accuracy(metrics: dict[str, Any], remark: str = "") -> str:
     def percent(share: float | None) -> str:
         return "" if share is None else f"{100 * share:.1f}"
 
@@ -158,8 +174,12 @@ def _table_and_accuracy(metrics: dict[str, Any]) -> str:
         percentages = [percent(class_metrics[name]) for name in ("precision", "recall", "f1")]
         rows.append([printable(str(label)), str(class_metrics["n"]), *percentages])
     low, high = map(percent, metrics["interval"])
+    has_groups = metrics["groups"] < metrics["n"]
+    groups = f" from {counted(metrics['groups'], 'group')}" if has_groups else ""
+    caution = too_few_groups(metrics["groups"], "videos") if has_groups else ""
     return (
         f"{aligned([['class', 'videos', 'precision', 'recall', 'F1'], *rows])}\n"
-        f"accuracy {percent(metrics['accuracy'])} % of {metrics['n']} videos "
-        f"(95 % interval: {low} to {high}); balanced {percent(metrics['balanced_accuracy'])} %"
-    )
+        f"accuracy {percent(metrics['accuracy'])} % of {metrics['n']} videos{groups} "
+        f"(95 % interval: {low} to {high}); balanced {percent(metrics['balanced_accuracy'])} %{remark}\n"
+        f"{caution}"
+    ).rstrip()

@@ -278,7 +278,10 @@ def _evaluation(
 
     def accuracies(results: Results) -> str:
         predicted = [result.label for result in results]
-        return describe(classification_metrics(true, predicted, classes, learned_among(videos, learned)))
+        groups = [video.group for video in videos]
+        return describe(
+            classification_metrics(true, predicted, classes, learned_among(videos, learned), groups)
+        )
 
     return accuracies
 

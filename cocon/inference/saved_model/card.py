@@ -3,6 +3,7 @@
 import re
 from collections.abc import Mapping, Sequence
 from statistics import mean
+from typing import Any
 
 from cocon.classifiers.costs import COST_IN_WORDS, DELIVERED, FAST, cost_of, followed
 from cocon.evaluation.headline import Headline
@@ -24,6 +25,7 @@ from cocon.registry.views import (
     view_named,
 )
 from cocon.text.terminal import printable
+from cocon.text.words import counted
 from cocon.timelines.evaluation.result import Evaluation
 from cocon.timelines.evaluation.summary import (
     caveat,
@@ -264,12 +266,7 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
     for views in dict.fromkeys([trained, local, tuple(config.published), config.views]):
         name, title = parts[views]
         if view_rows := [row for row in rows if row["view"] == (views[0] if len(views) == 1 else name)]:
-            low, high = view_rows[0]["ci95"]
-            spread = (
-                f"{100 * low:.1f} to {100 * high:.1f}"
-                if len(view_rows) == 1
-                else f"mean of {len(view_rows)} splits"
-            )
+            spread = _interval(view_rows)
             lines.append(f"| {title} | {100 * mean(row['top1'] for row in view_rows):.1f} % | {spread} |")
     sentences = [
         f"These figures are of classifiers that were fitted without the {rows[0]['n']:,} test videos; "
@@ -279,6 +276,21 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
         *summary.warnings_on(Headline(summary.reported)),
     ]
     return "\n".join(lines) + "\n\n" + " ".join(map(_text, filter(None, sentences)))
+
+
+def _interval(rows: Sequence[Mapping[str, Any]]) -> str:
+    """Return the interval of one cell's mean over its splits, with the number of groups behind it."""
+    first = rows[0]
+    splits = f"mean of {len(rows)} splits" if len(rows) > 1 else ""
+    if interval := first.get("all_splits"):
+        low, high, groups = interval["low"], interval["high"], interval["groups"]
+    elif splits:
+        return splits
+    else:
+        low, high = first["ci95"]
+        groups = first.get("groups")
+    notes = [splits, counted(groups, "group") if groups and (splits or groups < first["n"]) else ""]
+    return ", ".join(filter(None, [f"{100 * low:.1f} to {100 * high:.1f}", *notes]))
 
 
 def _speed(config: ModelConfig, weights: Mapping[str, float], fast: Sequence[str]) -> str:
