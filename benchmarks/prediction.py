@@ -4,8 +4,9 @@
 
 All times are CPU seconds of all processes, on the CPU with one thread. The last line is one JSON object.
 ``ratio`` is the time of ``cocon predict`` for one clip over that of ``import torch``. ``further_ratio`` is the
-time of one more call of ``predict`` over that of the clip's decoding, flow and networks alone, in a plain loop
-that stores nothing. ``megabytes`` is the memory of all processes after each fifth of ``--predictions``.
+time of one more clip in a call, over that of its decoding, flow and networks alone in a plain loop that stores
+nothing; ``own_call_ratio`` is the same for a clip in a call of its own. ``megabytes`` is the memory of all
+processes after each fifth of ``--predictions``.
 """
 
 import argparse
@@ -57,18 +58,25 @@ class BareWork:
         keys = filter(None, map(network_key, self._extractors))
         self._networks = {key: key[0](key[1], resources) for key in dict.fromkeys(keys)}
         files = verified_onnx(model.folder, config, Encodes.WINDOWS)
-        self._encoders = {view: OnnxEncoder(files[view].read_bytes(), part=1) for view in views if view in files}
+        self._encoders = {
+            view: OnnxEncoder(files[view].read_bytes(), part=1) for view in views if view in files
+        }
         self._windows: dict[tuple[Path, str], np.ndarray] = {}
         for batch, shards in model.features._extractor.batches(videos_from(videos), parameters, 1):
             for view in self._encoders:
-                self._windows[batch[0].path, view] = read_windows(shards[view], batch[0].id, config.clip, view)
+                self._windows[batch[0].path, view] = read_windows(
+                    shards[view], batch[0].id, config.clip, view
+                )
         self.seconds: Counter[str] = Counter()
 
     def run(self, path: Path) -> None:
         """Do the work for one video, and add the CPU time of each part to :attr:`seconds`."""
         fps = self._decoding.get("fps", 0)
         side = EARLY_SIDE if self._decoding.get("scale_early") else 0
-        with self._timed("decoding"), open_video(path, as_displayed=self._decoding.get("as_displayed")) as video:
+        with (
+            self._timed("decoding"),
+            open_video(path, as_displayed=self._decoding.get("as_displayed")) as video,
+        ):
             instants = list(instants_for(self._extractors, video, fps, short_side=side))
         frames = [instant.frame for instant in instants]
         found = {}
@@ -98,7 +106,9 @@ def first_clip(model: Path, video: Path) -> dict[str, float]:
     """Return the least time of the command for one clip, and that of importing torch, measured in turn."""
     predict = "-m", "cocon", "predict", str(video), "--model", str(model), "--device", "cpu", "--threads", "1"
     commands = {"first_clip": predict, "import_torch": ("-c", "import torch")}
-    rounds = [{name: seconds(Path(), *words)["cpu"] for name, words in commands.items()} for _ in range(_REPEATS)]
+    rounds = [
+        {name: seconds(Path(), *words)["cpu"] for name, words in commands.items()} for _ in range(_REPEATS)
+    ]
     return {name: min(times[name] for times in rounds) for name in commands}
 
 
@@ -106,20 +116,30 @@ def processes() -> list[psutil.Process]:
     return [psutil.Process(), *psutil.Process().children(recursive=True)]
 
 
+def cpu_seconds(model: cocon.VideoClassifier, videos: Sequence[Path]) -> float:
+    """Return the CPU time of one call, in this process and its workers."""
+    before = sum(sum(process.cpu_times()[:2]) for process in processes())
+    model.predict(videos)
+    return sum(sum(process.cpu_times()[:2]) for process in processes()) - before
+
+
 def further_clips(model: cocon.VideoClassifier, bare: BareWork, videos: Sequence[Path]) -> dict[str, object]:
-    """Return the mean time of a call for one clip and of its bare work, measured in turn."""
+    """Return the mean time of a clip in a call with others, in a call of its own, and of its bare work."""
     model.predict(videos[0])
     bare.run(videos[0])
     bare.seconds.clear()
-    calls = []
+    own_calls = []
     for video in videos:
-        before = sum(sum(process.cpu_times()[:2]) for process in processes())
-        model.predict(video)
-        calls.append(sum(sum(process.cpu_times()[:2]) for process in processes()) - before)
+        own_calls.append(cpu_seconds(model, [video]))
         bare.run(video)
+    alone = bare.seconds.total() / len(videos)
+    own_call = statistics.mean(own_calls)
+    further = (cpu_seconds(model, videos) - own_call) / (len(videos) - 1)
     return {
-        "further_ratio": round(sum(calls) / bare.seconds.total(), 2),
-        "further_clip": round(statistics.mean(calls), 3),
+        "further_ratio": round(further / alone, 2),
+        "own_call_ratio": round(own_call / alone, 2),
+        "further_clip": round(further, 3),
+        "own_call": round(own_call, 3),
         "alone": {part: round(total / len(videos), 3) for part, total in bare.seconds.items()},
     }
 
@@ -143,6 +163,8 @@ def main() -> None:
     parser.add_argument("--predictions", type=int, default=0, help="measure only the memory, over so many")
     parser.add_argument("--profile", action="store_true", help="show what the calling process does per clip")
     args = parser.parse_args()
+    if len(args.videos) < 2:
+        parser.error("give at least two videos")
     cv2.setNumThreads(1)
     with cocon.load(args.model, "cpu").set_params(n_jobs=1, verbose=False) as model:
         if args.predictions:

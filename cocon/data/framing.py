@@ -4,7 +4,7 @@ All views of a clip get the same box, and it stands still during the clip, so th
 """
 
 import math
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 from weakref import WeakKeyDictionary
 
@@ -183,6 +183,13 @@ def shards_of_box(shards: ShardSet, view: str) -> ShardSet:
             )
         shards_by_view[view] = ShardSet(paths)
     return shards_by_view[view]
+
+
+def share_shards_of_box(shards: Mapping[str, ShardSet], view: str) -> None:
+    """Let :func:`shards_of_box` return these open shards of ``view`` for all others, and not open them anew."""
+    if view in shards:
+        for other in shards.keys() - {view}:
+            _FOLLOWED_SHARDS.setdefault(shards[other], {})[view] = shards[view]
 
 
 def cut_frames(

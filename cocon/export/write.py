@@ -33,6 +33,7 @@ from cocon.registry.views import ENSEMBLE, ENSEMBLE_TRAINED, ENSEMBLES, by_origi
 from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters, differences
 from cocon.shards.writer import VERSIONS
+from cocon.system import sync_file
 from cocon.training.network_file import PLUGIN, EncoderInfo, load_network, to_bytes
 from cocon.training.provenance import provenance
 from cocon.training.source_code import extraction_code
@@ -251,8 +252,7 @@ def replaced_folder(final: Path) -> Iterator[Path]:
         with full_disk_named(final, temporary):
             yield temporary
             for path in filter(Path.is_file, temporary.rglob("*")):
-                with path.open("rb") as written:
-                    os.fsync(written.fileno())
+                sync_file(path)
         sync_folder(temporary)
         if final.exists():
             final.rename(old)

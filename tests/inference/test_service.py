@@ -40,6 +40,7 @@ def test_threads_share_a_model_from_the_first_call_and_close_leaves_nothing(
 ) -> None:
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     processes, threads = set(psutil.Process().children()), set(threading.enumerate())
+    descriptors = psutil.Process().num_fds()
     with cocon.load(folder, "cpu") as model, ThreadPoolExecutor(6) as pool:
         labels = list(pool.map(model.predict, [*clips, *(clip.read_bytes() for clip in clips)]))
         assert len(set(psutil.Process().children()) - processes) == 1
@@ -47,6 +48,7 @@ def test_threads_share_a_model_from_the_first_call_and_close_leaves_nothing(
     assert set(psutil.Process().children()) <= processes
     assert set(threading.enumerate()) <= threads
     assert not list(tmp_path.iterdir())
+    assert psutil.Process().num_fds() <= descriptors
 
 
 def test_bytes_files_and_frames_get_the_scores_of_their_video(

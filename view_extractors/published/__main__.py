@@ -26,7 +26,9 @@ def _command() -> None:
             extractor = extractor_of(PUBLISHED, settings)
             extractor.prepare(Resources(device="cpu"))
             if folders and isinstance(extractor, Published) and extractor.precision == "int8":
-                path = converted_path(extractor.files, extractor.inputs)
+                path = converted_path(
+                    extractor.files, extractor.inputs, legacy=extractor.settings.legacy_networks
+                )
                 shutil.copyfile(path, Path(folders[0], path.name))
         case ["text", source, output]:
             from view_extractors.published.networks import embed_texts

@@ -100,7 +100,7 @@ def run(args: argparse.Namespace) -> None:
     if len(args.labels or ()) == 1:
         args.labels = [label.strip() for label in args.labels[0].split(",")]
     reads_scores = any(Path(name).suffix.lower() == ".npz" for name in args.videos)
-    with head_start() if not reads_scores and args.threads != 1 else contextlib.nullcontext():
+    with contextlib.nullcontext() if reads_scores else head_start(args.threads):
         _check(args)
         with _from_kept_scores(args) if reads_scores else _from_videos(args) as results:
             _deliver(args, results)

@@ -30,6 +30,7 @@ from cocon.registry.views import view_named
 from cocon.shards import ShardSet
 from cocon.shards.compare import differences
 from cocon.shards.format import FileState
+from cocon.shards.reader import close_files
 from cocon.shards.writer import VERSIONS
 from cocon.video.footage import decoding_key
 from cocon.video.precomputed import EXPECTED
@@ -116,6 +117,7 @@ class Extractor:
 
     def close(self) -> None:
         """End the processes and remove the temporary files; the next extraction starts new ones."""
+        close_files()
         self._cleanup()
         self._workers = {}
         self._warned = set()

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Self
 import numpy as np
 
 from cocon.config.schema import Clip
+from cocon.data.framing import share_shards_of_box
 from cocon.data.reader import read_windows
 from cocon.data.signal_clips import SignalClips, open_view
 from cocon.data.windows import eval_windows
@@ -173,6 +174,7 @@ class FeatureExtractor:
         parameters = self._parameters(views, self.clip)
         # The encoders are loaded while the first videos are extracted.
         for part, shards in self._extractor.batches(videos, parameters, at_once, partial(self.load, views)):
+            share_shards_of_box(shards, clip.follows)
             for windows in self.windows(shards, [video.id for video in part], views, clip):
                 yield _with_doubts(windows, self.reference.about_pictures(shards, windows.id))
 

@@ -11,14 +11,20 @@ import tempfile
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
 from cocon import errors
 from cocon.errors import ShardError
+from cocon.inference.views.forked_worker import ForkedProcess, may_fork
 from cocon.machine import gpu
 from cocon.machine.host import environment_for_others
 
 log = logging.getLogger(__name__)
+
+_SERVER = "view_extractors.serve"
+#: A worker's matrices are small. While the cores are busy, threads of numpy wait for each other 50 times as
+#: long as they compute.
+_BLAS_THREADS = ("OPENBLAS_NUM_THREADS", "1")
 
 Listener = Callable[[float], None]
 """A callback for the number of a request's finished videos, including a fraction of the current one."""
@@ -30,29 +36,18 @@ class Worker:
     Args:
         python: the interpreter.
         scratch: a folder that lives as long as the worker.
+        forked: whether it is a fork of this process, and no new interpreter.
 
     Raises:
         ShardError: the interpreter cannot be started.
     """
 
-    def __init__(self, python: str, scratch: Path) -> None:
-        environment = dict(os.environ) if _finds_code(python) else environment_for_others(scratch)
-        # Its matrices are small. While the cores are busy, threads of numpy wait for each other 50 times as
-        # long as they compute.
-        environment.setdefault("OPENBLAS_NUM_THREADS", "1")
+    def __init__(self, python: str, scratch: Path, forked: bool = False) -> None:
         with contextlib.ExitStack() as stack:
             # Native libraries write there whatever -q says; it is shown only if the process dies.
             self._stderr = stack.enter_context(tempfile.TemporaryFile("w+", errors="replace", dir=scratch))
             try:
-                self._process = subprocess.Popen(
-                    [python, "-P", "-m", "view_extractors.serve"],
-                    env=environment,
-                    stdin=subprocess.PIPE,
-                    stdout=subprocess.PIPE,
-                    stderr=self._stderr,
-                    text=True,
-                    errors="replace",
-                )
+                self._process = _forked(self._stderr) if forked else _started(python, scratch, self._stderr)
             except OSError as error:
                 raise ShardError(f"{python} cannot be started: {error.strerror}") from error
             stack.pop_all()
@@ -106,6 +101,25 @@ class Worker:
         raise ShardError(f"the extraction of {views} ended with exit status {status}{last}")
 
 
+def _started(python: str, scratch: Path, stderr: IO[str]) -> subprocess.Popen[str]:
+    environment = dict(os.environ) if _finds_code(python) else environment_for_others(scratch)
+    environment.setdefault(*_BLAS_THREADS)
+    return subprocess.Popen(
+        [python, "-P", "-m", _SERVER],
+        env=environment,
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=stderr,
+        text=True,
+        errors="replace",
+    )
+
+
+def _forked(stderr: IO[str]) -> ForkedProcess:
+    os.environ.setdefault(*_BLAS_THREADS)  # numpy reads it when it is imported, which is before the fork
+    return ForkedProcess(_SERVER, stderr)
+
+
 def _finds_code(python: str) -> bool:
     """Return whether an interpreter finds our packages without ``PYTHONPATH``.
 
@@ -125,10 +139,14 @@ def new_worker(python: str, scratch: Path) -> Worker:
 
 
 @contextlib.contextmanager
-def head_start() -> Iterator[None]:
-    """Start the block's first worker now. Its imports take as long as the caller's, and run beside them."""
+def head_start(threads: int | None) -> Iterator[None]:
+    """Start the block's first worker now: as a fork, or else so that its imports run beside the caller's."""
+    forked = may_fork()
+    if threads == 1 and not forked:
+        yield
+        return
     with tempfile.TemporaryDirectory(prefix="cocon-extract-", ignore_cleanup_errors=True) as scratch:
-        _early[sys.executable] = Worker(sys.executable, Path(scratch))
+        _early[sys.executable] = Worker(sys.executable, Path(scratch), forked)
         try:
             yield
         finally:
