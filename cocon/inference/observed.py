@@ -201,7 +201,8 @@ def _check_given(given: GivenViews, model: Trained, beside: list[str]) -> None:
 
 def _options(measures: Measures, given: GivenViews) -> ReadOptions:
     """Return how new files are read: with the roles of the training, unless the user gives others."""
-    options = ReadOptions(tuple(given.roles_on_top_of(dict(measures.options.roles)).items()))
+    roles = tuple(given.roles_on_top_of(dict(measures.options.roles)).items())
+    options = ReadOptions(roles, corrects_skeletons=measures.options.corrects_skeletons)
     if measures.layout.dimensions > 1:
         return options
     # A channel of the model stays one, even if it looks like a counter in a new file.
