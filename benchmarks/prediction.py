@@ -3,10 +3,10 @@
     python -m benchmarks.prediction MODEL VIDEO... [--predictions 1000] [--profile]
 
 All times are CPU seconds of all processes, on the CPU with one thread. The last line is one JSON object.
-``ratio`` is the time of ``cocon predict`` for one clip over that of ``import torch``. ``further_ratio`` is the
-time of one more clip in a call, over that of its decoding, flow and networks alone in a plain loop that stores
-nothing; ``own_call_ratio`` is the same for a clip in a call of its own. ``megabytes`` is the memory of all
-processes after each fifth of ``--predictions``.
+``ratio`` is the time of ``cocon predict`` for one clip over that of ``import torch``. ``further_ratio`` is
+the time of one more clip in a call, over that of its decoding, flow and networks alone in a plain loop that
+stores nothing; ``own_call_ratio`` is the same for a clip in a call of its own. ``megabytes`` is the memory
+of all processes after each fifth of ``--predictions``.
 """
 
 import argparse

@@ -186,7 +186,7 @@ def shards_of_box(shards: ShardSet, view: str) -> ShardSet:
 
 
 def share_shards_of_box(shards: Mapping[str, ShardSet], view: str) -> None:
-    """Let :func:`shards_of_box` return these open shards of ``view`` for all others, and not open them anew."""
+    """Let :func:`shards_of_box` return these shards of ``view`` for all others, without opening any."""
     if view in shards:
         for other in shards.keys() - {view}:
             _FOLLOWED_SHARDS.setdefault(shards[other], {})[view] = shards[view]

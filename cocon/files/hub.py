@@ -241,7 +241,8 @@ def _check_complete(source: str, names: list[str]) -> None:
     if "config.json" not in names or not any(name.endswith(".safetensors") for name in names):
         raise AssetError(
             f"the model {source} lacks config.json or model.safetensors",
-            "give a model in the format of transformers' save_pretrained; pickled weights are not read",
+            "give a model in the format of transformers' save_pretrained; pickled weights are not read. On "
+            "the hub, a pull request often has the safetensors: name it as owner/name@refs/pr/4",
         )
 
 

@@ -7,8 +7,10 @@ import cv2
 import numpy as np
 
 from cocon.config.schema.published import PublishedSettings
+from cocon.errors import AssetError
 from cocon.files import fingerprint
-from cocon.files.hub import ModelFiles
+from cocon.files.hub import LEFT_OUT, ModelFiles
+from cocon.installation import how_to_install, is_installed
 from cocon.registry.published_models import PINNED
 from view_extractors.base import Resources
 from view_extractors.published.inputs import Inputs, Pixels
@@ -27,12 +29,32 @@ def _encoder(
     """Return the model's encoder, which is loaded on the first call."""
     key = (files.checksum, inputs.size, precision, legacy, resources)
     if key not in _encoders and precision == "int8":
-        _encoders[key] = int8_encoder(files, inputs, resources.threads, legacy=legacy)
+        _encoders[key] = _int8_encoder(files, inputs, resources.threads, legacy)
     elif key not in _encoders:
         from view_extractors.published.networks import torch_encoder
 
         _encoders[key] = torch_encoder(files, precision, resources)
     return _encoders[key]
+
+
+def _int8_encoder(files: ModelFiles, inputs: Inputs, threads: int, legacy: bool) -> Encoder:
+    """Load the converted network, and raise AssetError if there is none and it cannot be made here."""
+    try:
+        return int8_encoder(files, inputs, threads, legacy=legacy)
+    except (AssetError, ModuleNotFoundError) as error:
+        if not is_installed("onnxruntime"):
+            raise
+        if LEFT_OUT in files.files:
+            raise AssetError(
+                f"the network in {files.folder} is missing or damaged", "copy the model's folder again"
+            ) from error
+        if isinstance(error, AssetError):
+            raise
+        raise AssetError(
+            f"{files.source} is converted at its first use, which needs the package {error.name}",
+            "`cocon model --bundle MODEL --output FOLDER` writes a copy that is converted already; "
+            f"or {how_to_install('transformers')}",
+        ) from error
 
 
 class Published(SegmentExtractor):

@@ -132,7 +132,7 @@ def _write_licences(folder: Path, networks: Sequence[Network]) -> None:
         "# The networks in this folder",
         "",
         "They are the work of others, and stay under their own licences. A file with `int8` in its name is",
-        "changed: its weights are rounded to 8 bits and written as ONNX. All other weights are unchanged.",
+        "changed: most weights are rounded to 8 bits and written as ONNX. All other weights are unchanged.",
         "",
         "| network | licence | source |",
         "| --- | --- | --- |",
