@@ -119,7 +119,7 @@ def _call(scratch: Path, *arguments: str, given: str = "") -> None:
         env=environment_for_others(scratch),
         input=given,
         stderr=subprocess.PIPE,
-        text=True,
+        encoding="utf-8",
         errors="replace",
         check=False,
     )

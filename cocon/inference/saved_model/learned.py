@@ -79,8 +79,8 @@ class Learned(BaseModel):
                     spans.setdefault((file.hash, footage.region), []).append(shared)
         files: dict[str, list[Part]] = {}
         for (file_hash, region), file_spans in spans.items():
-            parts = [Part(*span, region) for span in merged(np.array(file_spans)).round(3).tolist()]
-            files.setdefault(file_hash, []).extend(parts)
+            for start, end in merged(np.array(file_spans)).round(3).tolist():
+                files.setdefault(file_hash, []).append(Part(start, end, region))
         # The order of the table would reveal the classes.
         return cls(files=dict(sorted(files.items())), unknown=len(unknown))
 
