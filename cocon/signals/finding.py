@@ -32,6 +32,13 @@ _BY_PRODUCT = re.compile(
 _METADATA = re.compile(
     r"(?<![a-z])(time_?stamps?|times|meta(data)?|(in|ex)trinsics?|calib\w*)(?![a-z])", re.I
 )
+#: A recorder notes these settings for each frame. A table of which they are most channels is its log.
+_CAMERA_SETTING = re.compile(
+    r"(?<![a-z])(exposure|gain|shutter|iso|aperture|iris|focus|zoom|gamma|brightness|contrast|saturation"
+    r"|white.?balance|a?wb|black.?level|fps|frame|dropped|keyframe|bytes|width|height|pts|dts|gpio|trigger"
+    r"|line.?status|temperature)",
+    re.I,
+)
 #: A table of fewer rows beside pictures holds settings, such as the matrix of a camera.
 _FEWEST_SAMPLES = 5
 #: So many tables are read to decide whether all are logs.
@@ -123,7 +130,7 @@ def holds_videos(folder: Path) -> bool:
 
 
 def _is_log(path: Path) -> bool:
-    """Return whether a table beside pictures has only their times, their numbers or settings."""
+    """Return whether a table beside pictures has only their times, their numbers or the camera's settings."""
     try:
         signal = read_signal(path)
     except NothingMeasuredError:
@@ -132,6 +139,8 @@ def _is_log(path: Path) -> bool:
         return path.suffix.lower() in readable_suffixes() and is_picture_folder(path.parent)
     if signal.is_keypoints:
         return False
+    if 2 * sum(bool(_CAMERA_SETTING.search(name)) for name in signal.names) > len(signal.names):
+        return True
     never_falls = bool((np.diff(signal.values_NPD, axis=0) >= 0).all())
     return never_falls or len(signal.values_NPD) < _FEWEST_SAMPLES
 

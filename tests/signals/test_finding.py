@@ -50,6 +50,7 @@ def test_one_form_of_each_file_is_listed_and_no_by_product(tmp_path: Path) -> No
         ("a/camera.txt", "525 0 320\n0 525 240\n0 0 1", True),
         ("a/about.txt", "Recorded in the lab", True),
         ("a.csv", "frame,time" + "".join(f"\n{row},{row / 30}" for row in range(9)), True),
+        ("a_frames.csv", "ExposureTime,gain_dB" + "\n8.1,2\n7.9,3\n8.0,1" * 3, True),
         ("a/imu.csv", "acc_x" + "\n0.1\n0.7\n0.2" * 3, False),
         ("a.slp", "", False),
     ],

@@ -16,6 +16,7 @@ from cocon.datasets.partners.cameras import second_clip, video_files
 from cocon.datasets.partners.offsets import Offsets
 from cocon.datasets.partners.placing import ClipFile
 from cocon.datasets.partners.stretching import last_alike
+from cocon.files.videos import videos_below
 from cocon.signals.finding import signal_files
 from cocon.signals.review import describe_columns, describe_layout, doubts_about_columns
 from cocon.text.words import counted, listed
@@ -72,6 +73,7 @@ def doubts_about_pairing(name: str, settings: Dataset, listing: Listing) -> Iter
             f"the files of the view {name} last about {stretch:.2g} times as long as their clips; check "
             "their rate, and that they begin and end with the clips"
         )
+    yield from _doubts_about_content(name, settings, listing)
     yield from _doubts_about_sharing(name, listing)
     yield from _doubts_without_clock(name, listing)
     for column in Offsets(home_of(settings)).unread_columns(settings.observed):
@@ -82,6 +84,20 @@ def doubts_about_pairing(name: str, settings: Dataset, listing: Listing) -> Iter
             paths_by_doubt[doubt].append(str(file.path))
     for doubt, paths in paths_by_doubt.items():
         yield f"{listed(paths, 2, quoted=False)}: {doubt}"
+
+
+def _doubts_about_content(name: str, settings: Dataset, listing: Listing) -> Iterator[str]:
+    """Warn if channels are read from a folder that has videos too: they may be the logs of these."""
+    view = settings.observed[name]
+    signals = listing.observed.get(name)
+    if not signals or signals.layout.dimensions > 1 or view.content or not view.files:
+        return
+    clips = {video.path.absolute() for video in listing.videos}
+    if view.files.is_dir() and any(path.absolute() not in clips for path in videos_below(view.files)):
+        yield (
+            f"the view {name} has the tables in {view.files}, and not the videos there; if these are meant, "
+            f"write `content: videos` under observed.{name} in the settings"
+        )
 
 
 def _doubts_about_sharing(name: str, listing: Listing) -> Iterator[str]:
