@@ -34,6 +34,7 @@ from cocon.config.typed import as_meant, expanded
 from cocon.config.under_snakemake import as_snakemake_reads, different
 from cocon.errors import CoConError, ConfigError
 from cocon.registry.plugins import load_plugins
+from cocon.text.words import listed
 
 log = logging.getLogger(__name__)
 
@@ -91,6 +92,7 @@ def load_config(
     """
     name = " + ".join(map(_display_name, paths))
     log.debug("reading %s", name)
+    _refuse_foreign(paths[0])
     document, places = stacked(paths, overrides)
     document = with_former_demo(document, paths)
     named = validated(_Plugins, {"plugins": document.get("plugins", ())}, name, places)
@@ -109,6 +111,20 @@ def load_config(
     apply_stored_backends(config, lenient=lenient)
     included = [file.path for path in paths for file in _read(path, _display_name(path)).included()]
     return with_kept_defaults(config, [*included, *paths], lenient=lenient)
+
+
+def _refuse_foreign(path: Path) -> None:
+    """Raise a ConfigError if the ``config.yaml`` of the working folder has mostly keys that are not ours."""
+    if path.name != "config.yaml" or path.parent == PROGRAM:
+        return
+    keys = _read(path, _display_name(path)).document.keys()
+    foreign = [str(key) for key in keys if key not in Config.model_fields]
+    if len(foreign) > 1 and 2 * len(foreign) > len(keys):
+        raise ConfigError(
+            f"{_display_name(path)} is read as CoCon's settings, but seems to be another program's: it has "
+            f"the keys {listed(foreign, 3)}",
+            "work in another folder, as with `cocon run /path/to/videos --directory project`",
+        )
 
 
 def stacked(
