@@ -57,7 +57,7 @@ ablations:
   demo_validation: {dataset: demo_validation, seeds: 3}
 
 # ------------------------------------------------------------------------------------------ recipes
-release: 0.14.0  # whose recipes these are; an existing project keeps those that it was made with (docs/reruns.md)
+release: 0.14.0  # whose recipes these are; an existing project keeps those that it was made with (docs/upgrade.md)
 recipes:
   # ---- For a few dozen to a few hundred videos, small enough for two cores: a pretraining takes about three minutes. What
   # it does: docs/method.md. Contrast and cooperation between views.
@@ -120,7 +120,7 @@ recipes:
         queue: 160
         cooperation: 1            # with 10 the views agree that all videos are alike
         earned: 20                # views cooperate as far as their contrast has learned
-      augmentation:               # all views are mirrored; 0, and rgb_flip: 0, where left and right tell classes apart
+      augmentation:               # all views are mirrored
         flow_flip: 0.5
         mask_flip: 0.5
         pose_flip: 0.5
@@ -132,6 +132,7 @@ recipes:
       finetune_probe: {optimiser: muon, learning_rate: 5.0e-3, refit: true}
       ensemble: {rgb: 1, flow: 1, mask: 1, pose: 1}
       skeleton: true              # statistics of the keypoints are a view
+      learn_direction: true       # the training labels say whether left and right tell classes apart
       ensemble_views: weighted    # weights are learned on training videos
       self_training: true         # the classifier learns from unlabelled videos too
       cheapest_views: true        # `cocon predict --fast` extracts only cheap views
@@ -315,4 +316,5 @@ recipes:
         steps: 200
     evaluation:
       <<: *small_evaluation
+      learn_direction: false      # none of its actions has one
       cheapest_views: false       # no second classifier

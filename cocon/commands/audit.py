@@ -7,6 +7,7 @@ Duplicates are found in the stored frames. The other two need ``--features``, an
 import argparse
 from pathlib import Path
 
+from cocon.classifiers.clips.direction import oriented
 from cocon.classifiers.clips.self_training import unlabelled_ids
 from cocon.commands.arguments import EncodedViews, add_shards, parse_inputs
 from cocon.config.load import parse_settings
@@ -55,6 +56,7 @@ def run(args: argparse.Namespace) -> None:
         say(f"split {name}, test videos that match a training video: {counts}")
     if files:
         features, split = read_views(files, args.manifest, args.splits[0], need_test=False)
+        features = oriented(features, videos, split.name)
         groups = {video.id: video.group for video in videos}
         unlabelled = unlabelled_ids(videos, split.name)
         issues, curve, used = check_labels(split, groups, features, settings, unlabelled)

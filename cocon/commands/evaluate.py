@@ -6,8 +6,10 @@ The row of metrics goes to ``--output``, the scores of every test video (.npz) n
 import argparse
 from pathlib import Path
 
+from cocon.classifiers.clips.direction import oriented
 from cocon.config.load import parse_settings
 from cocon.datasets.labelled_split import dataset_name, groups_in
+from cocon.datasets.manifest import read_manifest
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import write_result
 from cocon.evaluation.settings import EvaluateSettings
@@ -37,5 +39,6 @@ def run(args: argparse.Namespace) -> None:
     row = args.name or args.protocol
     task = Task(dataset_name(args.manifest), features.pretraining, features.view, row, args.split, args.seed)
     split = split_for({args.features: features}, args.manifest, args.split)
+    (features,) = oriented({features.view: features}, read_manifest(args.manifest), args.split).values()
     scores = PROTOCOLS[args.protocol].load()(task, split, features, settings.of(args.protocol))
     write_result(scores, args.output, groups_in(args.manifest))

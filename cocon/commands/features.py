@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -18,7 +19,7 @@ from cocon.config.schema import Clip
 from cocon.data.signal_clips import open_view
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import ConfigError
-from cocon.evaluation.settings import FeaturesSettings
+from cocon.evaluation.settings import ClipFeaturesSettings
 from cocon.features.clips.frozen import frozen_features
 from cocon.features.clips.reuse import with_reused
 from cocon.features.clips.selection import labelled_ids, stored_views, videos_to_encode
@@ -48,14 +49,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     add("--output", type=output_file, required=True, help="the .h5 file of features")
     add("--reuse", type=Path, metavar="FILE", help="keeps the features, and gives those that it has already")
-    add("--settings", default="{}", help="JSON or a file: clip, mirror")
+    add("--settings", default="{}", help="JSON or a file: clip, mirror, learn_direction")
     add("--amp", choices=("auto", "off"), default="auto", help="auto: half precision on a GPU")
     add_inference(parser)
 
 
 def run(args: argparse.Namespace) -> None:
     """Encode the videos and write the features."""
-    settings = parse_settings(args.settings, FeaturesSettings)
+    settings = parse_settings(args.settings, ClipFeaturesSettings)
     if view_named(args.view).is_encoded and not args.checkpoint:
         raise ConfigError(f"the view {args.view} needs its encoder", "give it with --checkpoint")
     encoder = cache(partial(_encoder, args))
@@ -78,21 +79,37 @@ def run(args: argparse.Namespace) -> None:
     write_features(args.output, features)
 
 
-def _keys(args: argparse.Namespace, settings: FeaturesSettings, ids: Sequence[str]) -> dict[str, str]:
+def _keys(args: argparse.Namespace, settings: ClipFeaturesSettings, ids: Sequence[str]) -> dict[str, str]:
     """Return for each video a fingerprint of its frames, the encoder and the settings."""
     views = stored_views([args.view], settings.clip or Clip())
-    tables = [open_view(args.shards, view, args.shard_count).videos for view in views]
+    stored = [open_view(args.shards, view, args.shard_count) for view in views]
     encoder = sha256_of(args.checkpoint) if args.checkpoint else args.pretraining
-    job = fingerprint([STAGES["features"], args.view, encoder, args.amp, settings.model_dump(mode="json")])
-    return {video: fingerprint([job, video, *(table[video].crc32 for table in tables)]) for video in ids}
+    # The caches of earlier releases have keys without the new setting.
+    keys = settings.model_dump(
+        mode="json", exclude=set() if settings.learn_direction else {"learn_direction"}
+    )
+    job = fingerprint([STAGES["features"], args.view, encoder, args.amp, keys])
+    return {video: fingerprint([job, *_frames_of(video, stored)]) for video in ids}
+
+
+def _frames_of(video: str, stored: Sequence[ShardSet]) -> list[object]:
+    """Return what identifies the stored frames of a video. A whole video may have had another id before."""
+    rows = [shards.videos[video] for shards in stored]
+    if stored[0].is_range(video):
+        return [video, *(row.crc32 for row in rows)]
+    return [(row.crc32, row.frames, row.height, row.width, row.source_bytes) for row in rows]
 
 
 def _frozen(
-    args: argparse.Namespace, settings: FeaturesSettings, shards: ShardSet, ids: Sequence[str]
+    args: argparse.Namespace, settings: ClipFeaturesSettings, shards: ShardSet, ids: Sequence[str]
 ) -> Features:
     """Return the features of a view that needs no encoder."""
     clip = settings.clip or Clip()
-    return frozen_features(args.view, shards, ids, clip, pretraining=args.pretraining, mirror=settings.mirror)
+    describe = partial(frozen_features, args.view, shards, ids, clip, pretraining=args.pretraining)
+    features = describe(mirror=settings.mirror)
+    if settings.mirror and settings.learn_direction and args.view == SKELETON:
+        return replace(features, unmirrored=describe(mirror=False).encoder)
+    return features
 
 
 def _encoder(args: argparse.Namespace) -> tuple[ViewNetwork, EncoderInfo]:
@@ -104,7 +121,7 @@ def _encoder(args: argparse.Namespace) -> tuple[ViewNetwork, EncoderInfo]:
 def _encoded(
     encoder: Callable[[], tuple[ViewNetwork, EncoderInfo]],
     args: argparse.Namespace,
-    settings: FeaturesSettings,
+    settings: ClipFeaturesSettings,
     shards: ShardSet,
     ids: Sequence[str],
 ) -> Features:
@@ -125,4 +142,5 @@ def _encoded(
             workers=args.workers,
             half=args.amp == "auto",
             mirror=settings.mirror,
+            unmirrored=settings.learn_direction,
         )

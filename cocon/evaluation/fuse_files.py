@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from cocon.classifiers.clips.direction import oriented
 from cocon.classifiers.clips.self_training import unlabelled_ids
 from cocon.classifiers.clips.training_set import TrainingSet, training_weights
 from cocon.datasets.labelled_split import dataset_name
@@ -83,6 +84,7 @@ def _fuse_features(job: EnsembleJob, weights: dict[str, float]) -> None:
     section = settings.of(protocol)
     task = Task(dataset_name(job.manifest), pretraining, job.view, job.name or protocol, job.split, job.seed)
     videos = read_manifest(job.manifest)
+    tables = oriented(tables, videos, job.split)
     method = settings.ensemble_views
     groups = {video.id: video.group for video in videos}
     unlabelled = unlabelled_ids(videos, job.split) if settings.self_training else []

@@ -17,10 +17,16 @@ _BOOTSTRAP: PositiveInt = Field(_DEFAULT.bootstrap, description="not read; accep
 
 
 class FeaturesSettings(Section):
-    """Settings of ``cocon features``."""
+    """What the features of clips and those of time steps both depend on."""
 
     clip: Clip | None = Field(None, description="what a window is; as in pretraining when left out")
     mirror: bool = Field(True, description="whether the skeleton and temporal pooling ignore mirroring")
+
+
+class ClipFeaturesSettings(FeaturesSettings):
+    """Settings of ``cocon features``."""
+
+    learn_direction: bool = Field(False, description="whether features are also stored without mirroring")
 
 
 class StepSettings(FeaturesSettings):

@@ -50,7 +50,8 @@ def read_views(results: Path) -> dict[str, Features]:
     files = {view: results / "features" / config.pretraining / f"{view}.h5" for view in config.views}
     if missing := [path for path in files.values() if not path.exists()]:
         raise DatasetError(f"there are no features in {missing[0]}", _MISSING_FEATURES_HINT)
-    return {view: read_features(path) for view, path in files.items()}
+    tables = {view: read_features(path) for view, path in files.items()}
+    return tables if config.mirror else {view: table.without_mirror() for view, table in tables.items()}
 
 
 def pool_of(videos: Sequence[Video], features: Mapping[str, Features]) -> Pool:

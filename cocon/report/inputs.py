@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from cocon.classifiers.clips.direction import oriented
 from cocon.datasets.labelled_split import Split, labelled_split
 from cocon.datasets.manifest import TEST, Video, in_order, read_manifest
 from cocon.errors import CoConError, DatasetError
@@ -270,7 +271,8 @@ class Inputs:
             DatasetError: when a file is missing or damaged.
         """
         folder = self.results / "features" / pretraining
-        return {view: self._read_features(folder / f"{view}.h5") for view in views}
+        tables = {view: self._read_features(folder / f"{view}.h5") for view in views}
+        return oriented(tables, list(self.videos.values()), next(iter(self.split_names()), ""))
 
     def shown_features(self, views: Sequence[str], missing: Missing) -> dict[str, Features]:
         """Return the shown pretraining's features by view; unreadable ones are noted in ``missing``."""

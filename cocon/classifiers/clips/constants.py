@@ -21,6 +21,9 @@ EVENING_OUT = 0.25
 #: retrieval without it reaches 72 %, where the skeleton alone reaches 100 %.
 SAME_PLACE = 0.5
 
+#: Features lose their mirror image if that gains this many standard errors on held-out training videos.
+DIRECTION_EVIDENCE = 1.0
+
 # ---- While most videos have no label
 
 #: A view's weight is this power of how far it separates the classes, over the spread of its cosines.

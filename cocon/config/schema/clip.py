@@ -42,7 +42,8 @@ class Clip(Section):
         "plain",
         description="how an encoder's blocks become the features of a clip; plain: mean, maximum and the "
         "aggregator's state; temporal: also deviation and trend, and all averaged with those of the mirrored "
-        "clip unless pretraining.augmentation.pose_flip is 0",
+        "clip unless pretraining.augmentation.pose_flip is 0, or evaluation.learn_direction finds a "
+        "direction",
     )
 
     @field_validator("crop", mode="before")

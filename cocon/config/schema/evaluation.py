@@ -118,6 +118,11 @@ class Evaluation(BuiltIn):
     cheapest_views: bool = Field(False, description=CHEAPEST_VIEWS)
     keep_views: bool = Field(True, description=KEEP_VIEWS)
     heads: Heads = Field(NO_HEADS, description=HEADS)
+    learn_direction: bool = Field(
+        False,
+        description="features of clips are not averaged with those of the mirror image if the training "
+        "labels show that left and right tell classes apart",
+    )
     skeleton: bool = Field(
         False, description="statistics of the keypoints of the view pose are a further view, skeleton"
     )

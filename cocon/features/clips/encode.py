@@ -48,6 +48,7 @@ def encode_videos(
     workers: Workers = 0,
     half: bool = False,
     mirror: bool = True,
+    unmirrored: bool = False,
 ) -> Features:
     """Return the features of all videos that were not skipped, averaged over their windows.
 
@@ -62,6 +63,7 @@ def encode_videos(
         workers: Processes that decode; 0: this one; auto: several on a GPU.
         half: Whether a GPU computes in half precision, which rounds like TF32.
         mirror: Whether ``temporal`` pooling averages each window with its mirror image.
+        unmirrored: Whether such features are also kept as they are without the mirror image.
 
     Raises:
         DatasetError: No video is left, or features are not finite numbers.
@@ -70,8 +72,17 @@ def encode_videos(
     half = half and device.type == "cuda"
     encode = _feature_function(network, clip, device, half)
     mirrored = mirror and clip.pooling == "temporal"
+    unmirrored = unmirrored and mirrored and view_named(shards.view).is_picture
     outputs = apply_to_windows(
-        encode, shards, ids, clip, device=device, batch_size=batch_size, workers=workers, mirrored=mirrored
+        encode,
+        shards,
+        ids,
+        clip,
+        device=device,
+        batch_size=batch_size,
+        workers=workers,
+        mirrored=mirrored,
+        unmirrored=unmirrored,
     )
     x_NE = np.empty((len(ids), 0), np.float32)
     windows_N = np.empty(len(ids), int)
@@ -82,6 +93,9 @@ def encode_videos(
                 x_NE = np.empty((len(ids), y_WE.shape[1]), np.float32)
             x_NE[row] = y_WE.mean(0, np.float64)
             windows_N[row] = len(y_WE)
+    unmirrored_NE = None
+    if unmirrored:
+        x_NE, unmirrored_NE = np.hsplit(x_NE, 2)
     features = Features.of_vectors(ids, x_NE, shards.view, pretraining, clip.pooling)
     for name in features.arrays:
         what = f"the {pretraining} features ({name}) of the view {shards.view}"
@@ -90,7 +104,7 @@ def encode_videos(
             hint = f"half precision may be too small a range: use --amp off (jobs.features.amp); else {hint}"
         check_finite(what, ids, getattr(features, name), hint)
     settings = {"clip": clip.model_dump(mode="json"), "network": network.settings.model_dump(mode="json")}
-    return replace(features, windows=windows_N, settings=settings)
+    return replace(features, windows=windows_N, settings=settings, unmirrored=unmirrored_NE)
 
 
 def window_features(
@@ -197,6 +211,7 @@ def apply_to_windows(
     crops: Literal[1, 10] = 1,
     mirrored: bool = False,
     whole_height: bool = False,
+    unmirrored: bool = False,
 ) -> Iterator[np.ndarray]:
     """Call ``apply`` with batches of windows, and gather what it returns by video.
 
@@ -213,6 +228,7 @@ def apply_to_windows(
         crops: 1: the middle of each window; 10: the middle and the corners, each unchanged and mirrored.
         mirrored: Whether one crop is mirrored as well.
         whole_height: Whether the middle crop is the largest square of the frames, scaled down.
+        unmirrored: Whether the output of the window alone is appended to the mean with its mirror image.
 
     Yields:
         For each video in the given order the outputs of its windows, float32 (W, ...), in the order of time,
@@ -228,7 +244,8 @@ def apply_to_windows(
             outputs = apply(to_network_input(x_u8_BTCHW, shards.view, clip))
             if (crops == 10 or mirrored) and view_named(shards.view).is_picture:
                 x_BTCHW = mirror(unit_range(x_u8_BTCHW), shards.view)
-                outputs = (outputs + apply(normalise(x_BTCHW, shards.view, clip))) / 2
+                mean = (outputs + apply(normalise(x_BTCHW, shards.view, clip))) / 2
+                outputs = torch.cat([mean, outputs], dim=-1) if unmirrored else mean
             return [video for video, _ in batch], PendingCopy(outputs.float())
 
     batches = _with_lookahead(map(run_batch, prefetched(_batched(loader, batch_size))))

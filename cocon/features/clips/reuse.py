@@ -36,7 +36,7 @@ def with_reused(
         rows.append((table, table.rows[key]))
     arrays: dict[str, Any] = {
         name: np.array([getattr(table, name)[row] for table, row in rows])
-        for name in (*tables[-1].arrays, "windows")
+        for name in (*tables[-1].stored_arrays, "windows")
     }
     features = replace(tables[-1], ids=list(keys.values()), **arrays)
     write_features(path, features)

@@ -3,7 +3,7 @@
 import hashlib
 import json
 from collections.abc import Container, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
 from typing import IO, Any, Self
@@ -42,6 +42,8 @@ class Features:
         settings: a record of how the features were computed.
         temporal: with ``clip.pooling: temporal``, the deviation and the trend of the encoder's output over
             blocks, (n, 2 D).
+        unmirrored: if the others are averaged with the mirror image, all of them concatenated as they are
+            without it. It is stored only with ``evaluation.learn_direction``.
     """
 
     ids: list[str]
@@ -53,6 +55,7 @@ class Features:
     pretraining: str
     settings: Mapping[str, Any] = field(default_factory=dict)
     temporal: np.ndarray | None = None
+    unmirrored: np.ndarray | None = None
 
     @classmethod
     def of_vectors(
@@ -91,6 +94,19 @@ class Features:
         """The names of the attributes that hold features."""
         return ARRAYS if self.temporal is None else (*ARRAYS, "temporal")
 
+    @property
+    def stored_arrays(self) -> tuple[str, ...]:
+        """The names of all attributes that have a row for each video, but for ``ids`` and ``windows``."""
+        return self.arrays if self.unmirrored is None else (*self.arrays, "unmirrored")
+
+    def without_mirror(self) -> Self:
+        """Return the features that tell left from right, as far as they are stored."""
+        if self.unmirrored is None:
+            return self
+        pooling = "plain" if self.temporal is None else "temporal"
+        features = self.of_vectors(self.ids, self.unmirrored, self.view, self.pretraining, pooling)
+        return replace(features, windows=self.windows, settings=self.settings)
+
     @cached_property
     def rows(self) -> dict[str, int]:
         """Row of each video by its id; a video without features is absent."""
@@ -128,7 +144,7 @@ def write_features(path: Path, features: Features) -> None:
     with h5py.File(path.name, "w", driver="core", backing_store=False) as file:
         ids = [video.encode("utf-8", "surrogateescape") for video in features.ids]
         file["ids"] = np.array(ids, dtype=np.bytes_)
-        for name in features.arrays:
+        for name in features.stored_arrays:
             file[name] = np.asarray(getattr(features, name), dtype=np.float32)
         file["windows"] = np.asarray(features.windows, dtype=np.int32)
         file.attrs["view"] = features.view
@@ -159,6 +175,7 @@ def read_features(path: Path) -> Features:
                 pretraining=file.attrs["pretraining"],
                 settings=json.loads(file.attrs["settings"]),
                 temporal=file["temporal"][()] if "temporal" in file else None,
+                unmirrored=file["unmirrored"][()] if "unmirrored" in file else None,
             )
 
 

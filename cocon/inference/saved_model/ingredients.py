@@ -116,7 +116,7 @@ class Ingredients:
         """Return the features of ``ids``: from the file as far as it has them, else from the shards."""
         rows: dict[str, np.ndarray] = {}
         if file:
-            table = read_features(file)
+            table = read_features(file) if self._mirror else read_features(file).without_mirror()
             check_view(view, table.view)
             if table.pretraining != self.pretraining:
                 raise DatasetError(

@@ -9,19 +9,20 @@ from typing import Any
 import numpy as np
 from pydantic import Field
 
+from cocon.classifiers.clips.direction import direction_matters
 from cocon.classifiers.clips.fitted import LinearEnsemble, Similarity
 from cocon.classifiers.clips.model import Examples, fit_weighted
 from cocon.config.schema import Clip, Linear, PositiveInt, Retrieval
 from cocon.config.schema.evaluation import NO_HEADS, ClassifierSwitches, EnsembleViews
 from cocon.datasets.labelled_split import dataset_name
-from cocon.datasets.manifest import Video, read_manifest
+from cocon.datasets.manifest import Video, read_manifest, splits_of
 from cocon.errors import CheckpointError, DatasetError
 from cocon.evaluation.fusion import fit_classifier, fit_similarity
 from cocon.evaluation.retrieval import fit_scaler
 from cocon.evaluation.summary import read_results, read_summary
 from cocon.export.observed import ObservedSettings
 from cocon.export.write import replaced_folder
-from cocon.features.clips.table import Features, in_all
+from cocon.features.clips.table import Features, in_all, read_features
 from cocon.files import fingerprint, sha256_of, write_text
 from cocon.inference.saved_model.card import model_card
 from cocon.inference.saved_model.config import (
@@ -120,6 +121,8 @@ def write_model(
         CoConError: an input is missing or does not belong to the others, or ``output`` is something else.
     """
     FOLDER.check_replaceable(output)
+    if settings.mirror and features and _has_direction(features, manifest, split):
+        settings = settings.model_copy(update={"mirror": False})
     ingredients = Ingredients(encoders, frozen, shards, shard_count, settings.clip, settings.mirror, machine)
     if len(ingredients.views) == 1:  # it is evaluated by its own protocol, not by an ensemble
         settings = settings.model_copy(update={"ensemble_views": "all"})
@@ -203,6 +206,13 @@ def write_model(
         )
         write_text(folder / CARD, card)
     return config
+
+
+def _has_direction(files: Mapping[str, Path], manifest: Path, split: str | None) -> bool:
+    """Return whether left and right tell the classes apart, by the videos that the reported figures use."""
+    videos = read_manifest(manifest)
+    features = {view: read_features(path) for view, path in files.items()}
+    return direction_matters(features, videos, split or next(iter(splits_of(videos)), ""))
 
 
 def _examples(

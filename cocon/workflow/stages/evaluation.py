@@ -43,8 +43,16 @@ def features(project: Project, dataset: str, run: str, pretraining: str, view: s
         depends["evaluation"] = {"features_of": "all videos"}
     else:
         manifest = [project.manifest(dataset, ANY)]
-    # The features of annotated ranges outlast a change of the table.
-    caches = [path.with_name(f".{path.name}")] if is_untrimmed(config.datasets[dataset]) else []
+    direction = {}
+    # The classifier of timelines has only one kind of features, and a model has one setting for both.
+    if mirror.get("mirror") and not is_untrimmed(config.datasets[dataset]):
+        direction = {"learn_direction": recipe.evaluation.learn_direction}
+        depends = merged(depends, {"evaluation": direction})
+    # The features of annotated ranges outlast a change of the table, and those of clips one of the folder.
+    # The scale of a sensor's measures follows all its files.
+    section = config.datasets[dataset]
+    is_cached = is_untrimmed(section) or (uses_unlabelled(section) and not view_named(view).is_observed)
+    caches = [path.with_name(f".{path.name}")] if is_cached else []
     inputs: Inputs
     if view_named(view).is_frozen:
         inputs = {"shards": project.paths.shards_read(dataset, [view])}
@@ -65,7 +73,7 @@ def features(project: Project, dataset: str, run: str, pretraining: str, view: s
         depends,
         manifest=manifest,
         reuse=caches,
-        settings={"clip": changed_keys(recipe.clip), **mirror},
+        settings={"clip": changed_keys(recipe.clip), **mirror, **direction},
         shard_count=config.shard_count(dataset),
         **options,
     )

@@ -7,6 +7,7 @@ import pytest
 import torch
 from torch import Tensor
 
+from cocon.config.schema import Network
 from cocon.data.augmentation import mirror, to_network_input
 from cocon.data.clips import read_windows
 from cocon.datasets.manifest import Video
@@ -14,6 +15,7 @@ from cocon.errors import DatasetError
 from cocon.features.clips import encode
 from cocon.features.clips.encode import apply_to_windows, encode_videos, labelled_ids, usable_videos
 from cocon.features.clips.table import Features, read_features
+from cocon.models.network import ViewNetwork
 from cocon.shards import ShardSet, ShardWriter, VideoRecord, codecs
 from cocon.training.network_file import load_network
 from tests.evaluation.conftest import CPU, TINY_CLIP, on_masks
@@ -198,3 +200,19 @@ def test_ten_crops_are_centre_and_corners_as_they_are_and_mirrored(tmp_path: Pat
                 parts.append(judge(x.unflatten(0, (2, 2)).permute(0, 2, 1, 3, 4)[None]))
     assert (len(parts), len(found)) == (20, 10)
     np.testing.assert_allclose(found.mean(0), torch.cat(parts).mean(0), rtol=1e-5)
+
+
+def test_features_are_kept_with_and_without_the_mirror_image(tmp_path: Path) -> None:
+    frames = np.random.default_rng(0).uniform(60, 200, (6, 5, 6, 2)).repeat(4, axis=1).repeat(4, axis=2)
+    shards = _flow_shards(tmp_path / "flow" / "00000.h5", frames.astype(np.uint8))
+    clip = TINY_CLIP.model_copy(update={"crop": {"flow": 16}, "pooling": "temporal"})
+    network = ViewNetwork(2, Network(layers=(1, 1, 1, 1), width=4, features=8))
+    ids = ["v"]
+
+    def features(**switches: bool) -> Features:
+        return encode_videos(network, shards, ids, clip, pretraining="random", device=CPU, **switches)
+
+    both = features(unmirrored=True)
+    np.testing.assert_array_equal(both.vectors(ids), features().vectors(ids))
+    np.testing.assert_array_equal(both.without_mirror().vectors(ids), features(mirror=False).vectors(ids))
+    assert not np.allclose(both.vectors(ids), both.unmirrored)
