@@ -170,8 +170,12 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     folds: null
     auto_split: false  # without a column split and without folds, a quarter of the groups is tested
     # videos that the table does not list are trained on without a label, and a changed label or split repeats neither
-    # pretraining nor features; cocon run FOLDER sets it
+    # pretraining nor features; the encoders also stay until a quarter of their clips is new or gone; cocon run FOLDER
+    # sets it
     use_unlabelled: false
+    # each run updates the table that cocon run FOLDER has written with the clips that were added, moved or deleted, and
+    # keeps your edits; --follow-folders sets it for an earlier project
+    follow_folders: false
     # all videos of the folder are recordings that are stored whole, and the table marks events in them; cocon run
     # FOLDER sets it for a table with times, and for long unlabelled videos
     untrimmed: false
@@ -352,7 +356,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       framing: centre
       # how an encoder's blocks become the features of a clip; plain: mean, maximum and the aggregator's state;
       # temporal: also deviation and trend, and all averaged with those of the mirrored clip unless
-      # pretraining.augmentation.pose_flip is 0 [plain or temporal]
+      # pretraining.augmentation.pose_flip is 0, or evaluation.learn_direction finds a direction [plain or temporal]
       pooling: plain
     network:  # An encoder, a one-layer ConvGRU and a predictor.
       # resnet2d3d: 2D3D-ResNet (Han et al. 2019); r2plus1d_18: R(2+1)D-18 (Tran et al. 2018); s3d: S3D (Xie et al.
@@ -511,6 +515,9 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # with ensemble_views: weighted, the loss by which the views of an ensemble of clips train a linear head each, on
       # their stored features and without labels; the embeddings of single views gain most [none, cmc or cmc_sync]
       heads: none
+      # features of clips are not averaged with those of the mirror image if the training labels show that left and
+      # right tell classes apart
+      learn_direction: false
       skeleton: false  # statistics of the keypoints of the view pose are a further view, skeleton
       # adds two views for timelines that need no network: motion (statistics of the flow) and differences (where the
       # picture changes)

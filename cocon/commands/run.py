@@ -2,7 +2,8 @@
 
 A folder of videos needs no table: its folders are the classes (walking/a.mp4), or the splits and then the
 classes (train/walking/a.mp4). Without folders the videos have no labels; --table adds them later, in seconds.
-The table and the settings that are written for a folder are yours to change.
+The table and the settings that are written for a folder are yours to change. Add, move, rename or delete
+clips and run again: the table follows the folders, and only what has changed is computed.
 """
 
 import argparse
@@ -27,6 +28,7 @@ from cocon.commands.arguments import (
     views_of,
 )
 from cocon.commands.plugin_option import plugin_options
+from cocon.commands.run_comparison import compare_accuracy, note_first_accuracy
 from cocon.commands.run_folder import chosen_keys, describe_folder
 from cocon.commands.run_guide import Choices, guide_for
 from cocon.commands.run_progress import Progress, errors_held_back, register
@@ -36,7 +38,9 @@ from cocon.config.compat.releases import FILE, keep_release
 from cocon.config.load import first_file, load_settings
 from cocon.config.schema import Config
 from cocon.config.schema.datasets import USUAL_MOTIFS
+from cocon.config.under_snakemake import with_joined_options
 from cocon.errors import CoConError, ConfigError
+from cocon.files import read_json
 from cocon.files.read_once import read_once
 from cocon.installation import require_training
 from cocon.machine.preloader import preload_jobs
@@ -73,6 +77,7 @@ examples:
   cocon run eval_hmdb51 --cores 8"""
 #: the options that set keys of other names
 _FLAGS = {
+    "follow_folders": "--follow-folders",
     "columns": "--column",
     "observed": "--view",
     "precomputed": "--view",
@@ -147,6 +152,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         + f"{','.join(PUBLISHED_MODELS)}, and with a GPU vjepa2; for recordings, none",
     )
     parser.add_argument(
+        "--follow-folders",
+        action="store_true",
+        help="for a project of an earlier release: update the table that was written for the folder with the "
+        "clips that were added, moved or deleted; later runs keep it. It also restores deleted rows",
+    )
+    parser.add_argument(
         "--new-defaults",
         action="store_true",
         help="take the current defaults for results that were made with those of an earlier release, and "
@@ -166,7 +177,7 @@ def run(args: argparse.Namespace) -> None:
     if not args.others:
         raise ConfigError("there is nothing to run", "name a folder of videos, or a target such as eval_demo")
     require_training()
-    snakemake, parser, options = _parsed(args.others)
+    snakemake, parser, options = _parsed(with_joined_options(args.others))
     if options.directory:  # all paths but those of the configuration are relative to it, as for Snakemake
         options.configfile = [path.absolute() for path in options.configfile]
         options.directory = Path(options.directory).absolute()
@@ -187,6 +198,7 @@ def run(args: argparse.Namespace) -> None:
         motifs=getattr(args, "motifs", None),
         motif_names=getattr(args, "motif_names", None),
         new_defaults=args.new_defaults,
+        follow_folders=getattr(args, "follow_folders", False),
     )
     config = _with_settings_of_targets(snakemake, options, choices)
     if options.cores is None and options.jobs is None and options.executor in (None, "local"):
@@ -196,6 +208,8 @@ def run(args: argparse.Namespace) -> None:
     runs_here = runs_jobs and options.executor in (None, "local") and not config.container
     if preloaded and runs_here and not options.debug:
         preload_jobs(preloaded)
+    for name in _data_sets_of(config, options.targets) if runs_jobs else ():
+        note_first_accuracy(config, name)
     with contextlib.ExitStack() as running:
         if args.new_defaults:
             running.enter_context(new_defaults(config, options.targets, keep=runs_jobs))
@@ -246,14 +260,18 @@ def _say_outcome(config: Config, targets: Sequence[str], progress: Progress) -> 
         project = shlex.join([str(folder), *plugin_options()])
         say(f"\nmodel: {(folder / 'model').absolute()}")
         needs_views = config.observed_views_of(name) or config.datasets[name].precomputed
-        if f"eval_{name}" in targets and needs_views:
+        has_classes = bool(read_json(folder / "model" / "model.json")["classes"])
+        if has_classes and needs_views:
             _say_how_to_predict(config, name, model)
-        elif f"eval_{name}" in targets:
+        elif has_classes:
             say(f"  label new videos:     cocon predict NEW_VIDEOS --model {model}")
             say(f"  draw a timeline:      cocon predict VIDEO --model {model} --timeline")
         example = "VIDEO" if config.views_of(name) else "FILE"
         say(f"  find similar moments: cocon search {example} --in {project}")
         guide_for(config, name).say_what_to_label()
+    for name in _data_sets_of(config, targets):
+        if f"eval_{name}" in targets and (comparison := compare_accuracy(config, name)):
+            say(f"\n{comparison}")
 
 
 def _say_how_to_predict(config: Config, name: str, model: str) -> None:

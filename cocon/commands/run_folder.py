@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from cocon.commands.run_following import begin_to_follow
 from cocon.commands.run_guide import Choices, Guide, guide_for
 from cocon.config import flat
 from cocon.config.editing import set_value
@@ -14,6 +15,7 @@ from cocon.config.load import load_config
 from cocon.config.reading import read_file
 from cocon.config.schema import Config, FolderDataset
 from cocon.datasets.frame_folders import reading_of, review_frame_folders
+from cocon.datasets.own.known_clips import known_clips_file
 from cocon.datasets.own.unlabelled import takes_any_table
 from cocon.datasets.registry import listing_of
 from cocon.errors import ConfigError
@@ -125,6 +127,11 @@ def _keys_of_table(section: FolderDataset, choices: Choices) -> dict[str, Any]:
     keys: dict[str, Any] = {}
     if (columns := section.columns.changed_by(choices.columns)) != section.columns:
         keys["columns"] = columns.model_dump(mode="json", exclude_defaults=True)
+    # A table that the user names is theirs from now on, even if it was written for the folder.
+    takes_ours = choices.table and known_clips_file(choices.table).exists()
+    follows = choices.follow_folders or (section.follow_folders and not takes_ours)
+    if follows != section.follow_folders:
+        keys["follow_folders"] = follows
     if not takes_any_table(section):
         return keys
     if choices.table and not (section.table and section.table.resolve() == choices.table.resolve()):
@@ -175,6 +182,8 @@ def _chosen_section(name: str, config: Config, choices: Choices) -> FolderDatase
 def _targets(name: str, config: Config, choices: Choices) -> list[str]:
     """Review the table, and return the targets: report, model and, without labels, exported encoders."""
     section = _chosen_section(name, config, choices)
+    if choices.follow_folders:
+        begin_to_follow(section, name, config.results / name, dry_run=choices.dry_run)
     listing = listing_of(section)
     guide = guide_for(config, name, section)
     with reading_of(section).applied():

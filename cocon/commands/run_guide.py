@@ -7,13 +7,16 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, ClassVar
 
+from cocon.commands.run_following import disagreement
 from cocon.config.schema import Config, FolderDataset
 from cocon.config.schema.datasets import Dataset
 from cocon.datasets.findings import named, without_file
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.listing import Listing
-from cocon.datasets.manifest import TRAIN, Video, read_manifest
+from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
+from cocon.datasets.own.class_counts import classes_by_split
 from cocon.datasets.own.folder_table import unlisted
+from cocon.datasets.own.following import is_followed
 from cocon.datasets.own.likely_files import with_likely_file
 from cocon.datasets.own.subjects import Subjects
 from cocon.datasets.own.unlabelled import takes_any_table, uses_unlabelled
@@ -21,6 +24,7 @@ from cocon.datasets.own.unobeyed import refuse_unobeyed
 from cocon.errors import ConfigError, DatasetError
 from cocon.registry.forms import code_or, form_named
 from cocon.text.terminal import say
+from cocon.workflow.records.changes import changes_since_last_run
 from cocon.workflow.setup.chooser import refuse_motifs
 
 log = logging.getLogger(__name__)
@@ -42,6 +46,7 @@ class Choices:
         motifs: the number of motifs; None: as the settings say.
         motif_names: the table that names motifs; None: as the settings say.
         new_defaults: whether a project that was begun without labels takes the time step that they need.
+        follow_folders: whether the table that was written for the folder is to follow it from now on.
     """
 
     recipe: str | None = None
@@ -55,6 +60,7 @@ class Choices:
     motifs: int | None = None
     motif_names: Path | None = None
     new_defaults: bool = False
+    follow_folders: bool = False
 
 
 @dataclass(frozen=True)
@@ -107,16 +113,20 @@ class Guide:
             refuse_unobeyed(section)
 
     def describe_table(self, section: FolderDataset, listing: Listing) -> None:
-        """Say which videos the table lacks, and which of its labels are not used."""
+        """Say what has changed, which classes there are, and which videos and labels are not used."""
+        if uses_unlabelled(section) and (changes := changes_since_last_run(self.results, listing.videos)):
+            say("\n  ".join([f"Since the last run of {section.videos}:", *changes]))
+        if classes := classes_by_split(listing.videos):
+            say(classes)
         seconds = [
             replace(second, origin="")  # it may share its folder with its video, which counts once
             for name in listing.second_videos
             for second in listing.second_videos_of(name, listing.videos)
         ]
-        if line := unlisted(section, [*listing.videos, *seconds]):
-            say(line)
+        if line := disagreement(section, self.name) or unlisted(section, [*listing.videos, *seconds]):
+            say(line + ("; --follow-folders restores their rows" if is_followed(section) else ""))
         idle = [video.id for video in listing.videos if video.label and not any(video.splits.values())]
-        if idle and uses_unlabelled(section):
+        if idle and uses_unlabelled(section) and section.evaluate_on == TEST:
             say(f"{section.table}: the labels of {named(idle)} are not used; the split 'train' uses them")
 
     def lacks_labels(self, section: FolderDataset, listing: Listing) -> bool:
@@ -143,7 +153,7 @@ def guide_for(config: Config, name: str, section: Dataset | None = None) -> Guid
 
 
 def _check_new_rows(videos: Sequence[Video], manifest: Path) -> None:
-    """Refuse a misspelt name in a later table: as one more video, it would repeat the pretraining."""
+    """Refuse a misspelt name in a later table, which would count as one more video."""
     if manifest.is_file() and (missing := without_file(videos)):
         known = {video.path for video in read_manifest(manifest)}
         if wrong := [video for video in missing if video.path not in known]:

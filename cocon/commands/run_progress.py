@@ -158,7 +158,7 @@ class Progress:
                 self.errors.append(sentence(record.getMessage()))
             elif fields.get("why_again") and not self._quiet:
                 self._say(f"changed: {record.getMessage()}")
-            elif fields.get("device") and not self._quiet:
+            elif (fields.get("device") or fields.get("decision")) and not self._quiet:
                 self._say(record.getMessage())
             elif not event:
                 self._message(record.getMessage(), record.levelno)

@@ -124,7 +124,8 @@ def format_results(results: Path) -> str:
 def say_results(config: Config, targets: Collection[str]) -> bool:
     """Print the tables and the path of the report of every target ``eval_<data set>`` of a run.
 
-    Without targets, the run has made the report of the first data set.
+    For an ablation it prints the path of the table. Without targets, the run has made the report of the first
+    data set.
 
     Returns:
         Whether there was any.
@@ -137,4 +138,8 @@ def say_results(config: Config, targets: Collection[str]) -> bool:
         form = form_named(config.datasets[name].form)
         tables = code_or(form.results, format_results)(folder)
         say(f"\n{tables}\n\nreport: {(folder / 'report.html').absolute()}")
-    return bool(names)
+    ablations = [name for name in config.ablations if f"ablation_{name}" in targets]
+    for name in ablations:
+        table = config.results / config.ablations[name].dataset / f"ablation_{name}.csv"
+        say(f"\ntable: {table.absolute()}")
+    return bool(names or ablations)

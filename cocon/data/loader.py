@@ -3,7 +3,6 @@
 import contextlib
 import functools
 import logging
-import math
 import os
 import re
 from collections.abc import Callable, Iterable, Iterator
@@ -21,7 +20,8 @@ from cocon.config.schema import Clip
 from cocon.config.schema.training import Workers
 from cocon.data.clips import Key, crop_size
 from cocon.data.order import RecordingRuns
-from cocon.errors import CoConError, DatasetError
+from cocon.data.training_videos import steps_per_epoch as steps_per_epoch
+from cocon.errors import CoConError
 from cocon.registry.encoders import TCN_STEPS
 from cocon.registry.plugins import load_plugins
 from cocon.registry.views import view_named
@@ -36,28 +36,6 @@ _OUT_OF_SHARED_MEMORY = re.compile(r"shared memory|Bus error|No space left|</tor
 _DEAD_WORKER = re.compile(r"DataLoader worker \(pid\(?s?\)? [\d, ]+\)(.*)")
 
 ItemT = TypeVar("ItemT")
-
-
-def steps_per_epoch(videos: int, batch_size: int, *, accumulate: int = 1, size: int = 1) -> int:
-    """Return the number of optimiser steps in an epoch.
-
-    Only full batches count; the last step takes what is left of ``accumulate`` batches.
-
-    Args:
-        videos: number of training videos.
-        batch_size: clips per process.
-        accumulate: batches per step.
-        size: number of processes.
-
-    Raises:
-        DatasetError: when there are too few videos for one batch.
-    """
-    if videos < batch_size * size:
-        raise DatasetError(
-            f"{videos} training videos do not fill one batch of {batch_size * size} clips",
-            "lower pretraining.<stage>.batch_size, use fewer processes, or add videos",
-        )
-    return math.ceil(videos // (batch_size * size) / accumulate)
 
 
 @dataclass

@@ -1,6 +1,7 @@
 """Selects the training videos and those held out for validation."""
 
 import hashlib
+import math
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -172,16 +173,44 @@ def check_batches(
     }
     if len(candidates) > _ENOUGH_BATCHES * max(batch_sizes.values()):
         return
-    held_out = _held_out_groups(candidates, pretraining.validation_fraction, seed)
-    remaining = sum(group_of(video) not in held_out for video in candidates)
+    remaining = count_trained(candidates, pretraining.validation_fraction, seed)
+    held_out = len(candidates) - remaining
     for stage, batch_size in batch_sizes.items():
         if remaining < batch_size:
-            held_out_note = f", {len(candidates) - remaining} held out," if held_out else ""
+            held_out_note = f", {held_out} held out," if held_out else ""
             key = "global_batch_size" if getattr(pretraining, stage).global_batch_size else "batch_size"
             raise DatasetError(
                 f"{remaining} training videos{held_out_note} do not fill one batch of {batch_size} clips",
                 f"lower pretraining.{stage}.{key}, use fewer processes, or add videos",
             )
+
+
+def steps_per_epoch(videos: int, batch_size: int, *, accumulate: int = 1, size: int = 1) -> int:
+    """Return the number of optimiser steps in an epoch.
+
+    Only full batches count; the last step takes what is left of ``accumulate`` batches.
+
+    Args:
+        videos: number of training videos.
+        batch_size: clips per process.
+        accumulate: batches per step.
+        size: number of processes.
+
+    Raises:
+        DatasetError: when there are too few videos for one batch.
+    """
+    if videos < batch_size * size:
+        raise DatasetError(
+            f"{videos} training videos do not fill one batch of {batch_size * size} clips",
+            "lower pretraining.<stage>.batch_size, use fewer processes, or add videos",
+        )
+    return math.ceil(videos // (batch_size * size) / accumulate)
+
+
+def count_trained(videos: list[Video], validation_fraction: float, seed: int) -> int:
+    """Return how many of a pretraining's videos are not held out for its validation."""
+    held_out = _held_out_groups(videos, validation_fraction, seed)
+    return sum(group_of(video) not in held_out for video in videos)
 
 
 def group_of(video: Video) -> str:

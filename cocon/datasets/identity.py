@@ -5,7 +5,9 @@ count in whole seconds, since archives keep no more.
 """
 
 import hashlib
+import os
 from collections.abc import Iterable, Mapping
+from functools import cache
 from operator import lt
 from pathlib import Path
 from typing import Any
@@ -15,6 +17,7 @@ from cocon.datasets.manifest import TRAIN, Video, read_manifest
 from cocon.datasets.splits import (
     role_in,
 )
+from cocon.files.sampled_hash import sampled_hash
 from cocon.shards.format import FileState
 from cocon.video.reading import Reading
 
@@ -31,6 +34,16 @@ def states_of(videos: Iterable[Video], reading: Reading) -> dict[str, FileState]
     """Return the size and time of each video's file, by its id."""
     with reading.applied():
         return {video.id: FileState.of(video.path) for video in videos}
+
+
+def fingerprint_of(path: Path) -> str:
+    """Return the :func:`~cocon.files.sampled_hash.sampled_hash` of a video. A process reads each once."""
+    return _sampled_hash(os.path.abspath(path), FileState.on_disk(path))
+
+
+@cache
+def _sampled_hash(path: str, state: FileState) -> str:
+    return sampled_hash(path)
 
 
 def members_of(videos: Iterable[Video], files: Mapping[str, FileState] | None) -> Identity:

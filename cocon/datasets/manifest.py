@@ -33,15 +33,15 @@ VALIDATION = "validation"
 UNUSED = ""
 #: The words for each role in users' tables and folder names.
 _ROLE_SYNONYMS = {
-    TRAIN: ("train", "training", "trn"),
+    TRAIN: ("train", "training", "trn", "trainval"),
     VALIDATION: ("validation", "valid", "val", "validate", "dev", "development"),
-    TEST: ("test", "testing", "tst", "eval", "evaluation"),
+    TEST: ("test", "testing", "tst", "eval", "evaluation", "holdout", "heldout"),
 }
 _ROLE_OF_WORD = {word: role for role, words in _ROLE_SYNONYMS.items() for word in words}
 #: These words in a table mean that the video is not used.
 _NO_ROLE = ("none", "unused")
 #: These may follow a role's word, as in "test set" or "train_data".
-_ENDINGS = ("set", "data", "split", "videos")
+_ENDINGS = ("set", "data", "split", "videos", "clips")
 _SPLIT_PREFIX = "split_"
 #: With the name of a view, the column of the folders of its precomputed pictures.
 PICTURES_PREFIX = "precomputed_"

@@ -9,7 +9,7 @@ import warnings
 import zlib
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from operator import index
 from pathlib import Path
 from typing import Any, Self
@@ -198,18 +198,20 @@ class ShardWriter:
                     row.source.same_state(source) if row.source.known else source.modified < shard_time
                 )
                 if is_unchanged:
-                    self._copy_video(old, row)
+                    self.copy(old, video_id, video_id)
 
-    def _copy_video(self, shard: Shard, row: VideoInfo) -> None:
+    def copy(self, shard: Shard, stored_id: str, video_id: str) -> None:
+        """Add a video whose frames another shard holds with the same parameters, under any id."""
+        row = shard.videos[stored_id]
         frames: Iterable[bytes | np.ndarray]
         if self.codec == "keypoints":
-            frames = shard.keypoints(row.id)
+            frames = shard.keypoints(stored_id)
         elif self.codec == "embedding":
-            frames = shard.embeddings(row.id)
+            frames = shard.embeddings(stored_id)
         else:
-            frames = shard.stored(row.id, range(row.frames))
-        times = shard.times(row.id) if shard.has_times(row.id) else None
-        self._store(row, frames, times)
+            frames = shard.stored(stored_id, range(row.frames))
+        times = shard.times(stored_id) if shard.has_times(stored_id) else None
+        self._store(replace(row, id=video_id), frames, times)
 
     @property
     def pending(self) -> list[str]:

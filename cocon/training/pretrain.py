@@ -31,7 +31,7 @@ from cocon.losses.clip_vectors import ClipQueue
 from cocon.losses.cocon import CoConLoss, canonical_order
 from cocon.machine.host import processor
 from cocon.models.network import ViewNetwork
-from cocon.registry.pretrainings import PRESETS, STAGE1, WITHOUT_STAGE1
+from cocon.registry.pretrainings import PRESETS, STAGE1
 from cocon.registry.views import SIGNAL, shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters, read_with
@@ -145,19 +145,7 @@ class PretrainJob:
             raise ConfigError("stage1 starts from scratch", "leave --init out, or use --stage stage2")
         if self.stage == "stage2" and self.init is None:
             raise ConfigError("stage2 needs encoders to start from", "give the folder of stage 1 as --init")
-        clips = PRESETS[preset].clips
-        batch = self.stage_settings.batch_size
-        if batch % clips:
-            raise ConfigError(
-                f"'{preset}' compares {clips} clips of each video, which do not fill a batch of {batch}",
-                f"make pretraining.{self.stage}.batch_size a multiple of {clips}",
-            )
-        mixed = self.settings.pretraining.mixes_lengths
-        if self.stage == "stage2" and preset in WITHOUT_STAGE1 and mixed:
-            raise ConfigError(
-                f"'{preset}' trains for as long as both stages, of which one has epochs, the other steps",
-                "give pretraining.stage1 and stage2 both epochs, or both steps",
-            )
+        self.settings.pretraining.check_preset(self.stage, preset)
         if len(set(self.views)) != len(self.views):
             raise ConfigError(f"a view is named twice: {' '.join(self.views)}")
         for path in (self.log, *(self.output / f"{view}.safetensors" for view in self.views)):

@@ -6,6 +6,7 @@ configuration gets one more input, a marker file that is newer than every result
 In this module, a ``node`` is a job in Snakemake's graph, and a ``job`` is our description of it.
 """
 
+import os
 import sys
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator
@@ -23,6 +24,7 @@ from cocon.workflow.jobs import Job
 from cocon.workflow.project import Project
 from cocon.workflow.records import backups
 from cocon.workflow.records.copies import Fingerprints
+from cocon.workflow.records.leeway import Leeway, forget_pretrained_clips
 from cocon.workflow.records.store import read
 from cocon.workflow.stages import given_encoders
 
@@ -82,6 +84,7 @@ class Reruns:
             planning.add_rerun_triggers(self._workflow, of_other_rules, except_for=ours)
         # Later, Snakemake adds the incomplete files of an interrupted run, whose work must be continued.
         self._forced_rules, self._forced_files = planning.forced_rules_and_files(self._workflow)
+        self._project.is_forced = self.is_forced
         planning.list_changes_by(self._workflow.dag, self._has_changed)
         for dataset in self._project.config.datasets:
             if self.is_forced(["index_for_pretraining"], [self._project.paths.training_videos(dataset)]):
@@ -94,6 +97,9 @@ class Reruns:
         times = self._records.original_times(dataset)
         Fingerprints(self._project.lists, dataset).recognise(was_copied=bool(times), save=True)
         self._records.restore_times(times)
+        if not os.path.exists(self._project.paths.training_videos(dataset)):
+            # Deleting this table asks for a new pretraining, also if the run that follows is interrupted.
+            forget_pretrained_clips(self._project.config.results / dataset)
 
     def assume_repaired(self, dataset: str) -> None:
         """Plan as after :meth:`repair` of an upgraded or copied data set, without changing any file."""
@@ -103,7 +109,11 @@ class Reruns:
         Fingerprints(self._project.lists, dataset).recognise(was_copied=bool(times), save=False)
 
     def note_videos(self) -> None:
-        """Store what a copy of the project needs to recognise the videos of the plan."""
+        """Store what later runs, and a copy of the project, need to recognise the videos of the plan."""
+        dag = self._workflow.dag
+        for node, job in self._with_jobs(dag.jobs):
+            if isinstance(job.leeway, Leeway):
+                job.leeway.note(self._records.settings(job), will_run=dag.needrun(node))
         for dataset in sorted(self._project.lists.identified & self.datasets):
             Fingerprints(self._project.lists, dataset).note_new_files()
 
@@ -158,6 +168,22 @@ class Reruns:
             for _, job in self._with_jobs(pretrainings):
                 given_encoders.refuse_to_overwrite(self._project, job)
         self._warn_of_edited_code()
+        self._say_whether_encoders_stay()
+
+    def _say_whether_encoders_stay(self) -> None:
+        """After a change of the clips, say whether the encoders are pretrained again, and why."""
+        dag = self._workflow.dag
+        if self._workflow.touch or not any(dag.needrun_jobs()):
+            return
+        trainings = defaultdict(list)
+        for node, job in self._with_jobs(dag.jobs):
+            if isinstance(job.leeway, Leeway) and (drift := job.leeway.drift(self._records.settings(job))):
+                trainings[job.dataset].append((drift, node))
+        for _, drifts in sorted(trainings.items()):
+            drift = max((drift for drift, _ in drifts), key=lambda drift: drift.share)
+            kept_rules = [node.rule.name for _, node in drifts if not dag.needrun(node)]
+            if line := drift.decision(min(kept_rules, default="")):
+                logger.info(line, extra={"decision": True})
 
     def _warn_of_edited_code(self) -> None:
         """Name the rules whose results stay, though their source code has changed."""
@@ -192,6 +218,8 @@ class Reruns:
             if is_forced or self._records.edited_code(job):
                 for cache in job.caches:
                     cache.unlink(missing_ok=True)
+            elif job.take_over and self._records.has_only_other_videos(job):
+                job.take_over()
 
     def after_jobs(self) -> None:
         """Put back the trainings that were not replaced, and keep unfinished jobs planned."""
@@ -231,6 +259,8 @@ class Reruns:
         return any(planning.command_was_edited(self._workflow, node.rule, file) for file in node.output)
 
     def _explain(self, job: Job, reasons: list[str]) -> None:
+        if job.take_over and self._records.has_only_other_videos(job):
+            return  # the table of videos says it once for all shards and views
         self._say_once(f"{job.title}: {', '.join(reasons)}")
         if "videos" in job.depends and job.dataset not in self._datasets_with_named_files:
             self._datasets_with_named_files.add(job.dataset)

@@ -13,8 +13,11 @@ from cocon.config.backends import GPU_BACKENDS, store_backends
 from cocon.config.compat.defaults import kept_faults, kept_keys
 from cocon.config.compat.releases import keep_release, release_for
 from cocon.config.ignored import notices
+from cocon.config.schema import FolderDataset
 from cocon.config.sweeps import add_variants
 from cocon.config.unread import unread_files, unread_loss_keys
+from cocon.datasets.own.followed_table import TableUpdate
+from cocon.datasets.own.following import is_followed
 from cocon.errors import OutputError
 from cocon.files import check_folder, original_times
 from cocon.machine.debugging import handle_breakpoints, passed_over_by_debugger
@@ -32,7 +35,7 @@ from cocon.wiring.machine import Machine
 from cocon.wiring.patches import cluster, conda, internal, options, planning, rule_names, scheduler
 from cocon.wiring.reruns import Reruns
 from cocon.wiring.settings import given_settings, read_settings
-from cocon.workflow.checks import plugins, prerequisites, trial
+from cocon.workflow.checks import plugins, prerequisites, trainings, trial
 from cocon.workflow.checks.locks import RunLocks
 from cocon.workflow.plain_errors import PlainErrors
 from cocon.workflow.project import Project
@@ -137,7 +140,7 @@ class Session:
         if not self.goals or (self._is_part_of_another and not self.targets):
             return []
         datasets = set()
-        pretrainings = defaultdict(set)
+        pretrainings: dict[str, set[str]] = defaultdict(set)
         for goal in self.goals:
             source = config.trained_on(goal.dataset)
             datasets |= {goal.dataset, source, config.owner_of_shards(goal.dataset)}
@@ -172,11 +175,13 @@ class Session:
         self.downloads.after_planning()
         self.reruns.after_planning()
         self._check_plugins()
+        self._check_trainings()
         for dataset in sorted(self.reruns.datasets):
             form_jobs.warn_of_results(self.project, dataset)
         self.machine.prepare_conda()
         if not self._is_real_run:
             return
+        self._update_tables()
         if any(self.workflow.dag.needrun_jobs()) or self.project.records.has_unsaved_notes:
             self._lock()
             self.project.records.save()
@@ -189,6 +194,22 @@ class Session:
         if self._is_part_of_another or self.workflow.execution_settings.no_hooks:
             self._prepare_results()  # on_start may never be called
 
+    def _update_tables(self) -> None:
+        """Write the tables that follow their folders, as the plan has read them."""
+        for dataset in sorted(self.reruns.datasets):
+            section = self.config.datasets[dataset]
+            if not isinstance(section, FolderDataset) or not is_followed(section):
+                continue
+            update = TableUpdate(section)
+            if update.is_needed:
+                self._locks.lock_dataset(dataset)
+                update.write()
+            if update.changes_rows:
+                line = f"{section.table} is updated from the folders; your edits are kept."
+                logger.info(printable(line), extra={"decision": True})
+            for notice in update.notices:
+                logger.warning(printable(notice))
+
     def _check_plugins(self) -> None:
         """Try the parts of plugins that the planned jobs use."""
         nodes = list(self.workflow.dag.needrun_jobs())
@@ -199,6 +220,21 @@ class Session:
                 plugins.try_encoders(self.config, dataset)
             for dataset, pretrainings in sorted(self._pretrainings_of(nodes).items()):
                 plugins.check_pretrainings(self.config, dataset, sorted(pretrainings))
+
+    def _check_trainings(self) -> None:
+        """Refuse the settings with which a planned training would fail."""
+        checks: set[tuple[Any, ...]] = set()
+        for node in () if self.workflow.touch else self.workflow.dag.needrun_jobs():
+            rule = self.own_name(node.rule.name)
+            names = node.wildcards
+            if rule.startswith("pretrain_stage"):
+                checks.add(
+                    (trainings.check_pretraining, names.dataset, names.run, names.get("pretraining", STAGE1))
+                )
+            elif rule == "finetune":
+                checks.add((trainings.check_finetuning, names.dataset, names.protocol, names.split))
+        for check, *wildcards in sorted(checks, key=lambda entry: entry[1:]):
+            check(self.project, *wildcards)
 
     def _pretrainings_of(self, nodes: Iterable[Any]) -> dict[str, set[str]]:
         """Return, by data set, the pretrainings whose encoders some of Snakemake's jobs make."""
@@ -215,6 +251,7 @@ class Session:
     def _after_download(self) -> None:
         """Check and prepare the jobs that could only be planned now."""
         self._check_plugins()
+        self._check_trainings()
         self._prepare_jobs()
 
     def _lock(self) -> None:

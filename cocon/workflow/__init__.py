@@ -23,6 +23,7 @@ Pretraining, which may have taken weeks, is protected further:
   files are its *spare inputs*: they are hidden from Snakemake, and the record alone decides. See
   ``stages.training_data``.
 * A round of labelling does not change the videos that it has learned from. See ``records.rounds``.
+* In a folder that grows, it stays until a quarter of its clips is new or gone. See ``records.leeway``.
 * When it does run again, the former encoders stay until the new ones are complete. See
   ``records.backups``.
 

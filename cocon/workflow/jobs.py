@@ -4,7 +4,7 @@ import json
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, Self
+from typing import Any, Protocol, Self
 
 from pydantic import BaseModel
 
@@ -23,6 +23,13 @@ def _no_spare_inputs(is_forced: IsForced) -> Collection[str]:
     return ()
 
 
+class Tolerance(Protocol):
+    """Lets a result outlast small changes of its data; see :mod:`cocon.workflow.records.leeway`."""
+
+    def excused(self, recorded: Document) -> Collection[str]:
+        """Return the entries that differ from a job's record, but too little to repeat it."""
+
+
 @dataclass(frozen=True)
 class Job:
     """One job of the workflow: the files that it reads, the settings that matter, and its options.
@@ -39,6 +46,8 @@ class Job:
         code: the version of the source code whose edits would change the results.
         is_training: whether finished results are so costly that they are kept until new ones are complete.
         caches: files from which the job takes over its former work, unless it is forced.
+        take_over: hands work that other jobs have stored to this one, before any of them starts.
+        leeway: says which changes of its videos are too small to repeat it.
         rows: what messages call the rows of its table of videos.
     """
 
@@ -53,6 +62,8 @@ class Job:
     code: CodeVersion = field(default_factory=dict)
     is_training: bool = False
     caches: Sequence[Path] = ()
+    take_over: Callable[[], None] | None = field(default=None, compare=False)
+    leeway: Tolerance | None = field(default=None, compare=False)
     rows: str = "videos"
 
     @property

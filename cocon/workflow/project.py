@@ -16,7 +16,8 @@ from cocon.registry.forms import form_named
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
 from cocon.registry.views import VIEWS, shards_of
 from cocon.shards.signals import SHARD
-from cocon.workflow.jobs import GIVEN_ENCODERS, Inputs, Job, cli_options
+from cocon.workflow.jobs import GIVEN_ENCODERS, Inputs, IsForced, Job, cli_options
+from cocon.workflow.records.copies import Contents
 from cocon.workflow.records.lists import VideoLists
 from cocon.workflow.records.store import Records
 
@@ -263,6 +264,8 @@ class Project:
 
     Attributes:
         has_gpu: tells whether the jobs of this run get GPUs, which is unknown until the planning begins.
+        is_forced: likewise tells what the command line repeats.
+        contents: gives the names by content of a data set's videos.
     """
 
     def __init__(self, config: Config, look: bool = True) -> None:
@@ -271,6 +274,8 @@ class Project:
         self.paths = Paths(config)
         self.records = Records(config.results)
         self.has_gpu: Callable[[], bool] = lambda: False
+        self.is_forced: IsForced = lambda rules, files: False
+        self.contents = cache(lambda dataset: Contents(config.results / config.original_of(dataset)))
         self._checksum = cache(sha256_of)
 
     def insists_on_gpu(self, dataset: str) -> bool:

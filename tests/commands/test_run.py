@@ -20,6 +20,7 @@ from cocon.config import PROGRAM
 from cocon.config.compat.defaults import kept_keys
 from cocon.config.compat.releases import keep_release, release_of
 from cocon.config.load import load_config
+from cocon.datasets.own.following import is_followed
 from cocon.datasets.own.unlabelled import uses_unlabelled
 from cocon.errors import ConfigError
 from cocon.machine.gpu import Card, Survey
@@ -75,9 +76,8 @@ def test_a_folder_gets_a_table_and_settings_once(clips: Path, capsys: pytest.Cap
     written = table.read_text(), settings.read_text()
     assert described(clips) == (TARGETS, [settings])
     assert (table.read_text(), settings.read_text()) == written
-    assert capsys.readouterr().out == (
-        "my_clips.csv lacks 1 videos of my clips: they are used without labels\n"
-    )
+    counts = [line.split() for line in capsys.readouterr().out.splitlines()]
+    assert counts == [["class", "train", "test"], ["running", "3", "2"], ["walking", "3", "1"]]
 
 
 def test_videos_without_classes_are_learned_from(clips: Path) -> None:
@@ -205,7 +205,7 @@ def test_a_dry_run_ends_with_the_sentence_of_its_error(clips: Path) -> None:
     put(clips, [*WALKING, *RUNNING])
     described(clips)
     (clips / WALKING[0]).unlink()
-    output = cocon_run(str(clips), "-n", status=2)
+    output = cocon_run(str(clips), "--table", "my_clips.csv", "-n", status=2)
     assert "cocon run: data set 'my_clips': 1 of 8 videos are missing" in output
     assert not re.search("Traceback|Exception", output)
 
@@ -437,3 +437,22 @@ def test_a_run_says_why_something_runs_again(capsys: pytest.CaptureFixture[str])
     for fields in ({"msg": "Provided cores: 2"}, {"msg": "table of mine: 8 videos → 9", "why_again": True}):
         progress.take(logging.makeLogRecord({"levelno": logging.INFO, **fields}))
     assert capsys.readouterr().err == "changed: table of mine: 8 videos → 9\n"
+
+
+def test_the_settings_of_another_program_are_named(clips: Path) -> None:
+    Path("config.yaml").write_text("Task: reaching\nscorer: anna\nbodyparts: [nose]\nseed: 1")
+    with pytest.raises(ConfigError, match="seems to be another program's: it has the keys 'Task', 'scorer'"):
+        load_config(Path("config.yaml"))
+
+
+@pytest.mark.parametrize("is_written_first", [False, True])
+def test_a_table_that_the_user_gives_does_not_follow_the_folders(clips: Path, is_written_first: bool) -> None:
+    put(clips, [*WALKING, *RUNNING])
+    table = Path("my_clips.csv")
+    if is_written_first:
+        described(clips)
+    else:
+        table.write_text("\n".join(["video,label", *(f"{name},{name[0]}" for name in WALKING + RUNNING)]))
+    choices = Choices(table=table, published_models=[], subjects="other")
+    describe_folder(clips, choices, load_config(CONFIG), [CONFIG])
+    assert not is_followed(load_config(CONFIG, Path("my_clips.yaml")).datasets["my_clips"])

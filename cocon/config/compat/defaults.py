@@ -54,7 +54,7 @@ FORMER_LISTING: dict[str, Values] = {
     "0.9.0": {"legacy_signals": True},
     "0.11.0": {"series": "first", "grey_levels": "each"},
     "0.12.0": {"legacy_pairing": True},
-    "0.13.0": {"legacy_skeletons": True},
+    "0.13.0": {"legacy_skeletons": True, "legacy_folders": True},
 }
 _UNSET = object()
 #: Releases 0.3.0 to 0.7.0 marked their changes in config.yaml, as ``fps: 10  # default since 0.3.0``.
@@ -82,7 +82,7 @@ def with_kept_defaults(config: Config, files: Sequence[Path] = (), *, lenient: b
         former = _former_defaults(release, FORMER_LISTING)
         unset = former.keys() & type(section).model_fields.keys() - section.model_fields_set
         kept = {key: former[key] for key in unset}
-        if kept.get("legacy_pairing") and section.observed:
+        if number(release) <= number("0.13.0") and section.observed:
             kept["observed"] = _observed_as_stored(section, config.results / name)
         config.datasets[name] = section.model_copy(update=kept)
         try:

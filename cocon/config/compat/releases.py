@@ -34,6 +34,7 @@ _CHOSEN_SINCE = {
     "ensemble_untrained": "0.13.0",
     "timestamps": "0.13.0",
     "float16": "0.13.0",
+    "follow_folders": "0.14.0",
 }
 
 

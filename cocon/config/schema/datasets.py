@@ -351,7 +351,8 @@ class FolderDataset(OwnDataset):
     """Your own videos: a folder and a CSV table with the columns video, label, split (or split_1, ...)."""
 
     deprecated: ClassVar[frozenset[str]] = _Dataset.deprecated.union(
-        {"budget_by_rows", "from_picture", "ranges", "all_formats", "literal_labels", "legacy_signals"}
+        {"budget_by_rows", "from_picture", "ranges", "all_formats", "literal_labels", "legacy_signals"},
+        {"legacy_folders"},
     )
 
     kind: Literal["folder"] = Field(description="your own videos and their table")
@@ -385,7 +386,13 @@ class FolderDataset(OwnDataset):
     use_unlabelled: bool = Field(
         False,
         description="videos that the table does not list are trained on without a label, and a changed "
-        "label or split repeats neither pretraining nor features; cocon run FOLDER sets it",
+        "label or split repeats neither pretraining nor features; the encoders also stay until a quarter of "
+        "their clips is new or gone; cocon run FOLDER sets it",
+    )
+    follow_folders: bool = Field(
+        False,
+        description="each run updates the table that cocon run FOLDER has written with the clips that were "
+        "added, moved or deleted, and keeps your edits; `--follow-folders` sets it for an earlier project",
     )
     untrimmed: bool = Field(
         False,
@@ -437,6 +444,7 @@ class FolderDataset(OwnDataset):
         "pictures; false: only .mp4, .avi and other usual suffixes",
     )
     legacy_signals: bool = Field(False, description="tracks and sensors are read as in release 0.9.0")
+    legacy_folders: bool = Field(False, description="folders of splits are recognised as in release 0.13.0")
     literal_labels: bool = Field(
         False,
         description="every text in the column label is a class, also 'talk;walk' and 'nan'",

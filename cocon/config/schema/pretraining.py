@@ -371,6 +371,21 @@ class Pretraining(Probing, Training):
             chosen.append(self.stage1)
         return sum(part.whole_epochs(steps) for part in chosen)
 
+    def check_preset(self, stage: str, preset: str) -> None:
+        """Raise a ``ConfigError`` unless the batch and the length of a stage suit a pretraining."""
+        clips = PRESETS[preset].clips
+        batch = getattr(self, stage).batch_size
+        if batch % clips:
+            raise ConfigError(
+                f"'{preset}' compares {clips} clips of each video, which do not fill a batch of {batch}",
+                f"make pretraining.{stage}.batch_size a multiple of {clips}",
+            )
+        if stage != STAGE1 and preset in WITHOUT_STAGE1 and self.mixes_lengths:
+            raise ConfigError(
+                f"'{preset}' trains for as long as both stages, of which one has epochs, the other steps",
+                "give pretraining.stage1 and stage2 both epochs, or both steps",
+            )
+
     @property
     def mixes_lengths(self) -> bool:
         """Whether one stage counts epochs and the other one steps, so that they have no common sum."""

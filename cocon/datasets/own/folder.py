@@ -12,6 +12,7 @@ import re
 import unicodedata
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path, PurePosixPath
 
 from cocon.config.schema import Columns, FolderDataset
@@ -28,6 +29,7 @@ from cocon.datasets.columns import (
 )
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, role_of
 from cocon.datasets.own.folder_table import deal_splits, on_both_sides, table_from_folder
+from cocon.datasets.own.following import FollowedTable, follow_folders, is_followed
 from cocon.datasets.own.labels import check_one_label
 from cocon.datasets.own.ranges import with_ranges
 from cocon.datasets.own.unlabelled import with_unlabelled
@@ -53,7 +55,8 @@ _UNASSIGNED = "divided"
 def list_videos(settings: FolderDataset) -> list[Video]:
     """Return a video for every row of the table or, without a table, for every file of the folder.
 
-    Paths in the column ``video`` are relative to the folder; on Windows they have back-slashes.
+    Paths in the column ``video`` are relative to the folder; on Windows they have back-slashes. A table that
+    follows its folders counts as it will be once a run has updated it.
 
     Raises:
         DatasetError: when the folder, the table or a column is missing, columns of splits contradict each
@@ -67,6 +70,9 @@ def list_videos(settings: FolderDataset) -> list[Video]:
     )
     if settings.table:
         rows = _naming_files(settings, rows)
+    if is_followed(settings):
+        followed = _followed(settings, columns, rows)
+        rows = [*followed.rows, *followed.untrained]
     if settings.table and settings.use_unlabelled:
         columns, rows = with_unlabelled(settings, columns, rows, ranges, place_of)
     split_columns = columns_of_splits(settings, columns)
@@ -80,6 +86,22 @@ def list_videos(settings: FolderDataset) -> list[Video]:
     if split_columns["1"] in columns and not settings.folds:
         return videos
     return with_dealt_roles(settings, videos, "group" in columns)
+
+
+def table_after_following(settings: FolderDataset) -> tuple[list[Row], FollowedTable]:
+    """Return the rows of a table that follows its folders, and what they become today.
+
+    Raises:
+        DatasetError: the table cannot be read, or most clips are missing.
+    """
+    assert settings.table is not None
+    columns, rows, _ = in_table(settings, settings.table)
+    rows = _naming_files(settings, rows)
+    return rows, _followed(settings, columns, rows)
+
+
+def _followed(settings: FolderDataset, columns: Sequence[str], rows: Sequence[Row]) -> FollowedTable:
+    return follow_folders(settings, columns, rows, partial(path_below, settings.videos))
 
 
 def _naming_files(settings: FolderDataset, rows: list[Row]) -> list[Row]:
@@ -251,7 +273,9 @@ def _guess_header(cells: Sequence[str]) -> list[str]:
 
 def _rows_from_folders(settings: FolderDataset) -> tuple[list[str], list[Row], None]:
     """Derive a table from the folder structure, and return it like :func:`in_table`."""
-    table = table_from_folder(settings.videos, all_formats=settings.all_formats)
+    table = table_from_folder(
+        settings.videos, all_formats=settings.all_formats, legacy=settings.legacy_folders
+    )
     if settings.folds and table.split_by_folders:
         raise DatasetError(
             f"folders in {settings.videos} say what is tested, and the data set has "
@@ -315,9 +339,14 @@ def spell_alike(rows: Sequence[Row], column: str, source: Path) -> None:
     """
     seen: dict[str, str] = {}
     forms: dict[str, set[str]] = {}
-    # Groups that are named after their single video may be similar, as file names can be.
+    # Groups that are named after their single video may be similar, as file names can be. The video may have
+    # moved since.
     files = (row.get("video", "") for _, row in rows if column == "group")
     file_stems = {unicodedata.normalize("NFC", file.rpartition(".")[0]) for file in files}
+    if column == "group":
+        file_stems |= {
+            unicodedata.normalize("NFC", row[column]) for _, row in rows if "/" in row.get(column, "")
+        }
     for word in sorted({row.get(column, "") for _, row in rows}):
         composed = unicodedata.normalize("NFC", word)
         forms.setdefault(composed, set()).add(word)
@@ -395,6 +424,12 @@ def place_of(folder: Path, name: str) -> tuple[str, Path]:
     if "\\" in name and not os.path.lexists(folder / name):
         name = name.replace("\\", "/")
     return name, _find_file(folder, name)
+
+
+def path_below(folder: Path, name: str) -> str:
+    """Return the path, from a folder and with ``/``, of the file that a table's video name means."""
+    _, path = place_of(folder, name)
+    return Path(os.path.relpath(path, folder)).as_posix()
 
 
 def _find_file(folder: Path, name: str) -> Path:

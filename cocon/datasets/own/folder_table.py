@@ -6,23 +6,23 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from itertools import compress
 from pathlib import Path, PurePosixPath
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.columns import EMPTY
-from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video, role_of
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
+from cocon.datasets.own.levels import FolderLevels, Place, group_in_name
 from cocon.errors import DatasetError
 from cocon.files import prepare_for_spreadsheets, write_csv
 from cocon.files.videos import left_out_in_words, video_id, videos_below
 from cocon.signals.recordings import signals_below
 
-#: Matches the group in a name like UCF101's v_Biking_g05_c02.
-_GROUP = re.compile(r"(?:^|_)(g\d+)(?=_|$)")
 _DIGITS = re.compile(r"(\d+)")
 #: One group in this many is tested.
-_TEST_ONE_IN = 4
+TEST_ONE_IN = 4
 #: Comparing the content of more videos would take too much time and memory.
-_MAX_COMPARED = 20_000
+MAX_COMPARED = 20_000
 
 
 @dataclass(frozen=True)
@@ -79,6 +79,8 @@ class FolderTable:
                 lines[0] += ", as the folders say"
         else:
             lines[0] += " without classes: encoders are trained, nothing is tested"
+        if role_counts[UNUSED]:
+            lines[0] += f"; {role_counts[UNUSED]:,} are not used"
         if self.left_out:
             lines.append(left_out_in_words(self.left_out))
         if learned := [label for label in self.without_test if label in self.labels]:
@@ -121,18 +123,20 @@ class FolderTable:
         return line
 
 
-def table_from_folder(folder: Path, *, all_formats: bool = True, by_content: bool = False) -> FolderTable:
+def table_from_folder(
+    folder: Path, *, all_formats: bool = True, by_content: bool = False, legacy: bool = False
+) -> FolderTable:
     """Find the videos below a folder, and derive their classes, roles and groups from their paths.
 
     - In ``walking/a.mp4``, the first level gives the class.
-    - In ``train/walking/a.mp4`` or ``walking/train/a.mp4``, a folder named like a role (train, val, dev,
-      test, ...) gives the split. Without a test folder, the validation videos are tested. Videos outside
-      these folders are not used.
+    - In ``train/walking/a.mp4`` or ``walking/train/a.mp4``, a folder named after a role (train, val_clips,
+      03_test, ...) gives the split. Without a test folder that has classes, the validation videos are
+      tested. Videos outside these folders are not used.
     - A level with one folder for all videos is skipped, so the videos of a single class have no label.
     - The group is the folder below the class (anna in ``walking/anna/a.mp4``, across classes), or else
       ``g01`` in a name like ``v_walking_g01_c02.avi``, or else the video itself.
-    - Without folders for the split, the last quarter of the groups by name is tested, since clips of one
-      recording mostly have neighbouring names. A class with a single group is not tested.
+    - If no folder has labelled videos to test, the last quarter of the groups by name is tested, since clips
+      of one recording mostly have neighbouring names. A class with a single group is not tested.
 
     Hidden files and folders are left out, and links are followed.
 
@@ -142,6 +146,7 @@ def table_from_folder(folder: Path, *, all_formats: bool = True, by_content: boo
         by_content: decode a few frames of each video, to keep copies and clips of one recording together
             (:mod:`cocon.datasets.own.recordings`). Otherwise the result depends only on the paths, and a
             class that is not tested loses its label.
+        legacy: see :class:`~cocon.datasets.own.levels.FolderLevels`.
 
     Raises:
         DatasetError: the folder is missing or has no videos.
@@ -149,27 +154,56 @@ def table_from_folder(folder: Path, *, all_formats: bool = True, by_content: boo
     if not folder.is_dir():
         raise DatasetError(f"there is no folder {folder}", "give the folder of your videos")
     left_out: list[Path] = []
-    paths = signals_below(folder) or videos_below(folder, all_formats=all_formats, left_out=left_out)
-    videos = [PurePosixPath(path.relative_to(folder).as_posix()) for path in paths]
+    videos = clips_below(folder, all_formats=all_formats, left_out=left_out)
     if not videos:
         raise DatasetError(
             f"{folder} has no videos" + (f": {left_out_in_words(left_out)}" if left_out else ""),
             "put them into a folder per class: walking/a.mp4, or numbered pictures as walking/a/001.jpg",
         )
-    videos.sort(key=lambda video: _natural_key(str(video)))
-    folders, roles = _without_roles(_without_common_levels([video.parts[:-1] for video in videos]))
-    folders = _without_common_levels(folders)
-    labels = [parts[0] if parts else "" for parts in folders]
+    places = FolderLevels.of(videos, legacy=legacy).places(videos)
     if by_content:  # the reader of the written table would take these for empty cells
-        labels = ["" if label in EMPTY else label for label in labels]
-    if len(set(filter(None, labels))) < 2:
-        labels = [""] * len(videos)
-    subfolders = _without_common_levels([parts[1:] for parts in folders])
+        places = [place._replace(label="") if place.label in EMPTY else place for place in places]
+    if len({place.label for place in places} - {""}) < 2:
+        places = [place._replace(label="") for place in places]
+    table = _table_of_places(folder, videos, places, by_content=by_content)
+    return replace(table, left_out=tuple(left_out))
+
+
+def clips_below(
+    folder: Path, *, all_formats: bool = True, left_out: list[Path] | None = None
+) -> list[PurePosixPath]:
+    """Return the sorted paths, from a folder, of its videos or of the tracks that stand in their place.
+
+    The arguments are those of :func:`cocon.files.videos_below`.
+    """
+    paths = signals_below(folder) or videos_below(folder, all_formats=all_formats, left_out=left_out)
+    names = [path.relative_to(folder).as_posix() for path in paths]
+    return [PurePosixPath(name) for name in sorted(names, key=natural_key)]
+
+
+def _table_of_places(
+    folder: Path, videos: Sequence[PurePosixPath], places: Sequence[Place], *, by_content: bool
+) -> FolderTable:
+    """Build the table from what the folders say, and choose the roles that they leave open."""
+    is_undecided = [place.role is None for place in places]
+    are_split = not any(is_undecided) or any(place.role == TEST for place in places)
+    set_aside = []
+    if not are_split:
+        for video, place in zip(videos, places, strict=True):
+            if place.role is not None:
+                group = place.group or video_id(video, folder / video)
+                set_aside.append(FolderRow(str(video), place.label, place.role, group))
+        videos = list(compress(videos, is_undecided))
+        places = list(compress(places, is_undecided))
+    labels = [place.label for place in places]
+    roles = [TRAIN if place.role is None else place.role for place in places] if are_split else []
     video_ids = [video_id(video, folder / video) for video in videos]
-    groups, split = _groups_and_roles(videos, video_ids, labels, subfolders, roles, rare_classes=by_content)
-    compared = by_content and not roles
+    names = [place.group for place in places]
+    groups, split = _groups_and_roles(video_ids, labels, names, roles, rare_classes=by_content)
+    compared = by_content and not are_split
     table = _build_table(folder, videos, labels, groups, split, by_content=compared, rare_classes=by_content)
-    return replace(table, split_by_folders=bool(roles), left_out=tuple(left_out))
+    rows = sorted([*table.rows, *set_aside], key=lambda row: natural_key(row.video))
+    return replace(table, rows=tuple(rows), split_by_folders=are_split)
 
 
 def table_from_videos(videos: Sequence[Video]) -> tuple[Path, FolderTable]:
@@ -185,7 +219,7 @@ def table_from_videos(videos: Sequence[Video]) -> tuple[Path, FolderTable]:
     folder = Path(os.path.commonpath([path.parent for path in paths]))
     files = [PurePosixPath(path.relative_to(folder).as_posix()) for path in paths]
     order = sorted(
-        range(len(videos)), key=lambda index: (_natural_key(str(files[index])), videos[index].span or ())
+        range(len(videos)), key=lambda index: (natural_key(str(files[index])), videos[index].span or ())
     )
     files = [files[index] for index in order]
     videos = [videos[index] for index in order]
@@ -196,7 +230,8 @@ def table_from_videos(videos: Sequence[Video]) -> tuple[Path, FolderTable]:
         groups = [group or own_id for group, own_id in zip(given, video_ids, strict=True)]
         split = deal_splits(groups, labels)
     else:
-        groups, split = _groups_and_roles(files, video_ids, labels, [()] * len(files), [], rare_classes=True)
+        names = [group_in_name(file) for file in files]
+        groups, split = _groups_and_roles(video_ids, labels, names, [], rare_classes=True)
     # Ranges of one file would look like copies of each other.
     are_whole_files = not any(video.span for video in videos)
     table = _build_table(folder, files, labels, groups, split, by_content=are_whole_files, rare_classes=True)
@@ -218,7 +253,7 @@ def _build_table(
 
     With ``rare_classes``, a class that cannot be tested keeps its label and is learned.
     """
-    by_content = by_content and any(labels) and len(videos) <= _MAX_COMPARED
+    by_content = by_content and any(labels) and len(videos) <= MAX_COMPARED
     if by_content:
         refined = _split_by_content([folder / video for video in videos], labels, groups, split)
         if refined:
@@ -261,7 +296,7 @@ def _split_by_content(
     """Return groups and roles by content, or None if a class that ``split`` tests would go untested."""
     from cocon.datasets.own.recordings import split_by_recordings  # it loads NumPy, OpenCV and PyAV
 
-    firsts, tested = split_by_recordings(paths, labels, groups, 1 / _TEST_ONE_IN)
+    firsts, tested = split_by_recordings(paths, labels, groups, 1 / TEST_ONE_IN)
     joined = [groups[first] for first in firsts]
     for roles in (
         [TEST if video in tested else TRAIN for video in range(len(paths))],
@@ -272,35 +307,10 @@ def _split_by_content(
     return None
 
 
-Folders = Sequence[tuple[str, ...]]
-"""For each video, the names of the folders that it is in."""
-
-
-def _without_common_levels(folders: Folders) -> Folders:
-    """Remove the leading levels on which all videos are in the same folder."""
-    while len({parts[:1] for parts in folders}) == 1 and folders[0]:
-        folders = [parts[1:] for parts in folders]
-    return folders
-
-
-def _without_roles(folders: Folders) -> tuple[Folders, list[str]]:
-    """Split off the level of folders that names roles. Return the rest and the roles, or [] for them."""
-    for level in (0, 1):
-        names = [parts[level] if len(parts) > level else "" for parts in folders]
-        role_of_name = {name: role_of(name) or UNUSED for name in set(names)}
-        roles = [role_of_name[name] for name in names]
-        if TEST not in roles:
-            roles = [TEST if role == VALIDATION else role for role in roles]
-        if TRAIN in roles and TEST in roles:  # "train" alone, beside "bus", is a class
-            return [parts[:level] + parts[level + 1 :] for parts in folders], roles
-    return folders, []
-
-
 def _groups_and_roles(
-    videos: Sequence[PurePosixPath],
     video_ids: list[str],
     labels: Sequence[str],
-    subfolders: Folders,
+    shared_names: Sequence[str],
     roles: Sequence[str],
     *,
     rare_classes: bool,
@@ -311,16 +321,12 @@ def _groups_and_roles(
     lack training or test videos, or a group would have two roles, groups are kept apart by class.
 
     Args:
-        videos: the paths below the folder.
         video_ids: the group of each video that has no other.
         labels: the class of each video.
-        subfolders: each video's folders below that of its class.
+        shared_names: the group that the path of each video names, or "".
         roles: the roles that the folders give, or empty to choose them.
         rare_classes: whether a class with a single group may stay untested.
     """
-    shared_names = [
-        parts[0] if parts else _group_in_name(video) for video, parts in zip(videos, subfolders, strict=True)
-    ]
     per_class_names = [
         f"{label}/{name}" if label and name else name
         for label, name in zip(labels, shared_names, strict=True)
@@ -340,11 +346,6 @@ def _groups_and_roles(
     return groups, split
 
 
-def _group_in_name(video: PurePosixPath) -> str:
-    match = _GROUP.search(video.stem)
-    return match[1] if match else ""
-
-
 def deal_splits(groups: Sequence[str], labels: Sequence[str]) -> list[str]:
     """Return a role for each video. The last quarter of each class's groups is tested, but never all.
 
@@ -360,8 +361,8 @@ def deal_splits(groups: Sequence[str], labels: Sequence[str]) -> list[str]:
     tested: set[str] = set()
     # The class with the fewest groups has the least choice.
     for label in sorted(groups_by_class, key=lambda label: (training_groups[label], label)):
-        names = sorted(groups_by_class[label], key=_natural_key, reverse=True)
-        wanted = max(1, round(len(names) / _TEST_ONE_IN))
+        names = sorted(groups_by_class[label], key=natural_key, reverse=True)
+        wanted = max(1, round(len(names) / TEST_ONE_IN))
         for name in names:
             if len(names) - training_groups[label] >= wanted:
                 break
@@ -384,7 +385,7 @@ def on_both_sides(labels: Sequence[str], split: Sequence[str]) -> set[str]:
     return {label for label, role in pairs if label and role == TRAIN and (label, TEST) in pairs}
 
 
-def _natural_key(name: str) -> tuple[list[tuple[int, str]], str]:
+def natural_key(name: str) -> tuple[list[tuple[int, str]], str]:
     """Return a sort key that puts clip10 after clip9."""
     parts = [part for part in _DIGITS.split(name) if part]
     key = [(int(part), "") if part.isdecimal() else (0, part) for part in parts]

@@ -12,6 +12,7 @@ from cocon.config.load import load_config
 from cocon.config.schema import Config, FolderDataset
 from cocon.datasets.chunks import extent_of
 from cocon.datasets.manifest import Video
+from cocon.datasets.own.folder_table import table_from_folder
 from cocon.datasets.own.observed import with_own_files
 from cocon.datasets.own.subjects import Subjects
 from cocon.datasets.registry import list_videos
@@ -45,6 +46,9 @@ def sign_of_recordings(section: FolderDataset) -> str:
     if has_times(section):
         return "the table has times"
     try:
+        # A listing would announce a split by names, which the table of the clips then replaces.
+        if not section.table and table_from_folder(section.videos).labels:
+            return ""
         videos = list_videos(section.model_copy(update={"use_unlabelled": True, "auto_split": True}))
     except DatasetError:  # their listing reports it
         return ""

@@ -1,4 +1,4 @@
-"""Recognises the videos of a copied project by their content, since copying has changed their times.
+"""Recognises videos by their content: in a copied project, which has lost their times, and after a move.
 
 A run notes a fingerprint of each new video in ``<results>/<data set>/fingerprints.json``. In a copy, a video
 with the same fingerprint counts with its :mod:`original time <cocon.files.original_times>`.
@@ -6,18 +6,17 @@ with the same fingerprint counts with its :mod:`original time <cocon.files.origi
 
 import logging
 import os
+import re
 from collections.abc import Iterator
 from contextlib import suppress
-from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
 from cocon.datasets.frame_folders import reading_of
-from cocon.datasets.identity import tracked
-from cocon.datasets.manifest import read_manifest
+from cocon.datasets.identity import fingerprint_of, tracked
+from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import CoConError
 from cocon.files import original_times, write_json
-from cocon.files.sampled_hash import sampled_hash
 from cocon.registry.views import SECOND_VIDEO
 from cocon.shards import ShardSet
 from cocon.shards.format import FileState
@@ -27,6 +26,8 @@ from cocon.workflow.records.store import read
 log = logging.getLogger(__name__)
 
 _FILE = "fingerprints.json"
+#: Matches the range at the end of an id, such as @12.000-15.500 or @f300-end.
+_RANGE = re.compile(r"@f?[0-9.]+-(?:f?[0-9.]+|end)$")
 
 
 class _Note(NamedTuple):
@@ -52,7 +53,6 @@ class Fingerprints:
         self._settings = lists.config.datasets[dataset]
         self._folder = lists.config.results / dataset
         self._file = self._folder / _FILE
-        self._fingerprint = cache(sampled_hash)  # many ranges share a file
 
     def note_new_files(self) -> None:
         """Store the fingerprints of the files that are new or have changed since the last run."""
@@ -62,7 +62,7 @@ class Fingerprints:
             note = stored.get(key)
             if note is None or not note.fingerprint or not note.describes(state):
                 time = FileState.of(Path(path)).modified
-                notes[key] = _Note(path, state.size, state.modified, time, self._fingerprint(path))
+                notes[key] = _Note(path, state.size, state.modified, time, fingerprint_of(Path(path)))
         if notes != stored:
             self._write(notes)
 
@@ -92,7 +92,7 @@ class Fingerprints:
 
     def _is_copy(self, note: _Note, path: str, state: FileState) -> bool:
         return state.size == note.size and (
-            not note.fingerprint or note.fingerprint == self._fingerprint(path)
+            not note.fingerprint or note.fingerprint == fingerprint_of(Path(path))
         )
 
     def _is_moved_copy(self) -> bool:
@@ -132,7 +132,7 @@ class Fingerprints:
         return notes
 
     def _read(self) -> dict[str, _Note]:
-        return {key: _Note(*row) for key, row in read(self._file).get("videos", {}).items()}
+        return _read_notes(self._folder)
 
     def _write(self, notes: dict[str, _Note]) -> None:
         with suppress(CoConError, OSError):
@@ -143,12 +143,49 @@ class Fingerprints:
             write_json(self._file, {"place": self._place(), "videos": notes})
 
 
+class Contents:
+    """Names videos by their content, which a move or a new name does not change.
+
+    It reads the notes in the ``folder`` of a data set's results once. ``origin`` is the name of a second
+    camera, or "" for the videos themselves.
+    """
+
+    def __init__(self, folder: Path) -> None:
+        self._notes = _read_notes(folder)
+
+    def today(self, video: Video, origin: str = "") -> str:
+        """Return the content of a video. Its file is read only if it is new or has changed."""
+        state = FileState.on_disk(video.path)
+        note = self._notes.get(f"{origin}:{video.id}")
+        if note and note.fingerprint and note.describes(state):
+            return _content(video.id, state.size, note.fingerprint)
+        return _content(video.id, state.size, fingerprint_of(video.path))
+
+    def as_stored(self, video_id: str, source: FileState, origin: str = "") -> str:
+        """Return the content of a video in a shard or a manifest, or "" if no run has noted it."""
+        note = self._notes.get(f"{origin}:{video_id}")
+        if note and note.fingerprint and source.same_state(FileState(note.size, note.original_time)):
+            return _content(video_id, note.size, note.fingerprint)
+        return ""
+
+
+def _content(video_id: str, size: int, fingerprint: str) -> str:
+    if not size:  # empty and missing files are not copies of each other
+        return video_id
+    time_range = _RANGE.search(video_id)
+    return f"{fingerprint}-{size}{time_range[0] if time_range else ''}"
+
+
+def _read_notes(folder: Path) -> dict[str, _Note]:
+    return {key: _Note(*row) for key, row in read(folder / _FILE).get("videos", {}).items()}
+
+
 def noted_fingerprints(folder: Path) -> dict[str, str]:
     """Return the fingerprints that runs have noted in a data set's results, by the id of the video.
 
     They include videos that have left the data set since.
     """
-    notes = {key: _Note(*row) for key, row in read(folder / _FILE).get("videos", {}).items()}
+    notes = _read_notes(folder)
     return {key[1:]: note.fingerprint for key, note in notes.items() if key[0] == ":" and note.fingerprint}
 
 

@@ -7,7 +7,7 @@ belong to the tables that training and evaluation read.
 import contextlib
 import gc
 import logging
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -50,7 +50,7 @@ from cocon.shards.format import FileState
 from cocon.text.messages import report
 from cocon.text.terminal import printable
 from cocon.video.reading import READING, Reading
-from cocon.workflow.records.rounds import as_pretrained
+from cocon.workflow.records.rounds import as_pretrained, has_kept_encoders
 
 log = logging.getLogger(__name__)
 
@@ -83,7 +83,6 @@ class VideoLists:
         self.training = cache(self._training)
         self.splits = cache(self._splits)
         self.splits_independent = cache(self._splits_independent)
-        self.seen = cache(self._seen)
         self.check_labels = cache(self._check_labels)
         self.check_batches = cache(self._check_batches)
         self.files = cache(self._states)
@@ -194,14 +193,18 @@ class VideoLists:
         settings = self.config.datasets[dataset]
         identities = {}
         for view in sorted(settings.precomputed.keys() & views):
-            by_path = self._precomputed(self.config.original_of(dataset))
-            folders = {video.id: by_path.get(video.path, {}).get(view) for video in videos}
-            ids = [name for name, folder in folders.items() if folder]
-            states = None
-            if settings.track_videos:
-                states = {name: self._state_of_pictures(view, folders[name]) for name in ids}
+            ids = [video.id for video in videos if self._pictures_of(dataset, view, video)]
+            states = self.states_of_pictures(dataset, view, videos) if settings.track_videos else None
             identities[f"pictures of {view}"] = members_named(ids, states)
         return identities
+
+    def states_of_pictures(self, dataset: str, view: str, videos: Iterable[Video]) -> dict[str, FileState]:
+        """Return the size and time of the precomputed pictures of a view, by the id of their video."""
+        folders = {video.id: self._pictures_of(dataset, view, video) for video in videos}
+        return {name: self._state_of_pictures(view, folder) for name, folder in folders.items() if folder}
+
+    def _pictures_of(self, dataset: str, view: str, video: Video) -> Path | None:
+        return self._precomputed(self.config.original_of(dataset)).get(video.path, {}).get(view)
 
     def _find_precomputed(self, dataset: str) -> dict[Path, Mapping[str, Path | None]]:
         roots = self.config.datasets[dataset].precomputed
@@ -265,10 +268,11 @@ class VideoLists:
         videos = self.pretrained(dataset)
         return limited_to(with_labels_to_choose_by(settings, videos), split) if split else videos
 
-    def _seen(self, dataset: str) -> dict[str, tuple[int, int]]:
+    def seen(self, dataset: str, formerly: Sequence[Video] = ()) -> dict[str, tuple[int, int]]:
         """Count, by split, the test videos that the pretraining has seen and all test videos.
 
         Encoders of another data set have seen none, unless it is of the same kind and has the same files.
+        ``formerly`` are further videos that the encoders have learned from, before the list changed.
         """
         config = self.config
         splits = self.splits(dataset)
@@ -286,6 +290,7 @@ class VideoLists:
             )
             for split in splits
         ]
+        learned = [list({video.id: video for video in (*some, *formerly)}.values()) for some in learned]
         return seen_in_pretraining(self.videos(dataset), splits, learned)
 
     def _check_labels(self, dataset: str) -> None:
@@ -309,14 +314,17 @@ class VideoLists:
         """
         pretraining = self.config.recipe_of(dataset).pretraining
         try:
-            self._check_pretraining(dataset, pretraining)
+            self.check_pretraining(dataset, pretraining)
         except CoConError as error:
             pretraining = pretraining.without_default_global_batch()
-            self._check_pretraining(dataset, pretraining)
+            if has_kept_encoders(self.config, dataset):  # they may stay; a planned training is checked again
+                return pretraining
+            self.check_pretraining(dataset, pretraining)
             log.warning(f"{error.message}, so each process contributes only batch_size clips")
         return pretraining
 
-    def _check_pretraining(self, dataset: str, pretraining: Pretraining) -> None:
+    def check_pretraining(self, dataset: str, pretraining: Pretraining) -> None:
+        """Raise a ``CoConError`` unless a data set has enough videos to pretrain with these settings."""
         settings = self.config.datasets[dataset]
         jobs = self.config.jobs
         processes = {"stage1": jobs.pretrain_stage1.processes, "stage2": jobs.pretrain_stage2.processes}

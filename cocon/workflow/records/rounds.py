@@ -13,6 +13,14 @@ from cocon.workflow.records.store import Records, read
 _TABLE = "pretraining.csv"
 
 
+def has_kept_encoders(config: Config, dataset: str) -> bool:
+    """Return whether a data set has finished a pretraining that may outlast a change of its table."""
+    if not uses_unlabelled(config.datasets[dataset]) or config.recipe_of(dataset).pretraining.reads_labels:
+        return False
+    folder = Records(config.results).path(f"{dataset}/pretrain").with_suffix("")
+    return any(folder.glob("*/*log.jsonl.json"))
+
+
 def as_pretrained(
     config: Config,
     dataset: str,
@@ -22,7 +30,8 @@ def as_pretrained(
     """Return the videos with the splits and groups that they had during the pretraining.
 
     They stay as they are without ``use_unlabelled``, before a pretraining has ended, where labels choose
-    the encoders, and once a video is added, removed or changed.
+    the encoders, and once a video is added, removed or changed. From then on, the :mod:`leeway
+    <cocon.workflow.records.leeway>` of each training decides.
 
     Args:
         config: the configuration.
@@ -32,11 +41,7 @@ def as_pretrained(
     """
     records = Records(config.results)
     table = config.results / dataset / _TABLE
-    if (
-        not uses_unlabelled(config.datasets[dataset])
-        or config.recipe_of(dataset).pretraining.reads_labels
-        or not any(records.path(f"{dataset}/pretrain").with_suffix("").glob("*/*log.jsonl.json"))
-    ):
+    if not has_kept_encoders(config, dataset):
         return videos
     try:
         former = {video.id: video for video in read_manifest(table)}

@@ -73,10 +73,19 @@ class Records:
         changes = differences(recorded, job.depends, self._defaults(job.dataset))
         if recorded.get(GIVEN_ENCODERS) != job.depends.get(GIVEN_ENCODERS):  # also if only one has the key
             return ["other encoders"]
+        if changes and job.leeway:
+            excused = job.leeway.excused(recorded)
+            changes = {key: pair for key, pair in changes.items() if key.partition(".")[0] not in excused}
         reasons = [in_words(key, *changes[key], job.rows) for key in _keys_to_name(changes, recorded)]
         if self.repeats_edited_code:
             reasons += [f"{folder} was edited" for folder in self.edited_code(job)]
         return reasons
+
+    def has_only_other_videos(self, job: Job) -> bool:
+        """Return whether a job has finished before, and has nothing but other videos to run again for."""
+        recorded = self.settings(job)
+        changes = differences(recorded, job.depends, self._defaults(job.dataset))
+        return bool(recorded and changes) and all(key.startswith("videos.") for key in changes)
 
     def edited_code(self, job: Job) -> list[str]:
         """Return the folders of source code that were edited since a job's results were made."""

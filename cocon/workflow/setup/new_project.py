@@ -1,22 +1,30 @@
 """Starts a project, for ``cocon run FOLDER`` and for ``fit``: its table, its settings and its targets."""
 
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from cocon.config import flat
 from cocon.config.compat.releases import is_chosen
+from cocon.config.reading import read_file
 from cocon.config.schema import Columns, Config, FolderDataset
 from cocon.datasets.frame_folders import are_named_by_time, reading_of
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TRAIN, Video
-from cocon.datasets.own.folder_table import FolderTable, table_from_folder, table_from_videos
+from cocon.datasets.own.folder_table import FolderTable, clips_below, table_from_folder, table_from_videos
+from cocon.datasets.own.followed_table import TableUpdate, start_following
+from cocon.datasets.own.following import is_followed
+from cocon.datasets.own.known_clips import forget_known_clips, known_clips_file
+from cocon.datasets.own.levels import FolderLevels
+from cocon.datasets.own.observed import with_own_files
 from cocon.datasets.own.signal_folders import OF_SIGNALS, holds_signals
 from cocon.datasets.own.subjects import Subjects
 from cocon.datasets.precomputed import with_precomputed
 from cocon.datasets.registry import listing_of
-from cocon.errors import ConfigError
+from cocon.errors import ConfigError, DatasetError
 from cocon.files import write_text
 from cocon.registry.commands import all_commands
 from cocon.registry.forms import all_forms, code_or
@@ -104,13 +112,13 @@ def start_project(
         subjects=subjects,
         names_recipe=bool(recipe),
     )
+    results = settings.parent / config.results / name
     # These choices can fail. They come before anything is written, so that corrected options still count.
     if writes_settings:
         if new.recipe not in config.recipes:
             raise ConfigError(f"there is no recipe '{new.recipe}'", f"there are: {', '.join(config.recipes)}")
         if views and not is_signals:
             new.choose_for_dataset("You have given these views.", **views.keys_on_top_of(new.section))
-        results = settings.parent / config.results / name
         if is_chosen("timestamps", results) and are_named_by_time(new.section):
             new.choose_for_dataset("Pictures are named by the time.", timestamps=True)
         for form in all_forms():
@@ -120,10 +128,23 @@ def start_project(
                     break
         if not is_signals:
             chooser.choose_pretrained_models(published_models, overwrite)
+    may_follow = isinstance(videos, Path) and not user_gave_table and not new.section.untrimmed
+    may_follow &= is_chosen("follow_folders", results)
+    if may_follow and is_signals and writes_settings and _has_classes(new.section):
+        new.choose_table("The folders give the classes of the clips.", generated_path)
+        writes_table = overwrite or not generated_path.exists()
+    if writes_table and may_follow and overwrite and _goes_on_following(settings, new):
+        writes_table = False
     if writes_table:
-        generated_table = generated_table or _generate_table(folder, with_classes=not motifs)
+        forget_known_clips(generated_path)
+        generated_table = generated_table or _generate_table(new.section, results, with_classes=not motifs)
         generated_table.write(generated_path)
         tell(generated_table.describe(generated_path))
+        if may_follow:
+            start_following(new.section)
+    if may_follow and new.section.table and known_clips_file(generated_path).exists():
+        reason = "Each run updates the table from the folders, and keeps what you have edited in it."
+        new.choose_for_dataset(reason, follow_folders=True)
     if not writes_settings:
         return []
 
@@ -154,9 +175,30 @@ def targets_of(name: str, section: FolderDataset, listing: Listing) -> list[str]
     return targets or [f"extract_{name}"]
 
 
-def _generate_table(folder: Path, with_classes: bool) -> FolderTable:
+def _has_classes(section: FolderDataset) -> bool:
+    with with_own_files(section):
+        return FolderLevels.of(clips_below(section.videos)).has_classes
+
+
+def _goes_on_following(settings: Path, new: NewSettings) -> bool:
+    """Return whether the last ``fit`` has followed the same folder, and most of its clips are left."""
+    former = flat(read_file(settings, str(settings))[0] or {}) if settings.exists() else {}
+    section = new.section.model_copy(update={"follow_folders": True})
+    if former.get(f"datasets.{new.name}.videos") != str(new.folder.absolute()) or not is_followed(section):
+        return False
+    try:
+        TableUpdate(section)
+    except DatasetError:
+        return False
+    return True
+
+
+def _generate_table(section: FolderDataset, results: Path, with_classes: bool) -> FolderTable:
     """Return the table of a folder's videos, with its subfolders as the classes or without any label."""
-    table = table_from_folder(folder, by_content=with_classes)
+    by_content = with_classes and not section.in_place_of_videos
+    with with_own_files(section) if section.in_place_of_videos else nullcontext():
+        legacy = not is_chosen("follow_folders", results)
+        table = table_from_folder(section.videos, by_content=by_content, legacy=legacy)
     if with_classes:
         return table
     rows = tuple(replace(row, label="", split=TRAIN) for row in table.rows)

@@ -32,14 +32,11 @@ class NewSettings:
     ) -> None:
         self.name = name
         self.folder = folder
+        self._workdir = workdir
         self._table = table
-        if workdir != Path():
-            folder = folder.absolute()
-            if table:
-                table = Path(table.name) if table.parent == workdir else table.absolute()
-        paths = {"videos": str(folder)}
+        paths = {"videos": str(folder if workdir == Path() else folder.absolute())}
         if table:
-            paths["table"] = str(table)
+            paths["table"] = self._as_written(table)
         self._document: dict[str, Any] = {"datasets": {name: {**section, **paths}}}
         self._reasons: list[tuple[str, dict[str, Any]]] = []
 
@@ -66,6 +63,17 @@ class NewSettings:
     def choose_for_dataset(self, reason: str, **keys: Any) -> None:
         """Set keys of the data set, and note the reason."""
         self.choose(reason, {"datasets": {self.name: keys}})
+
+    def choose_table(self, reason: str, table: Path) -> None:
+        """Give a table to a data set that had none, and note the reason."""
+        self._table = table
+        self.choose_for_dataset(reason, table=self._as_written(table))
+
+    def _as_written(self, table: Path) -> str:
+        """Return the path of a table as the workflow finds it from its folder."""
+        if self._workdir == Path():
+            return str(table)
+        return table.name if table.parent == self._workdir else str(table.absolute())
 
     def choose_for_recipe(self, reason: str, **sections: Mapping[str, Any]) -> None:
         """Set keys of the chosen recipe, such as ``clip={"stride": 2}``, and note the reason."""

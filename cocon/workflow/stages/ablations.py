@@ -19,6 +19,7 @@ from cocon.text.brace_paths import expanded, one_of, packed
 from cocon.versions import STAGES
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
+from cocon.workflow.stages.encoders import seen
 from cocon.workflow.stages.evaluated import Cell, ablation_rows, frozen_views, with_starts
 
 #: A sweep of these keys also compares the frozen views, and the ensemble of all views.
@@ -93,6 +94,7 @@ def compare(project: Project, dataset: str, ablation: str) -> Job:
         options = {"sweep": {"variants": variants}}
     else:
         options = _patterns(inputs)
+    seen_by_split = seen(project, dataset, ((cell.run, cell.pretraining) for cell in cells))
     return project.job(
         f"{paths.dataset(dataset)}/ablation_{ablation}.json",
         f"ablation {ablation}",
@@ -100,7 +102,7 @@ def compare(project: Project, dataset: str, ablation: str) -> Job:
         depends,
         **options,
         sizes=inputs.get("sizes"),
-        seen={split: counts for split, counts in project.lists.seen(dataset).items() if split in splits},
+        seen={split: counts for split, counts in seen_by_split.items() if split in splits},
         logs=packed(_logs(project, ablation)),
         settings=_settings(project.config, ablation),
     )

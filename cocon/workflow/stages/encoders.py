@@ -5,7 +5,7 @@ explains records and the spare inputs of a training.
 """
 
 import os
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from functools import partial
 
@@ -24,8 +24,11 @@ from cocon.training.source_code import network_code, training_code
 from cocon.versions import STAGES
 from cocon.workflow.jobs import IsForced, Job, changed_keys
 from cocon.workflow.project import Project
+from cocon.workflow.records.leeway import Leeway
+from cocon.workflow.stages.evaluated import with_starts
 from cocon.workflow.stages.given_encoders import check_given, check_start
 from cocon.workflow.stages.observed import observed_settings
+from cocon.workflow.stages.pretrained_clips import contents_of_videos, has_leeway, leeway_of
 from cocon.workflow.stages.training_data import TrainingData
 
 
@@ -107,6 +110,7 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
         read_provenance=partial(data.read_provenance, training),
         code=training_code(stage, map(recipe.network.of, views), preset, recipe.pretraining.loss),
         is_training=True,
+        leeway=leeway_of(project, dataset, split, training.depends),
     )
 
     def spare_inputs(is_forced: IsForced) -> tuple[str, ...]:
@@ -115,7 +119,7 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
         rule_outputs = encoders if stage == STAGE1 else [f"{os.path.dirname(log)}/together"]
         # Results of early releases have the encoders of stage 2, but not their folder.
         stored_outputs = rule_outputs if os.path.exists(rule_outputs[0]) else encoders
-        if not data.only_test_videos_changed(training, [log, *stored_outputs]):
+        if not data.outlasts_change_of_videos(training, [log, *stored_outputs]):
             return ()
         if is_forced([f"pretrain_{stage}"], [log, *rule_outputs]) or data.is_made_again(is_forced):
             return ()
@@ -143,6 +147,35 @@ def _initial_encoders_are_kept(
     if any(project.records.reasons(job) or project.records.is_pending(job) for job in jobs):
         return False
     return not is_forced(["initialise"], project.paths.start(dataset, run, pretraining))
+
+
+def seen(project: Project, dataset: str, encoders: Iterable[tuple[str, str]]) -> dict[str, tuple[int, int]]:
+    """Count, by split, the test videos that some encoders have seen in pretraining, and all test videos.
+
+    ``encoders`` are pairs of a run and a pretraining. Those that have outlasted a change of the clips count
+    with the clips that they have learned from.
+    """
+    source = project.config.trained_on(dataset)
+    learned: set[str] = set()
+    if has_leeway(project, source) and not project.paths.given_encoders(dataset):
+        for job in _trainings(project, source, encoders):
+            if isinstance(job.leeway, Leeway) and job.spare_inputs(project.is_forced):
+                learned.update(job.leeway.learned(project.records.settings(job)))
+    if not learned:
+        return project.lists.seen(dataset)
+    contents = contents_of_videos(project, source)
+    formerly = [video for video in project.lists.videos(source) if contents[video.id] in learned]
+    return project.lists.seen(dataset, formerly)
+
+
+def _trainings(project: Project, dataset: str, encoders: Iterable[tuple[str, str]]) -> Iterator[Job]:
+    """Yield the jobs that pretrain some encoders, and those that these start from."""
+    views = project.config.encoded_views_of(dataset, in_training=True)
+    for run, pretraining in with_starts(project.paths, dataset, encoders):
+        if pretraining == STAGE1:
+            yield from (pretrain_stage1(project, dataset, run, view) for view in views)
+        elif pretraining != RANDOM:
+            yield pretrain_stage2(project, dataset, run, pretraining)
 
 
 def export(project: Project, dataset: str, pretraining: str) -> Job:

@@ -38,10 +38,10 @@ def extract_signals(project: Project, dataset: str, view: str) -> Job:
             "signals": identity(project, dataset, view),
             "training signals": identity(project, dataset, view, section.pretrained_on(section.first_split)),
             "scale from": scale_from,
-            "evaluation": {"time_step": _time_step(project, dataset)},
+            "evaluation": {"time_step": time_step(project, dataset)},
         },
         settings=changed_keys(section),
-        time_step=_time_step(project, dataset),
+        time_step=time_step(project, dataset),
         **scale_options,
     )
 
@@ -115,10 +115,10 @@ def identity(project: Project, dataset: str, view: str, split: str = "") -> str:
     listed = replace(listed, pretrained=project.lists.pretrained(dataset))
     names = files.keys() & listed.pretrained_on(split) if split else files
     contents = {name: files[name].identity() for name in names}
-    return fingerprint([contents, layout, _time_step(project, dataset)])
+    return fingerprint([contents, layout, time_step(project, dataset)])
 
 
-def _time_step(project: Project, dataset: str) -> float:
+def time_step(project: Project, dataset: str) -> float:
     """Return the seconds between two time steps. Those of clips take the place of stored frames."""
     recipe = project.config.recipe_of(dataset)
     if project.config.datasets[dataset].form == CLIPS:

@@ -15,7 +15,7 @@ from cocon.registry.views import PHOTOGRAPH
 from cocon.versions import STAGES
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
-from cocon.workflow.stages.encoders import check_training
+from cocon.workflow.stages.encoders import check_training, seen
 from cocon.workflow.stages.evaluated import Cell, cells_of, cells_of_paper, joined_views, setting_of
 
 
@@ -81,7 +81,7 @@ def summary_job(
     options: dict[str, Any] = {"no_accuracy": no_accuracy}
     if cells:
         options = {
-            "seen": project.lists.seen(dataset),
+            "seen": seen(project, dataset, ((cell.run, cell.pretraining) for cell in cells)),
             "encoders": paths.trainings(dataset),
             "metrics": [paths.metrics(dataset, *cell) for cell in cells],
         }

@@ -73,10 +73,11 @@ class TrainingData:
             identity["labels"] = self._table_job().depends["labels"]
         return identity
 
-    def only_test_videos_changed(self, training: Job, outputs: Iterable[str]) -> bool:
+    def outlasts_change_of_videos(self, training: Job, outputs: Iterable[str]) -> bool:
         """Return whether a finished training agrees with its record, though the list of videos has changed.
 
-        The record identifies the training videos, so the change must be one of other videos.
+        The record identifies the training videos, so the change is one of other videos, or within the
+        training's :mod:`leeway <cocon.workflow.records.leeway>`.
         """
         records = self.project.records
         start = training.inputs["start"]

@@ -119,3 +119,65 @@ def test_files_may_have_names_that_are_alike(tmp_path: Path) -> None:
     table_of(tmp_path, "run/clip 1.mp4", "run/clip1.mp4", "walk/a.mp4", "walk/b.mp4")
     groups = [video.group for video in list_videos(section("folder", videos=tmp_path))]
     assert groups == ["run/clip 1", "run/clip1", "walk/a", "walk/b"]
+
+
+@pytest.mark.parametrize(
+    "names",
+    [
+        ("train_clips", "val_clips", "test_clips"),
+        ("01_Training Data (2023)", "02 valid", "3-testing"),
+        ("myTrainVideos", "myDevVideos", "myTestVideos"),
+        ("train", "validation_v2", "hold-out"),
+        ("trainval_old_camera", "dev1", "final test"),
+    ],
+)
+def test_the_names_of_splits_count_whatever_words_stand_around_them(
+    tmp_path: Path, names: tuple[str, ...]
+) -> None:
+    wanted = {
+        f"{name}/{label}/a.mp4": (label, role)
+        for name, role in zip(names, ("train", "validation", "test"), strict=True)
+        for label in ("run", "walk")
+    }
+    assert {row.video: (row.label, row.split) for row in table_of(tmp_path, *wanted).rows} == wanted
+
+
+@pytest.mark.parametrize(
+    "classes", [("train_station", "test_drive"), ("weight training", "driving test", "run", "sit", "walk")]
+)
+def test_classes_may_have_the_words_of_splits(tmp_path: Path, classes: tuple[str, ...]) -> None:
+    persons = ("anna/", "ben/") if len(classes) > 2 else ("",)
+    names = [f"{label}/{person}{n}.mp4" for label in classes for person in persons for n in "12"]
+    assert table_of(tmp_path, *names).labels == tuple(sorted(classes))
+
+
+def test_a_backup_beside_the_training_folder_is_not_used(tmp_path: Path) -> None:
+    names = [f"{split}/{label}/a.mp4" for split in ("train", "train_old", "test") for label in "ab"]
+    assert {row.split for row in table_of(tmp_path, *names).rows if "old" in row.video} == {""}
+
+
+@pytest.mark.parametrize("loose", ["test/x.mp4", "test/unknown/x.mp4"])
+@pytest.mark.parametrize("labelled", [("train", "val"), ("train",)])
+def test_a_test_folder_without_labels_is_set_aside(
+    tmp_path: Path, loose: str, labelled: tuple[str, ...]
+) -> None:
+    names = [f"{split}/{label}/{n}.mp4" for split in labelled for label in "ab" for n in "1234"]
+    rows = rows_of(table_of(tmp_path, loose, *names))
+    assert rows[0] == (loose, "", "")
+    tested = [name for name in names if name.startswith("val")] or ["train/a/4.mp4", "train/b/4.mp4"]
+    assert rows[1:] == [(name, name.split("/")[1], "test" if name in tested else "train") for name in names]
+
+
+def test_a_test_folder_may_lie_among_the_classes(tmp_path: Path) -> None:
+    assert rows_of(table_of(tmp_path, "a/1.mp4", "b/2.mp4", "test/a/3.mp4", "test/b/4.mp4")) == [
+        ("a/1.mp4", "a", "train"),
+        ("b/2.mp4", "b", "train"),
+        ("test/a/3.mp4", "a", "test"),
+        ("test/b/4.mp4", "b", "test"),
+    ]
+
+
+def test_an_earlier_project_without_a_table_keeps_its_split(tmp_path: Path) -> None:
+    table_of(tmp_path, "test/x.mp4", *(f"train/{label}/{n}.mp4" for label in "ab" for n in "1234"))
+    videos = list_videos(section("folder", videos=tmp_path, legacy_folders=True))
+    assert [video.splits["1"] for video in videos] == ["", *["train"] * 8]

@@ -1,0 +1,102 @@
+"""Puts the accuracy of a run beside that of the run before it.
+
+``<results>/<data set>/last_accuracy.json`` has the result of the last ``cocon run``, and says which test
+clips were right. Clips count by their content there, so that moved ones are compared too.
+"""
+
+from contextlib import suppress
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from statistics import mean
+
+from cocon.config.schema import Config
+from cocon.datasets.manifest import read_manifest
+from cocon.datasets.own.unlabelled import uses_unlabelled
+from cocon.errors import CoConError
+from cocon.evaluation.scores import hits_in, read_scores
+from cocon.evaluation.summary import read_summary
+from cocon.files import fingerprint, sha256_of, write_json
+from cocon.files.checked import as_type, read_object
+from cocon.text.words import counted
+from cocon.workflow.project import Paths
+from cocon.workflow.records.copies import Contents
+
+_FILE = "last_accuracy.json"
+
+
+@dataclass(frozen=True)
+class _Outcome:
+    """The headline of a run.
+
+    Attributes:
+        results: a fingerprint of the summary and of the table of videos that it comes from.
+        accuracy: the top-1 accuracy, from 0 to 1.
+        tested: the number of test clips.
+        hits: whether each of them is right, by its content.
+    """
+
+    results: str
+    accuracy: float
+    tested: int
+    hits: dict[str, bool]
+
+
+def note_first_accuracy(config: Config, name: str) -> None:
+    """Before a run, note the result of a data set that ``snakemake`` or an earlier release has finished."""
+    if not (config.results / name / _FILE).exists():
+        compare_accuracy(config, name)
+
+
+def compare_accuracy(config: Config, name: str) -> str:
+    """Note the result of a data set, and return a line that compares it with the last, if it is new."""
+    file = config.results / name / _FILE
+    now = _outcome(config, name) if uses_unlabelled(config.datasets[name]) else None
+    before = _read(file)
+    if now is None or (before and before.results == now.results):
+        return ""
+    with suppress(CoConError, OSError):  # results may be read-only
+        write_json(file, asdict(now))
+    if before is None:
+        return ""
+    line = (
+        f"accuracy: {_percent(now.accuracy)} of {counted(now.tested, 'test clip')}; "
+        f"the previous run had {_percent(before.accuracy)} of {before.tested:,}"
+    )
+    shared = now.hits.keys() & before.hits.keys()
+    if shared and now.hits.keys() != before.hits.keys():
+        today, then = (_percent(mean(outcome.hits[clip] for clip in shared)) for outcome in (now, before))
+        line += f"\n  on the {len(shared):,} that both runs have tested: {today}, previously {then}"
+    return line
+
+
+def _read(file: Path) -> _Outcome | None:
+    with suppress(OSError, ValueError, TypeError, KeyError):
+        return as_type(_Outcome, read_object(file))
+    return None
+
+
+def _outcome(config: Config, name: str) -> _Outcome | None:
+    """Return the headline of a data set's results, or None if these are incomplete or have no accuracy."""
+    paths = Paths(config)
+    files = [Path(paths.summary(name)), Path(paths.manifest(name))]
+    try:
+        summary = read_summary(files[0])
+        sources = {video.id: video.source for video in read_manifest(files[1])}
+        if not summary.results:
+            return None
+        accuracy = summary.headline().accuracy
+        contents = Contents(config.results / name)
+        hits = {}
+        for task in (row.task for row in accuracy.rows):
+            run = paths.run_for(name, task.pretraining, task.split)
+            path = paths.scores(name, run, task.pretraining, task.view, task.protocol, task.split)
+            scores = read_scores(Path(path))
+            for video, is_right in zip(scores["ids"].tolist(), hits_in(scores).tolist(), strict=True):
+                hits[contents.as_stored(video, sources[video]) or video] = is_right
+    except (CoConError, KeyError):
+        return None
+    return _Outcome(fingerprint(list(map(sha256_of, files))), accuracy.value, accuracy.n, hits)
+
+
+def _percent(fraction: float) -> str:
+    return f"{100 * fraction:.1f} %"

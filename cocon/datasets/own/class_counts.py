@@ -1,0 +1,35 @@
+"""Shows the classes of a data set of clips, each with its number of clips in training and test."""
+
+import textwrap
+from collections import Counter
+from collections.abc import Sequence
+
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video, splits_of
+from cocon.text.terminal import aligned, printable
+
+_HEADINGS = {TRAIN: "train", VALIDATION: "validation", TEST: "test", UNUSED: "unused"}
+#: More classes than this are listed in running text, so that the first lines fit on a screen.
+_MOST_ROWS = 25
+_WIDTH = 100
+_NO_LABEL = "(no label)"
+
+
+def classes_by_split(videos: Sequence[Video]) -> str:
+    """Return a table of the clips in each class and role of the first split, or "" if none has a label."""
+    if not any(video.label for video in videos):
+        return ""
+    split, *other_splits = splits_of(videos)
+    counts = Counter((video.label, video.splits.get(split, UNUSED)) for video in videos)
+    labels = sorted({label for label, _ in counts}, key=lambda label: (not label, label))
+    roles = [
+        role for role in _HEADINGS if role in (TRAIN, TEST) or any(counts[label, role] for label in labels)
+    ]
+    heading = [f"class (split {split})" if other_splits else "class", *(_HEADINGS[role] for role in roles)]
+    rows = [
+        [printable(label) or _NO_LABEL, *(f"{counts[label, role]:,}" for role in roles)] for label in labels
+    ]
+    if len(rows) <= _MOST_ROWS:
+        return textwrap.indent(aligned([heading, *rows]), "  ")
+    entries = ", ".join(f"{name} {'/'.join(numbers)}" for name, *numbers in rows)
+    text = f"{heading[0]} {'/'.join(heading[1:])}: {entries}"
+    return textwrap.fill(text, _WIDTH, initial_indent="  ", subsequent_indent="    ", break_on_hyphens=False)

@@ -1,0 +1,417 @@
+"""Reconciles the table that CoCon has written for a folder with what the folder holds today.
+
+It is a merge of three sides: the folders, the table, and the :mod:`known clips
+<cocon.datasets.own.known_clips>` of the last run, which tell what has changed on the other two.
+
+* A cell follows the folders, unless the user has edited it.
+* A moved clip keeps its split and its group, unless its new folder names others.
+* A :mod:`new clip <cocon.datasets.own.new_clips>` gets a row. A deleted clip loses its row, and gets it back
+  if it returns.
+* A test clip is trained on only after the user has moved it into a training folder, or edited its split.
+
+Nothing is written here, so a dry run sees the same videos as a run.
+"""
+
+import os
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path, PurePosixPath
+
+from cocon.config.schema import Dataset, FolderDataset
+from cocon.datasets.columns import EMPTY, Row, split_number
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, role_of
+from cocon.datasets.own.class_names import ClassNames, Labelled
+from cocon.datasets.own.folder_table import clips_below, natural_key
+from cocon.datasets.own.known_clips import (
+    ClipFile,
+    KnownClip,
+    KnownClips,
+    known_clips_file,
+    look_at,
+    read_known_clips,
+    recognise,
+)
+from cocon.datasets.own.levels import FolderLevels, Place, role_in_name
+from cocon.datasets.own.new_clips import SplitClip, groups_of_names, named_group, place_new_clips
+from cocon.errors import DatasetError
+
+
+@dataclass(frozen=True)
+class FollowedTable:
+    """A table after it has followed its folders.
+
+    Attributes:
+        rows: its rows. Those that it had already keep their file and line.
+        untrained: further rows that are not written. They keep test clips whose rows the user has deleted
+            out of the training.
+        known: what the next run needs to know.
+        notices: sentences on where the table and the folders contradict each other.
+    """
+
+    rows: list[Row]
+    untrained: list[Row]
+    known: KnownClips
+    notices: list[str]
+
+
+@dataclass
+class _Clip:
+    """A file of the folder.
+
+    Attributes:
+        file: the file as it is today.
+        place: what its folders say today.
+        known: what was known about it when its rows were written.
+        rows: its row, or one for each of its ranges.
+        split: the role that CoCon gives it today, whatever the user makes of that.
+        group: likewise its group.
+    """
+
+    file: ClipFile
+    place: Place
+    known: KnownClip
+    rows: list[Row]
+    split: str = field(init=False)
+    group: str = field(init=False)
+
+    def __post_init__(self) -> None:
+        self.split = self.known.split
+        self.group = self.known.group
+
+    def as_split_clip(self) -> SplitClip:
+        if not self.rows:
+            role = TEST if self.known.is_tested else UNUSED
+            return SplitClip(self.file, self.place, "", role, self.group)
+        _, cells = self.rows[0]
+        group = cells.get("group") or self.group
+        return SplitClip(self.file, self.place, cells["label"], role_in(cells), group)
+
+
+def is_followed(settings: Dataset) -> bool:
+    """Return whether a data set has a table of CoCon's that follows its folders."""
+    if not isinstance(settings, FolderDataset) or not settings.follow_folders or settings.untrimmed:
+        return False
+    return settings.table is not None and known_clips_file(settings.table).exists()
+
+
+def follow_folders(
+    settings: FolderDataset, columns: Sequence[str], rows: Sequence[Row], path_of: Callable[[str], str]
+) -> FollowedTable:
+    """Return the table of a data set as its folders and the user's edits make it today.
+
+    Args:
+        settings: a data set that :func:`is_followed`.
+        columns: the columns of its table.
+        rows: the rows of its table. They are not changed.
+        path_of: turns a cell of the column ``video`` into the path below the folder.
+
+    Raises:
+        DatasetError: most clips are missing, or a link to some of them is broken.
+    """
+    assert settings.table is not None
+    folder = settings.videos
+    known = read_known_clips(settings.table)
+    videos = clips_below(folder, all_formats=settings.all_formats)
+    files = look_at(folder, videos, (clip.file for clip in known.clips if not clip.is_gone))
+    found, lost = recognise(known.clips, files)
+    levels = _levels_of(videos, known.levels, found)
+    places = places_of(levels, videos)
+
+    rows_by_path: dict[str, list[Row]] = defaultdict(list)
+    for where, cells in rows:
+        rows_by_path[path_of(cells["video"])].append((where, dict(cells)))
+    were_sorted = list(rows_by_path) == sorted(rows_by_path, key=natural_key)
+    merge = _Merge(settings, columns, rows_by_path, known, {file.video for file in files})
+    gone = merge.take_rows_of_lost(lost)
+    clips = [
+        merge.clip_of(file, place, found.get(file.video)) for file, place in zip(files, places, strict=True)
+    ]
+    has_first_classes = levels.has_classes and not known.levels.has_classes
+    merge.update(clips, found, gone, has_first_classes=has_first_classes)
+
+    merged = [row for clip in clips for row in clip.rows]
+    merged += [row for unknown in rows_by_path.values() for row in unknown]  # the listing reports these
+    positions = {where: position for position, (where, _) in enumerate(rows)}
+    if not were_sorted:
+        merged.sort(key=lambda row: positions.get(row[0], len(rows)))
+    untrained = [
+        (str(folder / clip.file.video), merge.cells_of(clip.file, "", "none", clip.known.group))
+        for clip in clips
+        if clip.known.is_tested and not clip.rows
+    ]
+    remembered = (*map(_remembered, clips), *gone)
+    return FollowedTable(merged, untrained, KnownClips(levels, remembered), merge.notices)
+
+
+def places_of(levels: FolderLevels, videos: Sequence[PurePosixPath]) -> list[Place]:
+    """Return what the folders say about videos. As in a new table, a class needs a clip to learn from."""
+    places = levels.places(videos)
+    classes = {place.label for place in places if place.role in (TRAIN, None)} - EMPTY - {""}
+    return [
+        place
+        if place.label in classes
+        else Place("", UNUSED if place.role == TEST else place.role, place.group)
+        for place in places
+    ]
+
+
+def role_in(cells: Mapping[str, str]) -> str:
+    """Return the role in a row's column ``split``. Without that column, the clip is trained on."""
+    return (role_of(cells["split"]) or UNUSED) if "split" in cells else TRAIN
+
+
+def _levels_of(
+    videos: Sequence[PurePosixPath], former: FolderLevels, found: Mapping[str, KnownClip]
+) -> FolderLevels:
+    """Read the folders anew, unless that would give another meaning to those that have not changed."""
+    levels = FolderLevels.of(videos)
+    if levels == former or not former.has_classes:
+        return levels
+    if not levels.has_classes:
+        return former
+    for video, place in zip(videos, levels.places(videos), strict=True):
+        clip = found.get(str(video))
+        if clip and clip.file.video == str(video) and clip.place.label:
+            loses_split = former.split_level is not None and levels.split_level is None
+            if loses_split or place.label != clip.place.label:
+                return former
+    return levels
+
+
+class _Merge:
+    """Hands the rows of a table to its clips, and brings them up to date.
+
+    Args:
+        settings: the data set.
+        columns: the columns of the table.
+        rows_by_path: its rows. Those that belong to a clip are taken out.
+        known: the clips of the last run.
+        paths: the files of today.
+
+    Attributes:
+        notices: see :class:`FollowedTable`.
+    """
+
+    def __init__(
+        self,
+        settings: FolderDataset,
+        columns: Sequence[str],
+        rows_by_path: dict[str, list[Row]],
+        known: KnownClips,
+        paths: set[str],
+    ) -> None:
+        self._settings = settings
+        self._columns = columns
+        self._rows_by_path = rows_by_path
+        self._listed = len(rows_by_path)
+        self._former_paths = {clip.file.video for clip in known.clips if not clip.is_gone}
+        self._paths = paths
+        self.notices: list[str] = []
+
+    def take_rows_of_lost(self, lost: Sequence[KnownClip]) -> list[KnownClip]:
+        """Return the clips that have no file, each with its last rows.
+
+        Raises:
+            DatasetError: they have probably not been deleted, and are only out of reach.
+        """
+        missing = [clip for clip in lost if not clip.is_gone and clip.file.video in self._rows_by_path]
+        self._refuse_unreachable([clip.file.video for clip in missing])
+        gone = []
+        for last_known in lost:
+            taken, clip = self._take_rows(last_known)
+            rows = tuple(cells for _, cells in taken)
+            is_tested = role_in(rows[0]) == TEST if rows else clip.is_tested
+            gone.append(replace(clip, is_gone=True, is_tested=is_tested, last_rows=rows or clip.last_rows))
+        return gone
+
+    def _refuse_unreachable(self, missing: Sequence[str]) -> None:
+        folder = self._settings.videos
+        hint = (
+            f"mount the disk or put them back; if they are gone for good, delete their rows in {self._table}"
+        )
+        if 2 * len(missing) > self._listed:
+            fault = f"{len(missing):,} of {self._listed:,} clips are missing, such as {folder / missing[0]}"
+            raise DatasetError(fault, hint)
+        for parent in sorted(
+            {folder / parent for video in missing for parent in PurePosixPath(video).parents}
+        ):
+            if parent.is_symlink() and not parent.exists():
+                raise DatasetError(f"{parent} is a link to {os.readlink(parent)}, which is missing", hint)
+
+    @property
+    def _table(self) -> Path | None:
+        return self._settings.table
+
+    def _take_rows(self, clip: KnownClip) -> tuple[list[Row], KnownClip]:
+        """Take the rows at a clip's last path, or else at an earlier one that no other clip has had since.
+
+        Returns:
+            The rows, and the clip as it was known when these were written.
+        """
+        taken = []
+        for whereabouts in clip.whereabouts:
+            path = whereabouts.video
+            is_own = path == clip.file.video and not clip.is_gone
+            is_free = path not in self._former_paths and path not in self._paths
+            if (is_own or is_free) and path in self._rows_by_path:
+                taken.append((self._rows_by_path.pop(path), clip.as_at(whereabouts)))
+        return taken[0] if taken else ([], clip)
+
+    def clip_of(self, file: ClipFile, place: Place, known: KnownClip | None) -> _Clip:
+        """Return a file with its rows. One that the user has written for a new path comes first."""
+        rows = [] if file.video in self._former_paths else self._rows_by_path.pop(file.video, [])
+        if known is None:
+            cells = rows[0][1] if rows else {}
+            return _Clip(file, place, KnownClip(file, place, role_in(cells), cells.get("group", "")), rows)
+        former_rows, known = self._take_rows(known)
+        rows = rows or former_rows
+        if known.is_gone and not rows:
+            role = TEST if known.is_tested else known.split
+            last_rows = known.last_rows or [self.cells_of(file, known.place.label, role, known.group)]
+            empty = dict.fromkeys(self._columns, "")
+            rows = [self._new_row(file, {key: cells.get(key, "") for key in empty}) for cells in last_rows]
+        for _, cells in rows:
+            cells["video"] = file.video
+        return _Clip(file, place, known, rows)
+
+    def update(
+        self,
+        clips: Sequence[_Clip],
+        found: Mapping[str, KnownClip],
+        gone: Sequence[KnownClip],
+        *,
+        has_first_classes: bool,
+    ) -> None:
+        """Bring the rows of the known clips up to date, and give the new clips theirs.
+
+        Args:
+            clips: all files of the folder.
+            found: the known clips among them, by path.
+            gone: the clips that have no file.
+            has_first_classes: whether the folders had no classes before. The clips that get their first
+                label from them are then split like new ones.
+        """
+        known = [clip for clip in clips if clip.file.video in found]
+        new = [clip for clip in clips if clip.file.video not in found and not clip.rows]
+        if has_first_classes:
+            new += [clip for clip in known if clip.place.label and _is_untouched(clip)]
+        names = ClassNames.of(
+            [_labelled(clip, cells) for clip in known for _, cells in clip.rows[:1]],
+            {clip.place.label for clip in clips},
+        )
+        stayed = (clip for clip in known if clip.place.group == clip.known.place.group)
+        groups_by_name = groups_of_names(clip.as_split_clip() for clip in stayed)
+        for clip in known:
+            self._update_label(clip, names)
+            self._update_split(clip)
+            self._update_group(clip, named_group(clip.place, groups_by_name))
+
+        new_paths = {clip.file.video for clip in new}
+        settled = [clip.as_split_clip() for clip in clips if clip.file.video not in new_paths]
+        self._notice_divided_groups(known, settled)
+        new.sort(key=lambda clip: natural_key(clip.file.video))
+        unplaced = [SplitClip(clip.file, clip.place, names.of_folder(clip.place.label)) for clip in new]
+        absent = [_as_absent(clip) for clip in gone]
+        placed = place_new_clips(self._settings.videos, unplaced, settled, absent) if new else []
+        for clip, assigned in zip(new, placed, strict=True):
+            self._assign(clip, assigned)
+
+    def _update_label(self, clip: _Clip, names: ClassNames) -> None:
+        former_folder = clip.known.place.label
+        has_changed_class = clip.place.label not in (former_folder, names.renamed.get(former_folder))
+        for _, cells in clip.rows:
+            cells["label"] = names.of_clip(_labelled(clip, cells))
+            if has_changed_class and cells["label"] != names.of_folder(clip.place.label):
+                self._notice_edit(clip, "label", cells["label"])
+
+    def _update_split(self, clip: _Clip) -> None:
+        role = clip.place.role
+        former_folders = PurePosixPath(clip.known.file.video).parts[:-1]
+        # Its training folder is no news if it only counts since a test folder has been added.
+        was_in_training_folder = TRAIN in map(role_in_name, former_folders)
+        is_news = role != TRAIN or not was_in_training_folder or clip.known.place.role is not None
+        if role is None or role == clip.known.place.role or not is_news or not self._has_one_split:
+            return
+        for _, cells in clip.rows:
+            if role_in(cells) == clip.known.split:
+                cells["split"] = role
+            elif role_in(cells) != role:
+                self._notice_edit(clip, "split", cells["split"])
+        clip.split = role
+
+    def _update_group(self, clip: _Clip, group: str) -> None:
+        has_moved = clip.file.video != clip.known.file.video
+        if not has_moved or clip.place.group in ("", clip.known.place.group) or "group" not in self._columns:
+            return
+        for _, cells in clip.rows:
+            if cells["group"] == clip.known.group:
+                cells["group"] = group
+            elif cells["group"] != group:
+                self._notice_edit(clip, "group", cells["group"])
+        clip.group = group
+
+    def _notice_edit(self, clip: _Clip, column: str, cell: str) -> None:
+        self.notices.append(
+            f"{clip.file.video} keeps the {column} '{cell}' that you have written into {self._table}, "
+            "although its folder says otherwise"
+        )
+
+    def _notice_divided_groups(self, known: Sequence[_Clip], settled: Sequence[SplitClip]) -> None:
+        """Name the groups that a moved clip has entered with another split than theirs."""
+        entered = {clip.as_split_clip().group for clip in known if clip.place.group != clip.known.place.group}
+        trained = {clip.group for clip in settled if clip.role == TRAIN}
+        tested = {clip.group for clip in settled if clip.role == TEST}
+        for group in sorted(entered & trained & tested):
+            self.notices.append(
+                f"the group '{group}' has training and test clips, since a moved clip keeps its split; "
+                f"correct the column 'split' of {self._table}"
+            )
+
+    def _assign(self, clip: _Clip, assigned: SplitClip) -> None:
+        """Write the label, the split and the group of a new clip into its row."""
+        cells = self.cells_of(clip.file, assigned.label, assigned.role, assigned.group)
+        clip.rows = clip.rows or [self._new_row(clip.file, cells)]
+        for _, row in clip.rows:
+            row.update({column: cells[column] for column in ("split", "group") if column in cells})
+        clip.split = assigned.role
+        clip.group = assigned.group
+
+    @property
+    def _has_one_split(self) -> bool:
+        return "split" in self._columns and not self._settings.folds
+
+    def cells_of(self, file: ClipFile, label: str, role: str, group: str) -> dict[str, str]:
+        """Return a row for the table's columns. In several splits of the user's, a new clip is trained on."""
+        values = {"video": file.video, "label": label, "group": group}
+        if self._has_one_split:
+            values["split"] = role
+        values |= dict.fromkeys(filter(split_number, self._columns), TRAIN)
+        return {column: values.get(column, "") for column in self._columns}
+
+    def _new_row(self, file: ClipFile, cells: dict[str, str]) -> Row:
+        return f"{self._table}, the new row of {file.video}", cells
+
+
+def _labelled(clip: _Clip, cells: Mapping[str, str]) -> Labelled:
+    return Labelled(clip.known.place.label, clip.place.label, cells["label"])
+
+
+def _is_untouched(clip: _Clip) -> bool:
+    """Return whether a clip has a row without a label, in which the user has edited nothing."""
+    ours = ("", clip.known.split, clip.known.group)
+    rows = {(cells["label"], role_in(cells), cells.get("group", clip.known.group)) for _, cells in clip.rows}
+    return rows == {ours}
+
+
+def _as_absent(clip: KnownClip) -> SplitClip:
+    rows = [("", cells) for cells in clip.last_rows]
+    return _Clip(clip.file, clip.place, clip, rows).as_split_clip()
+
+
+def _remembered(clip: _Clip) -> KnownClip:
+    """Return what the next run will know about a file of the folder."""
+    by_path = {whereabouts.video: whereabouts for whereabouts in clip.known.whereabouts}
+    earlier = tuple(whereabouts for path, whereabouts in by_path.items() if path != clip.file.video)
+    is_tested = clip.as_split_clip().role == TEST
+    return KnownClip(clip.file, clip.place, clip.split, clip.group, is_tested, earlier)

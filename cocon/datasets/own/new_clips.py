@@ -1,0 +1,193 @@
+"""Gives the new clips of a folder their groups and splits as a first run does, and changes no other."""
+
+import math
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Sequence
+from dataclasses import dataclass, replace
+from functools import lru_cache
+from pathlib import Path, PurePosixPath
+
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED
+from cocon.datasets.own.folder_table import MAX_COMPARED, TEST_ONE_IN, natural_key
+from cocon.datasets.own.known_clips import ClipFile
+from cocon.datasets.own.levels import Place
+from cocon.files.videos import video_id
+from cocon.signals.recordings import signal_at
+
+
+@dataclass(frozen=True)
+class SplitClip:
+    """A clip with the cells that it has in the table.
+
+    Attributes:
+        file: its file.
+        place: what its folders say.
+        label: its class, or "".
+        role: "train", "test", "validation", or "" if it is not used.
+        group: its group.
+    """
+
+    file: ClipFile
+    place: Place
+    label: str
+    role: str = TRAIN
+    group: str = ""
+
+
+def place_new_clips(
+    folder: Path, new: Sequence[SplitClip], settled: Sequence[SplitClip], gone: Sequence[SplitClip]
+) -> list[SplitClip]:
+    """Return the new clips with their groups and roles.
+
+    A clip joins the group of its copy, the group that its path names, or that of the clips of its class that
+    show the same scene. Unless its folder names a role, it takes that of its group. Of the groups that are
+    new, about a quarter is tested.
+
+    Args:
+        folder: the folder of the clips.
+        new: the new clips with their labels, sorted by path.
+        settled: the other clips of the folder.
+        gone: the clips that have left it. They may return, so their groups keep their roles.
+    """
+    known = [*settled, *gone]
+    new = _with_named_groups(folder, new, known)
+    are_split_by_folders = any(clip.place.role == TEST for clip in (*new, *settled))
+    preferred: Collection[str] = ()
+    if not are_split_by_folders:
+        new, preferred = _joined_by_content(folder, new, settled, {clip.group for clip in known})
+
+    role_by_group = _roles_of_groups(known)
+    undecided = [clip for clip in new if clip.place.role is None and clip.group not in role_by_group]
+    new = [_with_role(clip, role_by_group.get(clip.group, TRAIN)) for clip in new]
+    tested = set() if are_split_by_folders else _groups_to_test(undecided, new, settled, preferred)
+    return [_with_role(clip, TEST) if clip.group in tested else clip for clip in new]
+
+
+def _with_role(clip: SplitClip, role: str) -> SplitClip:
+    """Give a clip the role of its folder, or else this one. Without a label it cannot be tested."""
+    if clip.place.role is not None:
+        role = clip.place.role
+    return replace(clip, role=UNUSED if role == TEST and not clip.label else role)
+
+
+def _with_named_groups(folder: Path, new: Sequence[SplitClip], known: Sequence[SplitClip]) -> list[SplitClip]:
+    """Give each clip the group of its copy, the one that its path names, or else one of its own."""
+    group_by_content = {clip.file.content: clip.group for clip in known}
+    groups_by_name = groups_of_names(known)
+    taken = {clip.group for clip in known}
+    grouped = []
+    for clip in new:
+        if clip.file.content and clip.file.content in group_by_content:
+            group = group_by_content[clip.file.content]
+        elif clip.place.group:
+            group = named_group(clip.place, groups_by_name)
+        else:
+            video = PurePosixPath(clip.file.video)
+            group = video_id(video, folder / video)
+            while group in taken:  # a clip that has moved away has kept this name as its group
+                group += "+"
+        group_by_content[clip.file.content] = group
+        grouped.append(replace(clip, group=group))
+    return grouped
+
+
+def groups_of_names(clips: Iterable[SplitClip]) -> dict[tuple[str, ...], set[str]]:
+    """Return the groups that the table has for each name in the paths: in each class, and in all."""
+    groups: dict[tuple[str, ...], set[str]] = defaultdict(set)
+    for clip in clips:
+        groups[clip.place.group, clip.place.label].add(clip.group)
+        groups[clip.place.group,].add(clip.group)
+    return groups
+
+
+def named_group(place: Place, groups_by_name: dict[tuple[str, ...], set[str]]) -> str:
+    """Return the group that a path names, as the table spells it; see :func:`groups_of_names`."""
+    groups = groups_by_name.get((place.group, place.label)) or groups_by_name.get((place.group,), set())
+    return next(iter(groups)) if len(groups) == 1 else place.group
+
+
+def _joined_by_content(
+    folder: Path, new: Sequence[SplitClip], settled: Sequence[SplitClip], known_groups: Collection[str]
+) -> tuple[list[SplitClip], set[str]]:
+    """Join each new group with those of the same recording or scene. Known groups are never joined.
+
+    Only the classes that have new clips are decoded: a scene gives away the label only within a class.
+
+    Returns:
+        The new clips, and the groups that resemble the others least and so are best to test.
+    """
+    classes = {clip.label for clip in new if clip.group not in known_groups} - {""}
+    compared = [clip for clip in (*settled, *new) if clip.label in classes]
+    if not 1 < len(compared) <= MAX_COMPARED or signal_at(folder / compared[0].file.video):
+        return list(new), set()
+    compared.sort(key=lambda clip: natural_key(clip.file.video))
+    scenes, tested = _compare(folder.absolute(), tuple(compared))
+    groups_by_scene: dict[int, Counter[str]] = defaultdict(Counter)
+    for clip, scene in zip(compared, scenes, strict=True):
+        groups_by_scene[scene][clip.group] += 1
+    joined: dict[str, str] = {}
+    for groups in groups_by_scene.values():
+        largest_known = [group for group, _ in groups.most_common() if group in known_groups]
+        target = next(iter(largest_known or groups))
+        joined |= {group: target for group in groups if group not in known_groups}
+    preferred = {joined.get(compared[number].group, "") for number in tested}
+    return [replace(clip, group=joined.get(clip.group, clip.group)) for clip in new], preferred
+
+
+@lru_cache(maxsize=1)  # a run lists its videos several times before it writes the table
+def _compare(folder: Path, clips: tuple[SplitClip, ...]) -> tuple[list[int], set[int]]:
+    from cocon.datasets.own.recordings import split_by_recordings  # it loads OpenCV and PyAV
+
+    paths = [folder / clip.file.video for clip in clips]
+    labels = [clip.label for clip in clips]
+    return split_by_recordings(paths, labels, [clip.group for clip in clips], 1 / TEST_ONE_IN)
+
+
+def _roles_of_groups(clips: Iterable[SplitClip]) -> dict[str, str]:
+    """Return the role of each group that is used. One that has any test clip is tested."""
+    roles: dict[str, str] = {}
+    for clip in clips:
+        if clip.role == TEST or (clip.role and clip.group not in roles):
+            roles[clip.group] = clip.role
+    return roles
+
+
+def _groups_to_test(
+    undecided: Sequence[SplitClip],
+    new: Sequence[SplitClip],
+    settled: Sequence[SplitClip],
+    preferred: Collection[str],
+) -> set[str]:
+    """Choose the new groups that bring each class nearer to its share of test clips.
+
+    Args:
+        undecided: the clips of the groups that may be tested.
+        new: all new clips, among which the undecided ones count as training clips.
+        settled: the other clips of the folder.
+        preferred: the groups to take first. Among equals, the last names come first.
+    """
+    trained = Counter(clip.label for clip in (*settled, *new) if clip.role == TRAIN)
+    tested = Counter(clip.label for clip in (*settled, *new) if clip.role == TEST)
+    wanted = {}
+    for label, count in Counter(clip.label for clip in new).items():
+        lacking = max(1, round((trained[label] + tested[label]) / TEST_ONE_IN)) - tested[label]
+        # Clips that are added to improve a class must not all fill up its test.
+        wanted[label] = min(lacking, math.ceil(count / TEST_ONE_IN))
+    sizes_by_group: dict[str, Counter[str]] = defaultdict(Counter)
+    for clip in undecided:
+        if clip.label:
+            sizes_by_group[clip.group][clip.label] += 1
+
+    chosen = set()
+    for group in sorted(
+        sizes_by_group, key=lambda name: (name in preferred, natural_key(name)), reverse=True
+    ):
+        sizes = sizes_by_group[group]
+        is_wanted = any(size <= 2 * wanted[label] or not tested[label] for label, size in sizes.items())
+        if is_wanted and all(size < trained[label] for label, size in sizes.items()):
+            chosen.add(group)
+            trained.subtract(sizes)
+            tested.update(sizes)
+            for label, size in sizes.items():
+                wanted[label] -= size
+    return chosen

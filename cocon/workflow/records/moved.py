@@ -1,0 +1,85 @@
+"""Hands the stored frames of moved and renamed clips to their new shards, so that none is extracted again.
+
+The id of a clip follows from its path, and its shard from its id. Before the first job replaces any shard,
+such clips are copied into the work folder of their new one, where its job finds them as after an
+interruption.
+"""
+
+import logging
+from collections.abc import Sequence
+from contextlib import suppress
+from functools import lru_cache
+from pathlib import Path
+from typing import cast
+
+from cocon.datasets.manifest import Video
+from cocon.errors import CoConError, ShardError
+from cocon.registry.views import view_named
+from cocon.shards import Shard, ShardWriter
+from cocon.shards.format import Codec, FileState
+from cocon.shards.writer import differing, previous_shard
+from cocon.workflow.records.copies import Contents
+
+log = logging.getLogger(__name__)
+
+
+def hand_over_frames(path: Path, videos: Sequence[Video], contents: Contents) -> None:
+    """Copy what other ids or other shards hold of a shard's videos into its work folder.
+
+    Args:
+        path: the shard, which is about to be written again with the same settings.
+        videos: its videos.
+        contents: tells them by their content.
+    """
+    former = _opened(path)
+    if former is None:
+        return
+    origin = view_named(former.view).origin
+    stored = _stored_by_content(path.parent, contents)
+    sources = {video.id: FileState.of(video.path) for video in videos}
+    found = {}
+    for video in videos:
+        row = former.videos.get(video.id)
+        if row and row.source.same_state(sources[video.id]):
+            continue
+        for shard, stored_id in stored.get(contents.today(video, origin), ()):
+            if not differing(former.view, former.parameters, shard.parameters):
+                found[video.id] = shard, stored_id
+    if not found:
+        return
+    writer = ShardWriter(
+        path,
+        view=former.view,
+        video_ids=list(found),
+        parameters=former.parameters,
+        codec=cast(Codec, former.codec),
+        sources={video_id: sources[video_id] for video_id in found},
+    )
+    try:
+        with writer:
+            for video_id in writer.pending:
+                writer.copy(*found[video_id], video_id)
+    except (CoConError, ValueError) as error:  # the job extracts what is damaged, and reports a full disk
+        log.debug("%s: moved videos are extracted again: %s", path, error)
+
+
+@lru_cache(maxsize=8)  # the jobs of a view all look at the same shards
+def _stored_by_content(folder: Path, contents: Contents) -> dict[str, list[tuple[Shard, str]]]:
+    """Return the shards of a view that hold each content, with its id there."""
+    numbers = {
+        path.stem.lstrip(".") for pattern in ("[0-9]*.h5", ".[0-9]*.last") for path in folder.glob(pattern)
+    }
+    stored: dict[str, list[tuple[Shard, str]]] = {}
+    for shard in filter(None, (_opened(folder / f"{number}.h5") for number in sorted(numbers))):
+        origin = view_named(shard.view).origin
+        for row in shard.videos.values():
+            if row.usable and (content := contents.as_stored(row.id, row.source, origin)):
+                stored.setdefault(content, []).append((shard, row.id))
+    return stored
+
+
+def _opened(path: Path) -> Shard | None:
+    """Open a shard, or its predecessor if an interrupted job has removed it."""
+    with suppress(ShardError):
+        return Shard(path if path.exists() else previous_shard(path))
+    return None

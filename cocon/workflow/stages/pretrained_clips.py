@@ -1,0 +1,116 @@
+"""The clips of a pretraining by their content, from which its leeway is measured."""
+
+import os
+from collections.abc import Mapping, Sequence
+from functools import lru_cache, partial
+from pathlib import Path
+from typing import Any
+
+from cocon.config.keys_read import Document
+from cocon.datasets.frame_folders import reading_of
+from cocon.datasets.identity import identity_of_training, tracked
+from cocon.datasets.manifest import TRAIN, Video, read_manifest
+from cocon.datasets.own.unlabelled import uses_unlabelled
+from cocon.datasets.splits import role_in
+from cocon.files import fingerprint
+from cocon.workflow.project import Project
+from cocon.workflow.records.leeway import Clips, Leeway
+from cocon.workflow.stages.observed import time_step
+
+#: The entries of a training's record that identify files. The last two end with the name of a view.
+_VIDEOS = "videos"
+_SIGNALS = "training signals"
+_SECOND_VIDEOS = "training videos of "
+_PICTURES = "pictures of "
+
+
+def has_leeway(project: Project, dataset: str) -> bool:
+    """Return whether the encoders of a data set may outlast a small change of its training clips.
+
+    That holds for a folder with one split, unless labels choose the encoders. Folds are dealt anew after any
+    change, so the encoders of one would have seen its test clips.
+    """
+    section = project.config.datasets[dataset]
+    if not uses_unlabelled(section) or not tracked(section):
+        return False
+    reads_labels = project.config.recipe_of(dataset).pretraining.reads_labels
+    return not reads_labels and not project.lists.splits_independent(dataset)
+
+
+def leeway_of(project: Project, dataset: str, split: str, depends: Document) -> Leeway | None:
+    """Return the leeway of a pretraining on a split that has these entries in its record, if it has any."""
+    if not has_leeway(project, dataset):
+        return None
+    of_files = (_VIDEOS, _SIGNALS, _SECOND_VIDEOS, _PICTURES)
+    return Leeway(
+        project.config.results / project.config.original_of(dataset),
+        {key: value for key, value in depends.items() if key.startswith(of_files)},
+        today=partial(_clips_of_today, project, dataset, split),
+        recover=partial(_recovered, project, dataset, split),
+        is_waived=not os.path.exists(_table(project, dataset)),
+    )
+
+
+@lru_cache
+def contents_of_videos(project: Project, dataset: str, origin: str = "") -> dict[str, str]:
+    """Return the content of each clip's video, or of its file of a second camera, by the clip's id."""
+    videos = project.lists.videos(dataset)
+    if origin:
+        videos = project.lists.listing(dataset).second_videos_of(origin, videos)
+    with reading_of(project.config.datasets[dataset], origin).applied():
+        return {video.id: project.contents(dataset).today(video, origin) for video in videos}
+
+
+@lru_cache
+def _clips_of_today(project: Project, dataset: str, split: str, key: str) -> Clips:
+    videos = project.lists.pretrained(dataset)
+    contents = contents_of_videos(project, dataset)
+    form = ""
+    if key.startswith(_SECOND_VIDEOS):
+        contents = contents_of_videos(project, dataset, key.removeprefix(_SECOND_VIDEOS))
+    elif key.startswith(_PICTURES):
+        owner = project.config.owner_of_shards(dataset)
+        states = project.lists.states_of_pictures(owner, key.removeprefix(_PICTURES), videos)
+        contents = {name: f"{contents[name]} {state.size}" for name, state in states.items()}
+    elif key == _SIGNALS:
+        observed = sorted(project.lists.listing(dataset).observed.items())
+        contents = {
+            name: fingerprint([files[name].identity() for _, (files, _) in observed if name in files])
+            for name in contents
+        }
+        form = fingerprint([[(view, layout) for view, (_, layout) in observed], time_step(project, dataset)])
+    return _clips(videos, split, contents, form)
+
+
+def _recovered(project: Project, dataset: str, split: str, key: str, identity: Any) -> Clips | None:
+    """Return the clips of a training of an earlier release, if its table is still there."""
+    if key != _VIDEOS:
+        return None
+    table_identity, clips = _in_table(project, dataset, split)
+    return clips if identity == table_identity else None
+
+
+@lru_cache
+def _in_table(project: Project, dataset: str, split: str) -> tuple[Document, Clips | None]:
+    """Return the identity and the clips of the table that the last pretraining has read."""
+    table = _table(project, dataset)
+    if not table.exists():
+        return {}, None
+    videos = read_manifest(table)
+    states = project.lists.files(dataset) or {}
+    today = contents_of_videos(project, dataset)
+    contents = {}
+    for video in videos:
+        is_unchanged = video.id in states and video.source.same_state(states[video.id])
+        noted = project.contents(dataset).as_stored(video.id, video.source)
+        contents[video.id] = today[video.id] if is_unchanged else noted or video.id
+    return identity_of_training(table, split), _clips(videos, split, contents)
+
+
+def _table(project: Project, dataset: str) -> Path:
+    return Path(project.paths.training_videos(dataset))
+
+
+def _clips(videos: Sequence[Video], split: str, contents: Mapping[str, str], form: str = "") -> Clips:
+    trained = (video.id for video in videos if role_in(video, split) == TRAIN and video.id in contents)
+    return Clips(frozenset(contents[name] for name in trained), frozenset(contents.values()), form)
