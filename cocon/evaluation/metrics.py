@@ -13,7 +13,6 @@ from pydantic import Field
 
 from cocon.classifiers.costs import ALL_VIEWS, DELIVERED, FAST
 from cocon.evaluation.intervals import Interval
-from cocon.evaluation.intervals import wilson_interval as wilson_interval
 from cocon.files.checked import as_type
 
 _RANK = re.compile(r"r[0-9]{1,9}")

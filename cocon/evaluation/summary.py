@@ -211,7 +211,7 @@ def with_intervals(summary: Summary, scores: Mapping[Task, Path], groups: Mappin
         if not all(scores[row.task].is_file() for row in rows):
             continue
         hits = {}
-        tested_groups = {}
+        tested_groups: dict[str, str] = {}
         for row in rows:
             arrays = read_scores(scores[row.task])
             tested_groups |= groups_of(arrays, groups)

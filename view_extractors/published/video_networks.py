@@ -143,7 +143,7 @@ def _classifiers_norm(files: ModelFiles) -> nn.Module:
 
     With ``use_mean_pooling``, this norm is a part of the classifier, and the encoder has none.
     """
-    weights = {}
+    weights: dict[str, Tensor] = {}
     for name in files.files:
         if name.endswith(".safetensors"):
             with safe_open(Path(files.folder, name), "pt") as file:
