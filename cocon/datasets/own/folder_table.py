@@ -16,7 +16,7 @@ from cocon.datasets.own.levels import FolderLevels, Place, group_in_name
 from cocon.errors import DatasetError
 from cocon.files import prepare_for_spreadsheets, write_csv
 from cocon.files.videos import left_out_in_words, video_id, videos_below
-from cocon.signals.recordings import signals_below
+from cocon.signals.recordings import signal_at, signals_below
 
 _DIGITS = re.compile(r"(\d+)")
 #: One group in this many is tested.
@@ -200,7 +200,7 @@ def _table_of_places(
     video_ids = [video_id(video, folder / video) for video in videos]
     names = [place.group for place in places]
     groups, split = _groups_and_roles(video_ids, labels, names, roles, rare_classes=by_content)
-    compared = by_content and not are_split
+    compared = by_content and not are_split and not signal_at(folder / videos[0])
     table = _build_table(folder, videos, labels, groups, split, by_content=compared, rare_classes=by_content)
     rows = sorted([*table.rows, *set_aside], key=lambda row: natural_key(row.video))
     return replace(table, rows=tuple(rows), split_by_folders=are_split)

@@ -16,7 +16,7 @@ import os
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from pathlib import Path, PurePosixPath
+from pathlib import PurePosixPath
 
 from cocon.config.schema import Dataset, FolderDataset
 from cocon.datasets.columns import EMPTY, Row, split_number
@@ -148,12 +148,11 @@ def places_of(levels: FolderLevels, videos: Sequence[PurePosixPath]) -> list[Pla
     """Return what the folders say about videos. As in a new table, a class needs a clip to learn from."""
     places = levels.places(videos)
     classes = {place.label for place in places if place.role in (TRAIN, None)} - EMPTY - {""}
-    return [
-        place
-        if place.label in classes
-        else Place("", UNUSED if place.role == TEST else place.role, place.group)
-        for place in places
-    ]
+    return [place if place.label in classes else _without_label(place) for place in places]
+
+
+def _without_label(place: Place) -> Place:
+    return Place("", UNUSED if place.role == TEST else place.role, place.group)
 
 
 def role_in(cells: Mapping[str, str]) -> str:
@@ -201,8 +200,10 @@ class _Merge:
         known: KnownClips,
         paths: set[str],
     ) -> None:
-        self._settings = settings
+        self._folder = settings.videos
+        self._table = settings.table
         self._columns = columns
+        self._has_one_split = "split" in columns and not settings.folds
         self._rows_by_path = rows_by_path
         self._listed = len(rows_by_path)
         self._former_paths = {clip.file.video for clip in known.clips if not clip.is_gone}
@@ -226,22 +227,17 @@ class _Merge:
         return gone
 
     def _refuse_unreachable(self, missing: Sequence[str]) -> None:
-        folder = self._settings.videos
+        folder = self._folder
         hint = (
             f"mount the disk or put them back; if they are gone for good, delete their rows in {self._table}"
         )
         if 2 * len(missing) > self._listed:
             fault = f"{len(missing):,} of {self._listed:,} clips are missing, such as {folder / missing[0]}"
             raise DatasetError(fault, hint)
-        for parent in sorted(
-            {folder / parent for video in missing for parent in PurePosixPath(video).parents}
-        ):
+        parents = {folder / parent for video in missing for parent in PurePosixPath(video).parents}
+        for parent in sorted(parents):
             if parent.is_symlink() and not parent.exists():
                 raise DatasetError(f"{parent} is a link to {os.readlink(parent)}, which is missing", hint)
-
-    @property
-    def _table(self) -> Path | None:
-        return self._settings.table
 
     def _take_rows(self, clip: KnownClip) -> tuple[list[Row], KnownClip]:
         """Take the rows at a clip's last path, or else at an earlier one that no other clip has had since.
@@ -269,8 +265,8 @@ class _Merge:
         if known.is_gone and not rows:
             role = TEST if known.is_tested else known.split
             last_rows = known.last_rows or [self.cells_of(file, known.place.label, role, known.group)]
-            empty = dict.fromkeys(self._columns, "")
-            rows = [self._new_row(file, {key: cells.get(key, "") for key in empty}) for cells in last_rows]
+            for cells in last_rows:  # the table may have other columns by now
+                rows.append(self._new_row(file, {column: cells.get(column, "") for column in self._columns}))
         for _, cells in rows:
             cells["video"] = file.video
         return _Clip(file, place, known, rows)
@@ -313,7 +309,7 @@ class _Merge:
         new.sort(key=lambda clip: natural_key(clip.file.video))
         unplaced = [SplitClip(clip.file, clip.place, names.of_folder(clip.place.label)) for clip in new]
         absent = [_as_absent(clip) for clip in gone]
-        placed = place_new_clips(self._settings.videos, unplaced, settled, absent) if new else []
+        placed = place_new_clips(self._folder, unplaced, settled, absent) if new else []
         for clip, assigned in zip(new, placed, strict=True):
             self._assign(clip, assigned)
 
@@ -376,10 +372,6 @@ class _Merge:
             row.update({column: cells[column] for column in ("split", "group") if column in cells})
         clip.split = assigned.role
         clip.group = assigned.group
-
-    @property
-    def _has_one_split(self) -> bool:
-        return "split" in self._columns and not self._settings.folds
 
     def cells_of(self, file: ClipFile, label: str, role: str, group: str) -> dict[str, str]:
         """Return a row for the table's columns. In several splits of the user's, a new clip is trained on."""

@@ -1,35 +1,29 @@
 """Starts a project, for ``cocon run FOLDER`` and for ``fit``: its table, its settings and its targets."""
 
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import nullcontext
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from cocon.config import flat
 from cocon.config.compat.releases import is_chosen
-from cocon.config.reading import read_file
 from cocon.config.schema import Columns, Config, FolderDataset
 from cocon.datasets.frame_folders import are_named_by_time, reading_of
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.listing import Listing
-from cocon.datasets.manifest import TRAIN, Video
-from cocon.datasets.own.folder_table import FolderTable, clips_below, table_from_folder, table_from_videos
-from cocon.datasets.own.followed_table import TableUpdate, start_following
-from cocon.datasets.own.following import is_followed
+from cocon.datasets.manifest import Video
+from cocon.datasets.own.folder_table import table_from_videos
+from cocon.datasets.own.followed_table import start_following
 from cocon.datasets.own.known_clips import forget_known_clips, known_clips_file
-from cocon.datasets.own.levels import FolderLevels
-from cocon.datasets.own.observed import with_own_files
 from cocon.datasets.own.signal_folders import OF_SIGNALS, holds_signals
 from cocon.datasets.own.subjects import Subjects
 from cocon.datasets.precomputed import with_precomputed
 from cocon.datasets.registry import listing_of
-from cocon.errors import ConfigError, DatasetError
+from cocon.errors import ConfigError
 from cocon.files import write_text
 from cocon.registry.commands import all_commands
 from cocon.registry.forms import all_forms, code_or
 from cocon.workflow.setup.chooser import Chooser, Given
 from cocon.workflow.setup.new_settings import NewSettings
+from cocon.workflow.setup.new_table import generate_table, goes_on_following, has_class_folders
 from cocon.workflow.setup.recipe_choice import (
     RECIPE,
 )
@@ -67,7 +61,8 @@ def start_project(
         recipe: the name of the recipe; None chooses one that suits the videos.
         published_models: pretrained models to add as frozen views; None chooses those that suit the videos.
         overrides: changes of the configuration, which are written into the settings.
-        overwrite: whether existing files are replaced. Otherwise only missing ones are written.
+        overwrite: whether existing files are replaced, except for a table that follows the same folder.
+            Otherwise only missing ones are written.
         subjects: what the videos show; None decides by a few frames.
         download: whether networks may be downloaded or looked up online.
         views: tracks and sensors beside the videos. A folder without videos may hold such files itself.
@@ -128,16 +123,19 @@ def start_project(
                     break
         if not is_signals:
             chooser.choose_pretrained_models(published_models, overwrite)
-    may_follow = isinstance(videos, Path) and not user_gave_table and not new.section.untrimmed
-    may_follow &= is_chosen("follow_folders", results)
-    if may_follow and is_signals and writes_settings and _has_classes(new.section):
+
+    is_earlier = not is_chosen("follow_folders", results) and not known_clips_file(generated_path).exists()
+    may_follow = isinstance(videos, Path) and not (user_gave_table or is_earlier or new.section.untrimmed)
+    if may_follow and is_signals and writes_settings and has_class_folders(new.section):
         new.choose_table("The folders give the classes of the clips.", generated_path)
         writes_table = overwrite or not generated_path.exists()
-    if writes_table and may_follow and overwrite and _goes_on_following(settings, new):
+    if writes_table and may_follow and overwrite and goes_on_following(settings, new):
         writes_table = False
     if writes_table:
         forget_known_clips(generated_path)
-        generated_table = generated_table or _generate_table(new.section, results, with_classes=not motifs)
+        generated_table = generated_table or generate_table(
+            new.section, with_classes=not motifs, legacy=is_earlier
+        )
         generated_table.write(generated_path)
         tell(generated_table.describe(generated_path))
         if may_follow:
@@ -173,36 +171,6 @@ def targets_of(name: str, section: FolderDataset, listing: Listing) -> list[str]
     if "model" in all_commands():  # the pipeline alone ends with the report
         targets.append(f"model_{name}")
     return targets or [f"extract_{name}"]
-
-
-def _has_classes(section: FolderDataset) -> bool:
-    with with_own_files(section):
-        return FolderLevels.of(clips_below(section.videos)).has_classes
-
-
-def _goes_on_following(settings: Path, new: NewSettings) -> bool:
-    """Return whether the last ``fit`` has followed the same folder, and most of its clips are left."""
-    former = flat(read_file(settings, str(settings))[0] or {}) if settings.exists() else {}
-    section = new.section.model_copy(update={"follow_folders": True})
-    if former.get(f"datasets.{new.name}.videos") != str(new.folder.absolute()) or not is_followed(section):
-        return False
-    try:
-        TableUpdate(section)
-    except DatasetError:
-        return False
-    return True
-
-
-def _generate_table(section: FolderDataset, results: Path, with_classes: bool) -> FolderTable:
-    """Return the table of a folder's videos, with its subfolders as the classes or without any label."""
-    by_content = with_classes and not section.in_place_of_videos
-    with with_own_files(section) if section.in_place_of_videos else nullcontext():
-        legacy = not is_chosen("follow_folders", results)
-        table = table_from_folder(section.videos, by_content=by_content, legacy=legacy)
-    if with_classes:
-        return table
-    rows = tuple(replace(row, label="", split=TRAIN) for row in table.rows)
-    return replace(table, rows=rows, labels=(), without_test=())
 
 
 def _first_keys(recipe: str | None, columns: Mapping[str, Any] | None, is_signals: bool) -> dict[str, Any]:

@@ -68,3 +68,30 @@ def test_ranges_keep_their_times(tmp_path: Path) -> None:
         ("2.mp4", "test", "0", "2.5"),
         ("2.mp4", "test", "2.5", ""),
     ]
+
+
+def test_a_second_fit_of_a_folder_keeps_its_test_clips_unless_most_are_gone(tmp_path: Path) -> None:
+    folder = tmp_path / "videos"
+    for number in range(8):
+        put(folder / "ab"[number % 2] / f"x{number}y.mp4", str(number))
+    before = started(folder, tmp_path)[0]
+    for number in range(8, 12):
+        put(folder / "ab"[number % 2] / f"x{number}y.mp4", str(number))
+    assert started(folder, tmp_path)[0] == before, "the run adds the new rows"
+    assert "follow_folders: true" in (tmp_path / "fit.yaml").read_text()
+    for row in before:
+        (folder / row["video"]).unlink()
+    assert len(started(folder, tmp_path)[0]) == 4
+
+
+def test_folders_of_sensor_files_get_a_table_that_follows_them(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    for number in range(8):
+        rows = (f"{row / 10},{(row * number) % 7}" for row in range(30))
+        put(Path("imu", "ab"[number % 2], f"take{number}.csv"), "\n".join(["time,acc_x", *rows]))
+    start_project(load_config(CONFIG), "imu", Path("imu"), Path("imu.yaml"), print)
+    Path("imu/a/take6.csv").rename("imu/b/take0.csv")
+    videos = list_videos(load_config(CONFIG, Path("imu.yaml")).datasets["imu"])
+    assert [video.id for video in videos if video.splits["1"] == "test"] == ["b/take0", "b/take7"]
