@@ -43,7 +43,6 @@ from tests.conftest import REPOSITORY
 from tests.inference.project import write_video
 from tests.test_documents import documents, targets
 from tests.workflow.conftest import (
-    MINE,
     official_lists,
     shipped_with_few_shards,
     stand_in_videos,
@@ -52,6 +51,8 @@ from tests.workflow.conftest import (
 
 BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.M | re.S)
 SPAN = re.compile(r"`((?:cocon|view-extractors|snakemake|make|python) [^`]+)`")
+#: the first line of a block of settings: the name of its file, and the command that reads it
+HEADING = re.compile(r"# (\w+\.yaml): (.+)\n")
 #: the programs of others, whose arguments are theirs
 OTHERS = {"apptainer", "conda", "docker", "export", "mv", "pre-commit"}
 #: what stands for something of the reader, with an example
@@ -91,6 +92,16 @@ def in_sentences() -> Iterator[tuple[str, str]]:
                 yield from ((document.name, command) for command in typed(text))
 
 
+def settings_files() -> Iterator[tuple[str, str]]:
+    """The blocks of settings, but for the reference of all keys, which is made from the schema."""
+    reference = default_file()
+    for name, text in blocks("yaml"):
+        # tests/plugins/test_loading.py reads the settings of the plugin, and unloads it.
+        if text not in reference and "plugins" not in yaml.safe_load(text):
+            yield name, textwrap.dedent(text)
+
+
+SETTINGS = list(settings_files())
 IN_BLOCKS = [(name, command) for name, text in blocks("") for command in typed(text)]
 IN_SENTENCES = list(in_sentences())
 #: those that name a target or a folder; others only name an option
@@ -157,15 +168,15 @@ def test_commands_in_sentences_are_understood() -> None:
 
 @pytest.fixture(scope="module")
 def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """With what the pages ask of the reader: videos, `mine.yaml`, and the public data sets in miniature."""
+    """With what the pages ask of the reader: videos, settings, and the public data sets in miniature."""
     folder = tmp_path_factory.mktemp("clone")
     for name in ("Snakefile", "workflow", "config", "profiles", "examples"):
         (folder / name).symlink_to(REPOSITORY / name)
     (folder / "config.yaml").write_text(yaml.safe_dump(shipped_with_few_shards()))
     write_table(folder, [f"{c}/{n},{c},{'train' if n > 3 else 'test'}" for c in "ab" for n in range(16)])
-    shutil.copytree(folder / "videos", folder / "mine")
-    mine = MINE | {"recipe": "small", "videos": "mine"}
-    (folder / "mine.yaml").write_text(yaml.safe_dump({"datasets": {"mine": mine}}))
+    for _, text in SETTINGS:
+        if heading := HEADING.match(text):
+            (folder / heading[1]).write_text(text)
     shutil.copytree(folder / "videos", folder / "recordings")
     for name in ("rec", "recordings"):
         write_video(folder / name / "day1.mp4", [0] * 500)
@@ -243,15 +254,6 @@ def test_runs_are_planned(clone: Path, line: str, tmp_path: Path) -> None:
     assert b"Job stats" in done.stdout + done.stderr
 
 
-def settings_files() -> Iterator[Any]:
-    """The blocks of settings, but for the reference of all keys, which is made from the schema."""
-    reference = default_file()
-    for name, text in blocks("yaml"):
-        # tests/plugins/test_loading.py reads the settings of the plugin, and unloads it.
-        if text not in reference and "plugins" not in yaml.safe_load(text):
-            yield pytest.param(textwrap.dedent(text), id=f"{name}: {text.split()[1].rstrip(':')}")
-
-
 def plan(project: Project, target: str) -> None:
     """Build the jobs of a target as the rules do, without the seconds that Snakemake takes to start."""
     config = project.config
@@ -269,9 +271,11 @@ def plan(project: Project, target: str) -> None:
     assert encoders.pretrain_stage2(project, config.trained_on(dataset), "", pretraining).options
 
 
-@pytest.mark.parametrize("text", list(settings_files()))
+@pytest.mark.parametrize(
+    "text", [pytest.param(text, id=f"{name} {text.split()[1]}") for name, text in SETTINGS]
+)
 def test_settings_are_planned_as_they_stand(clone: Path, text: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    heading = re.match(r"# (\w+\.yaml): (.+)\n", text)
+    heading = HEADING.match(text)
     assert heading, "the first line must give the name of the file, and the command that reads it"
     file, command = heading.groups()
     assert not wrong_with(command)
@@ -279,7 +283,7 @@ def test_settings_are_planned_as_they_stand(clone: Path, text: str, monkeypatch:
     assert file in files
     (target,) = TARGET.findall(command) or ["eval_videos"]
     monkeypatch.chdir(clone)
-    Path(file).write_text(text)
+    assert Path(file).read_text() == text, "another block has the same name"
 
     config = load_settings(files=list(map(Path, files)))
     if command.startswith("cocon run videos/ "):  # it reads the files by themselves, then with the folder's
