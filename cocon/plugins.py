@@ -281,7 +281,7 @@ def reader(name: str, *, suffixes: Sequence[str]) -> Callable[[CodeT], CodeT]:
 
 def _add_backend(name: str, view: str, conda: str, gpu: bool, code: CodeT) -> CodeT:
     if VIEWS[view].content in ("vectors", "heatmaps") and not inspect.isclass(code):
-        raise ConfigError(f"a backend of {view} is a subclass of Extractor, since one picture is not enough")
+        raise ConfigError(f"a backend of {view} is a subclass of Extractor, since one frame is not enough")
     taken = [*_keys(section_of_view(view)), *(known.name for known in BACKENDS[view].values() if known.path)]
     part = _add("backend", f"{view}/{name}", code, taken=[f"{view}/{word}" for word in taken])
     entry = Backend(view, name, f"from {part.origin.file.name}", "", "auto" if gpu else "never", part=part)

@@ -54,7 +54,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     what.add_argument("--status", action="store_true", help="list the frames and status of every video")
     show.add_argument("--frames", type=int, default=8, metavar="N", help="number of columns (default 8)")
     show.add_argument(
-        "--height", type=int, default=150, metavar="PX", help="height of a picture, px (default 150)"
+        "--height", type=int, default=150, metavar="PX", help="height of a frame, px (default 150)"
     )
     show.add_argument(
         "--output", type=output_file, default=Path("sheet.png"), help="output file, PNG (default sheet.png)"
@@ -90,7 +90,7 @@ def _draw_sheet(args: argparse.Namespace, paths: Sequence[Path]) -> None:
     from cocon.report.contact_sheet import write_sheet
 
     if args.frames < 1 or args.height < 16:
-        raise ShardError("a sheet needs at least one column, and pictures of 16 px")
+        raise ShardError("a sheet needs at least one column, and frames of 16 px")
     paths = [path for path in paths if view_named(Shard(path).view).is_picture]
     if not paths:
         raise ShardError(

@@ -1,4 +1,4 @@
-"""``cocon trial``: the steps by which a run tries itself, before the long extraction of a public data set."""
+"""``cocon trial``: the steps of the smoke test before the long extraction of a public data set."""
 
 import argparse
 from pathlib import Path
@@ -13,7 +13,7 @@ from cocon.text.terminal import say
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of ``cocon trial``."""
     steps = parser.add_subparsers(dest="step", required=True, metavar="STEP")
-    training = steps.add_parser("train", help="take a few steps of a training, and measure their speed")
+    training = steps.add_parser("train", help="take a few training steps, and measure their speed")
     add = training.add_argument
     add("--name", required=True, help="stage1, a loss of stage 2, or a protocol that fine-tunes")
     add("--views", nargs="+", required=True, help="the views that are trained")

@@ -51,7 +51,7 @@ class ShardDataset(Dataset[dict[str, Any]]):
     ) -> None:
         if not views or not all(view_named(view).is_picture or view.endswith(SIGNAL) for view in views):
             raise ConfigError(
-                f"{views!r} is no list of views that are stored as clips, such as ['rgb', 'flow']"
+                f"{views!r} is not a list of views that are stored as clips, such as ['rgb', 'flow']"
             )
         listed = read_manifest(Path(results, "manifest.csv"))
         shards = {view: open_view(Path(results, "shards"), view) for view in views}

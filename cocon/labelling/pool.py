@@ -1,4 +1,4 @@
-"""What a project has to suggest from: its videos as vectors, and what its classifier makes of them."""
+"""The candidate pool for active learning: its videos as vectors, and what its classifier makes of them."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -133,7 +133,7 @@ def _suggest_clips(results: Path, count: int, output: Path | None, shards: Path)
         are_drawn = all(any(video.id in shard.videos for shard in signals) for video in suggested)
         if pictures is None and not are_drawn:
             raise ConfigError(
-                "the project has no shards with pictures to show", "use --output next.csv, or --shards"
+                "the project has no shards with frames to show", "use --output next.csv, or --shards"
             )
         table = LabelTable.of(videos, suggested)
         write_page(output, results.resolve().name, table, suggested, pictures or signals)

@@ -92,7 +92,7 @@ COMMANDS = {
     "curves": Command(
         "cocon.commands.curves",
         WORKFLOW_STEPS,
-        "plot nearest-neighbour precision over the steps of trainings",
+        "plot nearest-neighbour precision over the steps of training runs",
     ),
     "audit": Command("cocon.commands.audit", WORKFLOW_STEPS, "find near duplicates and likely label errors"),
     "report": Command(

@@ -188,7 +188,7 @@ class SignalFile:
         if (np.abs(shares_22 - 0.5) > 0.5 + _OUTSIDE).any():
             left, top, right, bottom = self.outline.box
             raise DatasetError(
-                f"{self.path} has points outside the picture: from ({left:.0f}, {top:.0f}) to "
+                f"{self.path} has points outside the frame: from ({left:.0f}, {top:.0f}) to "
                 f"({right:.0f}, {bottom:.0f}), where {self.video} has {width} x {height} px",
                 "give the video that was tracked; if they are no pixels, name their unit, as in nose_x (cm)",
             )

@@ -384,7 +384,7 @@ def _detect_encoding(path: Path, start: bytes, error: type[CoConError]) -> str:
     if max(zeros) <= len(start) // 16:
         return "utf-8-sig"
     if min(zeros):
-        raise error(f"{path} is no text", "save it as text in UTF-8")
+        raise error(f"{path} is not a text file", "save it as text in UTF-8")
     return "utf-16-be" if zeros[0] else "utf-16-le"
 
 

@@ -41,7 +41,7 @@ def test_augmentation_follows_the_seed_of_torch(dataset: Path) -> None:
 
 
 def test_wrong_arguments_get_a_sentence(dataset: Path) -> None:
-    with pytest.raises(ConfigError, match="no list of views"):
+    with pytest.raises(ConfigError, match="not a list of views"):
         ShardDataset(dataset, "rgb")
     with pytest.raises(DatasetError, match="has no val video with rgb"):
         ShardDataset(dataset, role="val")

@@ -81,7 +81,7 @@ def test_every_ordinary_form_gives_the_same_rows(
         (b'a,b\n"1"x,2\n', "line 2: ',' expected after"),
         (b"PK\3\4 is no workbook", "is no Excel workbook"),
         (b"\xd0\xcf\x11\xe0", "is an Excel workbook of the old kind, or has a password"),
-        (bytes(range(9)) * 9 + bytes(99), "is no text"),
+        (bytes(range(9)) * 9 + bytes(99), "is not a text file"),
         ("a,b\n1,2\n".encode("utf-16")[:-1], "line 2: a character is cut"),
     ],
 )

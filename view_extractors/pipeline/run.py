@@ -50,7 +50,7 @@ def from_names(names: Sequence[Path]) -> dict[str, Path]:
         if not below and name.is_dir() and not numbered_pictures(name):
             raise CoConError(
                 f"there is no video in the folder '{name}'",
-                f"a video is a file ({' '.join(VIDEO_SUFFIXES)}) or a folder of numbered pictures",
+                f"a video is a file ({' '.join(VIDEO_SUFFIXES)}) or a folder of numbered images",
             )
         paths += below or [name]
         depths += [len(path.relative_to(name).parts) for path in below] or [1]

@@ -120,7 +120,7 @@ def _video_playback(path: Path, excerpt: Excerpt, box: Box | None, shards: Path)
         stored = range_id(excerpt.recording, span)
         if pictures is None or stored not in pictures.videos:
             raise ConfigError(
-                f"{path} cannot be shown, and the project has no shards with its pictures",
+                f"{path} cannot be shown, and the project has no shards with its frames",
                 "use --output next.csv, or --shards",
             ) from error
         log.warning("%s cannot be read: the page shows the small stored frames of %s", path, stored)

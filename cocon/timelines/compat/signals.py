@@ -75,7 +75,7 @@ def _file_differences(kept: SignalFile, current: SignalFile) -> Iterator[str]:
         yield f"the keypoints of {kept.path} were taken for channels"
     if len(old.layout.columns) > len(new.layout.columns):
         columns = [column for column in new.details.left_out if column not in old.details.left_out]
-        yield f"{listed(columns)} of {kept.path} was learned from, and is no measurement"
+        yield f"{listed(columns)} of {kept.path} was learned from, and is not a measurement"
     if not all(
         math.isclose(*times, abs_tol=_SAME_TIME) for times in zip(kept.extent, current.extent, strict=True)
     ):

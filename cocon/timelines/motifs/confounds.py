@@ -36,7 +36,7 @@ def confound_warning(
             others = 1 - recorded[source]
             if others >= _ENOUGH_OTHERS and 1 - share < _LEFT_TO_OTHERS * others:
                 return (
-                    f"{100 * share:.0f} % of {name} lies in the {kind} '{source}': it may show that "
+                    f"{100 * share:.0f} % of {name} occurs in the {kind} '{source}': it may show that "
                     "individual or setup, and not a behaviour."
                 )
     return ""

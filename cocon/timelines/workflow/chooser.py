@@ -165,7 +165,7 @@ def _choose_extra_views(new: NewSettings, listed: Untrimmed) -> None:
     # For slow events the whole picture mainly tells the room: the folds of UR Fall lose up to 3 points of F1.
     if new.in_recipe("clip.framing") == "persons" and new.in_recipe("evaluation.time_step"):
         views += WHOLE.values()
-        reasons.append("A crop may miss a quick event of another person, so the whole picture is read too.")
+        reasons.append("A crop may miss a quick event of another person, so the full frame is read too.")
     sensors = [
         name
         for name, view in listed.observed.items()

@@ -118,9 +118,9 @@ def choice_for(
     views = [view for view in config.views if not unused.get(view)] or list(config.views)
     keys: dict[str, Any] = {"extraction": {"mask": {"backend": "motion"}}} if is_other and has_mask else {}
     finding = (
-        f"What moves covers {share:.1%} of the picture" if share else "Nothing moves in the sampled frames"
+        f"What moves covers {share:.1%} of the frame" if share else "Nothing moves in the sampled frames"
     )
-    reason = f"{finding}, so the encoders see the whole picture."
+    reason = f"{finding}, so the encoders see the full frame."
     if 0 < share < limit and follows in views:
         reason = f"{finding}, less than {limit:.0%}, so the encoders see a crop around it."
         cropped = ("rgb", "flow", "mask") if is_other else ("rgb", "flow")

@@ -82,7 +82,7 @@ def test_points_are_matched_by_name_and_an_edited_file_is_read_anew(listed) -> N
         (f"a{NET}.csv", tracks(), "both belong to .*a.mp4"),
         ("c.csv", tracks(40), "40 rows, but .*c.mp4 has 60 frames"),
         ("c.csv", sensor(np.arange(0, 12, 0.5)), "ends after 12.0 s, but .*c.mp4 after 6.0 s"),
-        ("c.csv", tracks(row="20,40,60,80"), "points outside the picture.* 64 x 48 px"),
+        ("c.csv", tracks(row="20,40,60,80"), "points outside the frame.* 64 x 48 px"),
         ("c.csv", sensor(np.array([0, 3, 2, 6])), "the times jump back by 1 s"),
         ("c.slp", "", "does not read .slp files"),
     ],

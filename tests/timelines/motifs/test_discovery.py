@@ -70,7 +70,7 @@ def test_a_motif_of_one_individual_gets_a_warning() -> None:
     scripts = SCRIPTS | {"day4": "dab", "day5": "bda"}
     motifs, _ = find_motifs(features_for(scripts), 4, {"day4": "Ida", "day5": "Ida"})
     (warning,) = motifs.warnings
-    assert "of motif_04 lies in the group 'Ida'" in warning
+    assert "of motif_04 occurs in the group 'Ida'" in warning
 
 
 def test_variants_of_one_behaviour_are_alike() -> None:
