@@ -60,7 +60,7 @@ OPTION = re.compile(r"(?<![\w(-])--[a-z][a-z-]*[a-z](?![\w{-])")
 COMMAND = re.compile(r"\b(?:cocon (\w+)|view-extractors) [^`\n]*")
 #: options of other programs, and variables of CSS
 FOREIGN = re.compile(
-    r"\b(conda install|docker|sleap-convert|sbatch|squeue|pip|wsl|snakemake) |"
+    r"\b(conda install|conda env|docker|sleap-convert|sbatch|squeue|pip|wsl|snakemake) |"
     r"--index-url|--nodes|--signal|-per-node|: var\("
 )
 #: these also name a classifier and a kind of file, wherever those are spoken of

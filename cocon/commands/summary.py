@@ -34,11 +34,6 @@ from cocon.files import write_csv, write_json
 from cocon.registry.forms import code_or, form_named
 from cocon.text.terminal import say
 
-_EARLIER_INTERVALS = (
-    "An earlier release has computed these intervals, as if the videos of a group were independent.\n"
-    "Add `--forcerun summary` once to correct them. That extracts nothing and trains no encoder."
-)
-
 
 class Seen(RootModel[dict[str, tuple[int, int]]]):
     """Numbers of test videos seen in pretraining, and of all test videos, by split."""
@@ -118,7 +113,12 @@ def format_results(results: Path) -> str:
     """Return the tables of the summary in a data set's folder of results."""
     summary = read_summary(results / "summary.json")
     text = format_summary(summary)
-    return f"{text}\n{_EARLIER_INTERVALS}" if any(row.groups is None for row in summary.results) else text
+    if all(row.groups for row in summary.results):
+        return text
+    return (
+        f"{text}\nAn earlier release has computed these intervals, as if all videos were independent.\n"
+        "To correct them, repeat your cocon run with --forcerun summary. That trains no encoder."
+    )
 
 
 def say_results(config: Config, targets: Collection[str]) -> bool:
