@@ -56,7 +56,8 @@ class LiteRt:
 
     def __init__(self, path: Path, threads: int = 1) -> None:
         litert = import_litert("interpreter", path.name)
-        self._interpreter = litert.Interpreter(str(path), num_threads=threads)
+        # On Windows it cannot open a path with letters outside ASCII, such as those of a user's name.
+        self._interpreter = litert.Interpreter(model_content=path.read_bytes(), num_threads=threads)
         self._input = self._interpreter.get_input_details()[0]
         self._shape: tuple[int, ...] = ()
 
