@@ -22,7 +22,7 @@ from cocon.errors import CheckpointError, ConfigError, DatasetError
 from cocon.inference.embedding import space_of_model
 from cocon.inference.in_memory import AnyVideos, InMemory, as_files, is_in_memory
 from cocon.inference.labeller import Labeller, zero_shot_labeller
-from cocon.inference.metrics import classification_metrics, learned_among, true_labels, warn_of_learned
+from cocon.inference.metrics import classification_metrics, true_labels, warn_if_unknown, warn_of_learned
 from cocon.inference.observed import own_files, with_signals
 from cocon.inference.outputs.results import Results, log_warnings
 from cocon.inference.predict import predictor
@@ -296,6 +296,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
                     names = list(self._labels)
                     listed = [video for video in listed if video.path.resolve() in annotated]
                     timelines = _results(model, listed, dict(zip(names, names, strict=True)), timeline=True)
+                    warn_if_unknown(model.learned)
                     return scored_timelines(annotated, timelines, names, model.learned).as_dict()
             if y is None:
                 true = [self._labels.get(name or "", name) for name in true_labels(listed, self._labels)]
@@ -497,8 +498,11 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
                 yield model, with_signals(listed, model, GivenViews.of(views, rate))
 
     def _learned_among(self, videos: Sequence[Video]) -> list[bool] | None:
+        """Return whether the model has learned each video; None, with a warning, if it cannot tell."""
+        learned = self._model.learned
+        warn_if_unknown(learned)
         with own_files(videos):
-            return learned_among(videos, self._model.learned)
+            return learned.among(videos) if learned else None
 
     def _machine(self, interpreters: Mapping[str, Path]) -> Machine:
         """Return the device, threads and interpreters to use; the estimator's own take precedence."""

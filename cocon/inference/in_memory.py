@@ -2,6 +2,7 @@
 
 import contextlib
 import math
+import os
 import shutil
 import tempfile
 from collections.abc import Iterable, Iterator, Mapping
@@ -70,7 +71,7 @@ def as_files(videos: Any, rate: Rates | None = None, signals: bool = False) -> I
 
 def is_in_memory(video: Any) -> bool:
     """Return whether something is one video, and no path."""
-    return isinstance(video, _BYTES) or hasattr(video, "read") or _is_frames(video)
+    return isinstance(video, _BYTES) or _is_open_file(video) or _is_frames(video)
 
 
 def write_losslessly(path: Path, frames_THWC: np.ndarray, fps: float) -> None:
@@ -93,9 +94,17 @@ def _one_by_one(videos: Any) -> list[Any] | None:
     """Return the entries of what was given; None for a single path and for a table or column of paths."""
     if is_in_memory(videos):
         return [videos]
-    if isinstance(videos, str) or not isinstance(videos, Iterable) or hasattr(videos, "columns"):
+    if (
+        isinstance(videos, str | os.PathLike)
+        or not isinstance(videos, Iterable)
+        or hasattr(videos, "columns")
+    ):
         return None
     return list(videos)
+
+
+def _is_open_file(video: Any) -> bool:
+    return callable(getattr(video, "read", None)) and not isinstance(video, os.PathLike)
 
 
 def _is_frames(video: Any) -> bool:
@@ -108,7 +117,7 @@ def _is_frames(video: Any) -> bool:
 def _write(path: Path, video: Any, fps: float | None) -> None:
     if isinstance(video, _BYTES):
         path.write_bytes(video)
-    elif hasattr(video, "read"):
+    elif _is_open_file(video):
         _copy(video, path)
     elif fps is None:
         raise ConfigError("frames need their rate", "give the frames per second, as in rate=25")

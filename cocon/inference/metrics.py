@@ -63,12 +63,6 @@ def warn_if_unknown(learned: Learned | None) -> None:
     log.warning("%s: if any of them is among these, the accuracy is too high", cause)
 
 
-def learned_among(videos: Sequence[Video], learned: Learned | None) -> list[bool] | None:
-    """Return for each video whether a model has learned it; None, with a warning, if it cannot tell."""
-    warn_if_unknown(learned)
-    return None if learned is None else learned.among(videos)
-
-
 def warn_of_learned(learned: int, videos: int, accuracy_of_others: float | None) -> None:
     """Say that ``learned`` of the scored ``videos`` were training videos, and how the others fare."""
     if accuracy_of_others is None:

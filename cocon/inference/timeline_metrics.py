@@ -9,7 +9,6 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from cocon.inference.metrics import warn_if_unknown
 from cocon.inference.outputs.result import Result
 from cocon.inference.saved_model.learned import Learned
 from cocon.text.terminal import aligned, duration, printable
@@ -89,7 +88,6 @@ def scored_timelines(
     if unknown := _unknown_classes(annotated, classes):
         log.warning("the model has no class %s: counted as missed", printable(", ".join(map(repr, unknown))))
     whole = timeline_metrics(annotated, results, classes)
-    warn_if_unknown(learned)
     if learned is None:
         return ScoredTimelines(whole, None, None)
     new = learned.other_time(annotated)

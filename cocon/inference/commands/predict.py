@@ -262,14 +262,13 @@ def _evaluation(
     args: argparse.Namespace, videos: Sequence[Video], classes: Sequence[str], model: Model | None
 ) -> Callable[[Results], str]:
     """Return a function that scores results. The true labels are read now, so a fault shows at once."""
-    from cocon.inference.metrics import classification_metrics, describe, learned_among, true_labels
-    from cocon.inference.saved_model.learned import Learned
+    from cocon.inference.metrics import classification_metrics, describe, true_labels, warn_if_unknown
     from cocon.inference.timeline_metrics import scored_timelines
     from cocon.timelines.prediction.true_events import true_events
 
-    learned = model.learned if model else None
-    if args.labels:  # names of classes have learned no video
-        learned = Learned()
+    learned = model.learned if model and not args.labels else None
+    if not args.labels:  # those are fitted on nothing
+        warn_if_unknown(learned)
     if args.timeline:
         training = model.config.table if model else {}
         annotated = true_events(Path(args.videos[0]), args.table, training, columns_of(args), args.unmarked)
@@ -278,10 +277,9 @@ def _evaluation(
 
     def accuracies(results: Results) -> str:
         predicted = [result.label for result in results]
+        is_learned = learned.among(videos) if learned else None
         groups = [video.group for video in videos]
-        return describe(
-            classification_metrics(true, predicted, classes, learned_among(videos, learned), groups)
-        )
+        return describe(classification_metrics(true, predicted, classes, is_learned, groups))
 
     return accuracies
 

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from cocon.datasets.manifest import Video
-from cocon.inference.metrics import classification_metrics, learned_among
+from cocon.inference.metrics import classification_metrics, warn_if_unknown
 from cocon.inference.saved_model.learned import Learned
 from cocon.inference.timeline_metrics import scored_timelines
 from cocon.timelines.recordings.events import NONE
@@ -55,11 +55,13 @@ def test_files_ranges_and_regions_are_known_by_their_content(
 
 
 def test_a_model_says_what_it_cannot_know(caplog: pytest.LogCaptureFixture) -> None:
-    videos = [Video("a", "a.mp4", "", "", {})]
-    metrics = classification_metrics(["x"], ["x"], ["x"], learned_among(videos, None))
+    warn_if_unknown(learned_of("a.mp4"))
+    assert not caplog.text
+    warn_if_unknown(None)
+    metrics = classification_metrics(["x"], ["x"], ["x"], None)
     assert (metrics["accuracy"], metrics["learned"], metrics["others"]) == (1, None, None)
     assert "does not know its training videos" in caplog.text
-    assert learned_among(videos, learned_of("gone.mp4")) == [False]
+    warn_if_unknown(learned_of("gone.mp4"))
     assert "does not know 1 of its training videos" in caplog.text
 
 
