@@ -6,7 +6,6 @@ from typing import Any, Literal, NamedTuple
 
 from cocon.errors import AssetError
 from cocon.files.assets import ASSETS
-from cocon.files.hub import LEFT_OUT, find_weights, is_on_hub, was_used
 from cocon.files.weights import WEIGHTS
 from cocon.installation import how_to_install, is_installed
 from cocon.registry.backends import BACKENDS
@@ -69,6 +68,8 @@ def networks_of(extraction: Mapping[str, Mapping[str, Any]], views: Iterable[str
 
 
 def _published(view: str, parameters: Mapping[str, Any]) -> Network:
+    from cocon.files.hub import is_on_hub  # not at the top: most models of recordings have no pretrained one
+
     source = str(parameters["model"])
     model = published_model(source)
     repository = model.repository or (source.partition("@")[0] if is_on_hub(source) else "")
@@ -90,6 +91,8 @@ def place_of(view: str, parameters: Mapping[str, Any], home: Path | None, for_te
     Raises:
         AssetError: it lay in a folder, and cannot be found.
     """
+    from cocon.files.hub import LEFT_OUT, find_weights, is_on_hub, was_used
+
     source = str(parameters["model"])
     if home is None or "weights" not in parameters:
         return source
@@ -133,8 +136,14 @@ def check_runnable(extraction: Mapping[str, Mapping[str, Any]], interpreters: Co
             raise AssetError(
                 f"the view {network.view} needs the package torch, which is not installed", install
             )
-        if network.kind == "published" and is_on_hub(network.name) and not was_used(network.name):
+        if network.kind == "published" and _needs_download(network.name):
             raise AssetError(
                 f"{network.title} is converted with torch at its first use, and torch is not installed",
                 f"{_BUNDLE} writes a copy that needs none; or {how_to_install('transformers')}",
             )
+
+
+def _needs_download(source: str) -> bool:
+    from cocon.files.hub import is_on_hub, was_used
+
+    return is_on_hub(source) and not was_used(source)
