@@ -131,6 +131,8 @@ lint: .venv/dev
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy
+	$(BIN)/mypy --config-file .ci/mypy-systems.ini --platform win32 --cache-dir .mypy_cache/win32
+	$(BIN)/mypy --config-file .ci/mypy-systems.ini --platform darwin --cache-dir .mypy_cache/darwin
 	$(BIN)/snakefmt --check Snakefile workflow cocon/timelines/workflow
 	$(BIN)/snakemake --lint --config container=exempt
 
