@@ -4,6 +4,7 @@ We read the files ourselves, and take from Snakemake only what it has changed, m
 """
 
 import json
+import os
 import shlex
 import sys
 from argparse import ArgumentParser
@@ -16,6 +17,7 @@ from typing import Any
 
 import yaml
 
+from cocon.config import PROGRAM
 from cocon.config.reading import read_file
 from cocon.errors import CoConError, ConfigError
 from cocon.text.tables import read_text
@@ -51,6 +53,14 @@ def refuse_repeated_options() -> None:
             f"{joined[0]} is given more than once, and Snakemake would read only the last",
             f"give it once, with all its values: {shlex.join(joined)}",
         )
+
+
+def configfile_option(name: str) -> str:
+    """Return the option that adds a file of the bundled ``config/``, valid in the working directory."""
+    file = (PROGRAM / "config" / name).resolve()
+    if file.is_relative_to(Path.cwd()):
+        file = Path(os.path.relpath(file))
+    return f"--configfile {shlex.quote(str(file))}"
 
 
 def check_command_line() -> None:

@@ -6,6 +6,8 @@ import re
 import textwrap
 from collections.abc import Callable, Collection
 
+from cocon.config.under_snakemake import configfile_option
+
 #: how Snakemake begins an error: its class and place; of an input function, then the class of the cause
 _HEADER = re.compile(
     r"\A(?P<outer>\w+(?:Error|Exception))(?: in (?:file|rule) [^\n]*)?:\n(?:Error:\n  (?P<cause>\w+):\n)?"
@@ -34,8 +36,6 @@ def sentence(text: str) -> str:
 
 
 def _without_conda() -> str:
-    from cocon.workflow.setup.backend_choice import configfile_option
-
     option = configfile_option("light_backends.yaml")
     return f"to go on with the light backends, which need no conda, add `{option}`; finished work is kept"
 

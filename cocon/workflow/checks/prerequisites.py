@@ -7,11 +7,11 @@ from collections.abc import Iterable, Sequence
 from importlib.util import find_spec
 
 from cocon.config.schema import Config
+from cocon.config.under_snakemake import configfile_option
 from cocon.errors import AssetError, ConfigError
 from cocon.files import assets, weights
 from cocon.registry.backends import BACKENDS, backend_named
 from cocon.workflow.checks.backend_check import is_checked
-from cocon.workflow.setup.backend_choice import configfile_option
 from cocon.workflow.stages.extraction import backend_of, weights_of
 from cocon.workflow.stages.wildcards import rendering
 

@@ -6,14 +6,13 @@
 import functools
 import os
 import re
-import shlex
 import subprocess
 from importlib.util import find_spec
 from pathlib import Path
 
-from cocon.config import PROGRAM
 from cocon.config.backends import GPU_BACKENDS, LIGHT_BACKENDS, stored_backends, unconfigured_views
 from cocon.config.schema import Config
+from cocon.config.under_snakemake import configfile_option
 from cocon.registry.backends import backend_named
 
 #: The oldest conda that Snakemake accepts.
@@ -72,14 +71,6 @@ def explain_choice(config: Config, dataset: str, target: str, *, has_gpu: bool) 
         reason = f"conda {'.'.join(map(str, _MIN_CONDA))} or newer is not on the path"
     command = f"snakemake --cores all {target} --sdm conda {configfile_option('detectron2_mmpose.yaml')}"
     return [f"{names}, because {reason}. With conda, this gets Detectron2 and MMPose:", command]
-
-
-def configfile_option(name: str) -> str:
-    """Return the option that adds a file of the bundled ``config/``, valid in the working directory."""
-    file = (PROGRAM / "config" / name).resolve()
-    if file.is_relative_to(Path.cwd()):
-        file = Path(os.path.relpath(file))
-    return f"--configfile {shlex.quote(str(file))}"
 
 
 def is_installed(config: Config, view: str, name: str) -> bool:
