@@ -78,7 +78,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser.add_argument("--views", nargs="+", metavar="VIEW", help="default: all")
     args = parser.parse_args(arguments)
     logging.disable(logging.WARNING)  # silences the warnings about classes that a fold lacks
-    files = sorted((args.results / "features" / args.pretraining).glob("*.h5"))
+    files = sorted((args.results / "features" / args.pretraining).glob("[!.]*.h5"))
     features = {file.stem: read_features(file) for file in files if not args.views or file.stem in args.views}
     videos = read_manifest(args.results / "manifest.csv")
     videos = [video for video in videos if not args.classes or video.label in args.classes]

@@ -120,7 +120,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser.add_argument("--folds", action="store_true", help="test on folds of the training videos")
     args = parser.parse_args(arguments)
     logging.disable(logging.WARNING)  # silences the warnings about classes that a fold lacks
-    files = sorted((args.results / "features" / args.pretraining).glob("*.h5"))
+    files = sorted((args.results / "features" / args.pretraining).glob("[!.]*.h5"))
     features = {file.stem: read_features(file) for file in files if file.stem not in args.without}
     videos = read_manifest(args.results / "manifest.csv")
     figures = measure(videos, features, args.alone, args.seeds, args.draws, args.folds)
