@@ -13,6 +13,7 @@ import json
 import logging
 import os
 import shlex
+import sys
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -29,7 +30,7 @@ from cocon.commands.arguments import (
 )
 from cocon.commands.plugin_option import plugin_options
 from cocon.commands.run_comparison import compare_accuracy, note_first_accuracy
-from cocon.commands.run_folder import chosen_keys, describe_folder
+from cocon.commands.run_folder import chosen_keys, describe_folder, stored_settings
 from cocon.commands.run_guide import Choices, guide_for
 from cocon.commands.run_progress import Progress, errors_held_back, register
 from cocon.commands.summary import say_results
@@ -200,7 +201,9 @@ def run(args: argparse.Namespace) -> None:
         new_defaults=args.new_defaults,
         follow_folders=getattr(args, "follow_folders", False),
     )
-    config = _with_settings_of_targets(snakemake, options, choices)
+    is_read_by_programs = not runs_jobs and not options.dryrun  # as the graph of --dag is
+    with contextlib.redirect_stdout(sys.stderr if is_read_by_programs else sys.stdout):
+        config = _with_settings_of_targets(snakemake, options, choices)
     if options.cores is None and options.jobs is None and options.executor in (None, "local"):
         options.cores = snakemake.parse_cores("1" if options.debug else "all")
     guides = [guide_for(config, name) for name in _data_sets_of(config, options.targets)]
@@ -358,7 +361,13 @@ def _with_settings_of_targets(snakemake: Any, options: argparse.Namespace, choic
             raise ConfigError("--config takes KEY=VALUE", "for instance --config seed=1") from None
         return load_settings(files=options.configfile, changes=changed, lenient=True)
 
-    config = configuration()
+    try:
+        config = configuration()
+    except ConfigError:  # the user's settings may only change keys of a data set that a folder's own describe
+        if not (stored := [path for path in map(stored_settings, options.targets) if path.is_file()]):
+            raise
+        options.configfile = [*stored, *options.configfile]
+        config = configuration()
     targets = []
     for target in options.targets:
         folder = Path(target)

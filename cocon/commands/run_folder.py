@@ -87,6 +87,12 @@ def describe_folder(
     return targets, [settings]
 
 
+def stored_settings(target: str) -> Path:
+    """Return where an earlier run has written the settings of a folder, or of a target such as eval_NAME."""
+    name = _as_name(os.path.abspath(target)) if os.path.isdir(target) else target.partition("_")[2]
+    return Path(f"{name}.yaml")
+
+
 def _name_of(folder: Path, config: Config) -> str:
     """Return the name of a folder's data set. A link gives its own name, unless its target was run."""
     name = _valid_name(os.path.abspath(folder), config)
@@ -98,8 +104,12 @@ def _name_of(folder: Path, config: Config) -> str:
 
 def _valid_name(path: str, config: Config) -> str:
     """Return the last part of a path as a name that no configured data set, such as demo, has."""
-    name = re.sub(r"[^A-Za-z0-9]+", "_", os.path.basename(path)).strip("_") or "videos"
+    name = _as_name(path)
     return f"{name}_videos" if name in config.listed_datasets else name
+
+
+def _as_name(path: str) -> str:
+    return re.sub(r"[^A-Za-z0-9]+", "_", os.path.basename(path)).strip("_") or "videos"
 
 
 def _was_begun(name: str, folder: Path, config: Config) -> bool:

@@ -179,9 +179,9 @@ class Session:
         for dataset in sorted(self.reruns.datasets):
             form_jobs.warn_of_results(self.project, dataset)
         self.machine.prepare_conda()
+        self._update_tables()
         if not self._is_real_run:
             return
-        self._update_tables()
         if any(self.workflow.dag.needrun_jobs()) or self.project.records.has_unsaved_notes:
             self._lock()
             self.project.records.save()
@@ -195,16 +195,16 @@ class Session:
             self._prepare_results()  # on_start may never be called
 
     def _update_tables(self) -> None:
-        """Write the tables that follow their folders, as the plan has read them."""
+        """Write the tables that follow their folders, as the plan has read them. A dry run only warns."""
         for dataset in sorted(self.reruns.datasets):
             section = self.config.datasets[dataset]
             if not isinstance(section, FolderDataset) or not is_followed(section):
                 continue
             update = TableUpdate(section)
-            if update.is_needed:
+            if update.is_needed and self._is_real_run:
                 self._locks.lock_dataset(dataset)
                 update.write()
-            if update.changes_rows:
+            if update.changes_rows and self._is_real_run:
                 line = f"{section.table} is updated from the folders; your edits are kept."
                 logger.info(printable(line), extra={"decision": True})
             for notice in update.notices:

@@ -210,6 +210,15 @@ def test_a_dry_run_ends_with_the_sentence_of_its_error(clips: Path) -> None:
     assert not re.search("Traceback|Exception", output)
 
 
+def test_a_file_may_change_single_keys_of_the_data_set_of_a_folder(clips: Path) -> None:
+    put(clips, [*WALKING, *RUNNING])
+    described(clips)
+    Path("mine.yaml").write_text("datasets: {my_clips: {shards: 7}}")
+    graph = cocon_run(str(clips), "--configfile", "mine.yaml", "--dag")
+    assert "shard: 00006" in graph
+    assert graph.startswith("digraph"), "what is said about the folder is no part of the graph"
+
+
 def test_new_defaults_are_those_of_this_release(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     results = Path("results", "demo")
