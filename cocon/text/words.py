@@ -19,6 +19,20 @@ def from_latin_1(text: str) -> str:
     return text if text.isascii() else _UNDECODED_BYTE.sub(lambda byte: chr(ord(byte[0]) - 0xDC00), text)
 
 
+def from_windows_1252(text: str) -> str:
+    """Decode the bytes that surrogateescape has left in a text as Excel writes them in Western Europe."""
+
+    def letter(byte: re.Match[str]) -> str:
+        return bytes([ord(byte[0]) - 0xDC00]).decode("cp1252", "surrogateescape")
+
+    return _UNDECODED_BYTE.sub(letter, text)
+
+
+def has_no_decoded_letters(text: str) -> bool:
+    """Return whether a text has only ASCII, and bytes that surrogateescape has left in it."""
+    return _UNDECODED_BYTE.sub("", text).isascii()
+
+
 @lru_cache(maxsize=1024)  # the usual names of columns are compared with every table
 def look_alike(word: str) -> str:
     """Return a key that is equal for all spellings of a word, such as "High jump" and "high_jump".

@@ -5,6 +5,7 @@ import io
 import zipfile
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from itertools import chain
 from pathlib import PurePosixPath
 
 from cocon.config.schema import FolderDataset
@@ -25,7 +26,7 @@ from cocon.datasets.own.levels import FolderLevels
 from cocon.datasets.own.observed import with_own_files
 from cocon.files import spreadsheet_cell
 from cocon.text.tables import read_lines
-from cocon.text.words import from_latin_1
+from cocon.text.words import from_windows_1252, has_no_decoded_letters
 
 
 def start_following(settings: FolderDataset, seen: Mapping[str, ClipFile] | None = None) -> None:
@@ -128,19 +129,26 @@ def _table_with(settings: FolderDataset, rows: Sequence[Row]) -> bytes:
 
     is_text = not zipfile.is_zipfile(settings.table)
     heading = list(read_lines(settings.table))[: table.first_line - 1] if is_text else []
-    content = io.StringIO()
-    content.writelines(f"{line}\r\n" for line in heading)
-    writer = csv.writer(content, delimiter=max(",;\t|", key="".join(heading[-1:]).count))
-    if not heading:
-        writer.writerow(table.columns)
+    lines = [] if heading else [list(table.columns)]
     for where, cells in rows:
         former_cells, former_texts = former.get(where, ({}, []))
         line = []
         for number, column in enumerate(table.columns):
             if former_cells and column != "video" and cells.get(column) == former_cells[column]:
-                line.append(from_latin_1(former_texts[number]))
+                line.append(former_texts[number])
             else:
                 line.append(spreadsheet_cell(cells.get(column, "")))
-        writer.writerow(line)
+        lines.append(line)
+    # Bytes of an unknown encoding stay, unless letters have to be written beside them.
+    keeps_bytes = has_no_decoded_letters("".join([*heading, *chain.from_iterable(lines)]))
+
+    content = io.StringIO()
+    content.writelines(f"{line}\r\n" for line in heading)
+    writer = csv.writer(content, delimiter=max(",;\t|", key="".join(heading[-1:]).count))
+    for line in lines:
+        writer.writerow(
+            text if keeps_bytes or column == "video" else from_windows_1252(text)
+            for column, text in zip(table.columns, line, strict=True)
+        )
     text = content.getvalue()
-    return text.encode("utf-8" if text.isascii() else "utf-8-sig", "surrogateescape")
+    return text.encode("utf-8" if keeps_bytes else "utf-8-sig", "surrogateescape")

@@ -13,6 +13,7 @@ Nothing is written here, so a dry run sees the same videos as a run.
 """
 
 import os
+import unicodedata
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -35,6 +36,7 @@ from cocon.datasets.own.known_clips import (
 from cocon.datasets.own.levels import FolderLevels, Place, role_in_name
 from cocon.datasets.own.new_clips import SplitClip, groups_of_names, named_group, place_new_clips
 from cocon.errors import DatasetError
+from cocon.text.words import from_windows_1252
 
 
 @dataclass(frozen=True)
@@ -119,7 +121,7 @@ def follow_folders(
     places = places_of(levels, videos)
 
     rows_by_path: dict[str, list[Row]] = defaultdict(list)
-    for where, cells in rows:
+    for where, cells in _decoded(rows, [clip.file.video for clip in known.clips]):
         rows_by_path[path_of(cells["video"])].append((where, dict(cells)))
     were_sorted = list(rows_by_path) == sorted(rows_by_path, key=natural_key)
     merge = _Merge(settings, columns, rows_by_path, known, {file.video for file in files})
@@ -142,6 +144,17 @@ def follow_folders(
     ]
     remembered = (*map(_remembered, clips), *gone)
     return FollowedTable(merged, untrained, KnownClips(levels, remembered), merge.notices)
+
+
+def _decoded(rows: Sequence[Row], paths: Sequence[str]) -> Sequence[Row]:
+    """Decode a table that Excel has saved in Windows-1252, if its paths prove that encoding."""
+    known = {unicodedata.normalize("NFC", path) for path in paths if not path.isascii()}
+    written = {cells["video"] for _, cells in rows} - known
+    if known.isdisjoint(map(from_windows_1252, written)):
+        return rows
+    return [
+        (where, {column: from_windows_1252(cell) for column, cell in cells.items()}) for where, cells in rows
+    ]
 
 
 def places_of(levels: FolderLevels, videos: Sequence[PurePosixPath]) -> list[Place]:

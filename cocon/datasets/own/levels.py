@@ -183,16 +183,22 @@ def _differ_only_in_role(names: Iterable[str]) -> bool:
 
 
 def _share_classes(folders: Sequence[Folders], level: int) -> bool:
-    """Return whether most videos lie in folders of roles, and these folders have the same classes."""
+    """Return whether the folders of roles have the same classes, and no folder beside them has these too.
+
+    Beside ``walking/anna``, the folders ``strength training/anna`` and ``balance test/anna`` are classes.
+    """
     role_by_name = _roles_of({_name_at(level, parts) for parts in folders}, exact=False)
     trained: set[str] = set()
     held_out: set[str] = set()
-    count = 0
+    beside: set[str] = set()
     for parts in folders:
-        if role := role_by_name.get(_name_at(level, parts)):
-            count += 1
+        name = _name_at(level, parts)
+        if role := role_by_name.get(name):
             (trained if role == TRAIN else held_out).add(_name_at(1 - level, parts))
-    return 2 * count > len(folders) and len(trained & held_out - {""}) > 1
+        elif not role_in_name(name):
+            beside.add(_name_at(1 - level, parts))
+    shared = trained & held_out - {""}
+    return len(shared) > 1 and len(shared & beside) < 2
 
 
 def _has_only_held_out_folder(folders: Sequence[Folders]) -> bool:

@@ -60,7 +60,11 @@ def place_new_clips(
     undecided = [clip for clip in new if clip.place.role is None and clip.group not in role_by_group]
     new = [_with_role(clip, role_by_group.get(clip.group, TRAIN)) for clip in new]
     tested = set() if are_split_by_folders else _groups_to_test(undecided, new, settled, preferred)
-    return [_with_role(clip, TEST) if clip.group in tested else clip for clip in new]
+    tested_contents = {clip.file.content for clip in known if clip.role == TEST} - {""}
+    return [
+        _with_role(clip, TEST) if clip.group in tested or clip.file.content in tested_contents else clip
+        for clip in new
+    ]
 
 
 def _with_role(clip: SplitClip, role: str) -> SplitClip:
@@ -144,12 +148,15 @@ def _compare(folder: Path, clips: tuple[SplitClip, ...]) -> tuple[list[int], set
 
 
 def _roles_of_groups(clips: Iterable[SplitClip]) -> dict[str, str]:
-    """Return the role of each group that is used. One that has any test clip is tested."""
-    roles: dict[str, str] = {}
+    """Return the role of most used clips of each group, which one stray clip does not change."""
+    counts: dict[str, Counter[str]] = defaultdict(Counter)
     for clip in clips:
-        if clip.role == TEST or (clip.role and clip.group not in roles):
-            roles[clip.group] = clip.role
-    return roles
+        if clip.role:
+            counts[clip.group][clip.role] += 1
+    # In a tie, the group is tested.
+    return {
+        group: max(roles, key=lambda role: (roles[role], role == TEST)) for group, roles in counts.items()
+    }
 
 
 def _groups_to_test(

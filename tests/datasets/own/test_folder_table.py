@@ -143,7 +143,7 @@ def test_the_names_of_splits_count_whatever_words_stand_around_them(
 
 
 @pytest.mark.parametrize(
-    "classes", [("train_station", "test_drive"), ("weight training", "driving test", "run", "sit", "walk")]
+    "classes", [("train_station", "test_drive"), ("weight training", "driving test", "run")]
 )
 def test_classes_may_have_the_words_of_splits(tmp_path: Path, classes: tuple[str, ...]) -> None:
     persons = ("anna/", "ben/") if len(classes) > 2 else ("",)

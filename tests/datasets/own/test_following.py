@@ -105,6 +105,10 @@ def test_a_moved_clip_takes_the_group_that_its_folder_names_and_keeps_its_split(
     move("run/d/1.mp4", "walk/a/3.mp4")
     assert "the group 'a' has training and test clips" in TableUpdate(SECTION).notices[0]
     assert run()["walk/a/3"] == ("walk", "test", "a")
+    add("sit/a/1")
+    shutil.copy(VIDEOS / "walk/a/3.mp4", VIDEOS / "walk/a/copy.mp4")
+    after = run()
+    assert (after["sit/a/1"][1], after["walk/a/copy"][1]) == ("train", "test")
 
 
 def test_an_edit_outlasts_a_move_and_takes_the_new_name_of_its_class() -> None:
@@ -130,7 +134,16 @@ def test_a_class_that_is_renamed_in_the_table_keeps_that_name() -> None:
     assert {label for label, _, _ in run().values()} == {"Walking", "run"}
 
 
-def test_the_form_and_the_columns_of_a_spreadsheet_stay() -> None:
+def test_paths_prove_the_encoding_that_excel_has_saved() -> None:
+    before = first_run(f"{label}/{person}/1" for label in ("grüßen", "walk") for person in ("Jörg", "Zoe"))
+    header, *lines = TABLE.read_text(encoding="utf-8-sig").splitlines()
+    TABLE.write_text("\n".join([f"{header},note", *(f"{line},5 €" for line in lines)]), encoding="cp1252")
+    assert run() == before
+    assert TABLE.read_text(encoding="utf-8-sig").count("5 €") == 4
+
+
+@pytest.mark.parametrize(("note", "encoding"), [("süß", "cp1252"), ("мышь", "cp1251")])
+def test_the_form_and_the_columns_of_a_spreadsheet_stay(note: str, encoding: str) -> None:
     first_run(["run/a", "run/b", "walk/c", "walk/d"])
     lines = [
         "Mice, week 1",
@@ -138,16 +151,16 @@ def test_the_form_and_the_columns_of_a_spreadsheet_stay() -> None:
         "walk\\d.mp4;walk;Test;d;=1+1",
         "run/b.mp4;run;test;b;",
     ]
-    lines += ['run/a.mp4;run;train;a;"süß; blurred"', "walk/c.mp4;walk;train;c;"]
-    TABLE.write_bytes("\r\n".join(lines).encode("latin-1"))
+    lines += [f'run/a.mp4;run;train;a;"{note}; blurred"', "walk/c.mp4;walk;train;c;"]
+    TABLE.write_bytes("\r\n".join(lines).encode(encoding))
     move("run/a.mp4", "walk/a.mp4")
     add("run/e")
     run()
-    assert TABLE.read_text(encoding="utf-8-sig").splitlines() == [
+    assert TABLE.read_text(encoding=encoding).splitlines() == [
         *lines[:2],
         "walk/d.mp4;walk;Test;d;=1+1",
         lines[3],
-        'walk/a.mp4;walk;train;a;"süß; blurred"',
+        f'walk/a.mp4;walk;train;a;"{note}; blurred"',
         lines[5],
         "run/e.mp4;run;train;run/e;",
     ]
