@@ -24,8 +24,6 @@ def unread_files(
 ) -> Iterator[str]:
     """Yield a line for each source of settings whose recipes, data sets or views the targets do not use.
 
-    A file may hold settings for several targets, so it is named only if none of a kind applies.
-
     Args:
         config: the configuration.
         given: the content of each file of ``--configfile``, and that of ``--config``, by name.
@@ -40,18 +38,30 @@ def unread_files(
     for source, document in given.items():
         set_recipes = document.get("recipes") or {}
         set_datasets = document.get("datasets") or {}
-        if set_recipes and recipes.isdisjoint(set_recipes):
-            keys = [f"recipes.{name}" for name in set_recipes]
+        # A file may describe several data sets, each with its recipe, of which a run takes one.
+        described = {name for name, section in set_datasets.items() if "kind" in (section or {})}
+        if described.isdisjoint(datasets):
+            described = set()
+        their_recipes = {config.datasets[name].recipe for name in described.intersection(config.datasets)}
+        if names := _only_for_others(set_recipes, recipes) - their_recipes:
+            keys = [f"recipes.{name}" for name in sorted(names)]
             yield _line(source, keys, f"the target's recipe is {_names(sorted(recipes))}")
-        elif set(document) == {"datasets"} and set_datasets and set(datasets).isdisjoint(set_datasets):
-            keys = [f"datasets.{name}" for name in set_datasets]
+        if names := _only_for_others(set_datasets, datasets) - described:
+            keys = [f"datasets.{name}" for name in sorted(names)]
             yield _line(source, keys, f"the target is of {_names(sorted(datasets))}")
-        elif not set_datasets:  # the settings that `cocon run` writes for a folder have keys for all views
+        if not set_datasets:  # the settings that `cocon run` writes for a folder have keys for all views
             for name in sorted(recipes.intersection(set_recipes)):
                 extraction = (set_recipes[name] or {}).get("extraction") or {}
                 for view in sorted(extraction.keys() & VIEWS.keys() - views):
                     key = f"recipes.{name}.extraction.{view}"
                     yield _line(source, [key], f"{view} is not among the views")
+
+
+def _only_for_others(sections: Mapping[str, Any], used: Collection[str]) -> set[str]:
+    """Return the names of the unused sections that have a key which is not also set for a used one."""
+    keys = {name: set(flat(section or {})) for name, section in sections.items()}
+    read = {key for name in used for key in keys.get(name, ())}
+    return {name for name in sections if name not in used and not keys[name] <= read}
 
 
 def _line(source: str, keys: Iterable[str], reason: str) -> str:

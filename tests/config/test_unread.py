@@ -15,6 +15,13 @@ def config_with(repository: Path, changes: dict[str, Any]) -> Config:
     return load_settings(repository, changes=changes)
 
 
+@pytest.mark.parametrize("name", ["light_backends.yaml", "detectron2_mmpose.yaml"])
+def test_a_file_with_the_same_keys_for_several_recipes_is_read(repository: Path, name: str) -> None:
+    file = repository / "config" / name
+    config = load_config(repository / "config.yaml", file)
+    assert list(unread_files(config, {name: as_snakemake_reads(file)}, ["hmdb51"])) == []
+
+
 def test_a_file_for_other_recipes_is_named(repository: Path) -> None:
     file = repository / "config/raft.yaml"
     config = load_config(repository / "config.yaml", file)
@@ -36,6 +43,11 @@ def test_a_file_for_other_recipes_is_named(repository: Path) -> None:
         ),
         ({"recipes": {"small": {"extraction": {"flow": {}}}}}, ""),
         ({"seed": 3}, ""),
+        ({"seed": 3, "datasets": {"hmdb51": {"shards": 3}}}, "the target is of hmdb51_small"),
+        (
+            {"recipes": {"small": {"clip": {"stride": 2}}, "large": {"clip": {"blocks": 6}}}},
+            "the target's recipe is small",
+        ),
     ],
 )
 def test_other_data_sets_and_views_are_named(repository: Path, changes: dict[str, Any], line: str) -> None:
