@@ -17,7 +17,13 @@ from cocon.config.load import parse_settings
 from cocon.config.schema import Section
 from cocon.datasets.labelled_split import groups_in
 from cocon.errors import ConfigError
-from cocon.evaluation.ablation import format_ablation, gather, read_ablation, write_ablation
+from cocon.evaluation.ablation import (
+    format_ablation,
+    gather,
+    read_ablation,
+    warnings_of_groups,
+    write_ablation,
+)
 from cocon.evaluation.summary import notes_of_training
 from cocon.evaluation.sweep import VariantFiles, gather_sweep
 from cocon.files.checked import parse_object
@@ -94,7 +100,7 @@ def run(args: argparse.Namespace) -> None:
         ablation = gather_sweep(variants, sizes, groups, seen)
     ablation = replace(
         ablation,
-        warnings=_warnings(_files(args.logs), args.output.parent),
+        warnings=[*warnings_of_groups(ablation.cells), *_warnings(_files(args.logs), args.output.parent)],
         settings=args.settings,
         versions=provenance(),
     )

@@ -96,8 +96,8 @@ class AblationCell:
 class AblationResult:
     """The table and what it is made from: rows of ``summary.json`` and of ``cocon relations``.
 
-    ``warnings`` are those of its trainings. ``settings`` are the configuration that it was made with, and
-    ``versions`` those of the program and its packages when the table was written.
+    ``warnings`` are of few test groups, and of its trainings. ``settings`` are the configuration that it was
+    made with, and ``versions`` those of the program and its packages when the table was written.
     """
 
     cells: list[AblationCell]
@@ -271,6 +271,13 @@ def _neighbour_cells(paths: Iterable[Path]) -> list[AblationCell]:
     return [_cell(*key, figures[key]) for key in order]
 
 
+def warnings_of_groups(cells: Iterable[AblationCell]) -> list[str]:
+    """Return a warning if the intervals of some cells rest on one or two groups."""
+    of_groups = (cell for cell in cells if cell.groups != cell.n)
+    warnings = (too_few_groups(cell.groups, what_is_tested(cell.measure)) for cell in of_groups)
+    return list(filter(None, dict.fromkeys(warnings)))
+
+
 def write_ablation(ablation: AblationResult, output: Path, csv: Path) -> None:
     """Write everything to ``output``, and the cells as a table to ``csv``."""
     only_in_json = ("interval", "comparisons", "groups")
@@ -322,15 +329,10 @@ def format_ablation(ablation: AblationResult) -> str:
     for measure, cells in measures.items():
         tables += [_accuracies(measure, cells, agreement, ablation), *_differences(measure, cells)]
     tables += alike
-    few_groups = (
-        too_few_groups(cell.groups, what_is_tested(cell.measure))
-        for cell in ablation.cells
-        if cell.groups != cell.n
-    )
     if ablation.seen:
         tables.append(seen_sentence(ablation.seen))
-    if warnings := [*filter(None, dict.fromkeys(few_groups)), *ablation.warnings]:
-        tables.append("\n".join(f"Warning: {warning}" for warning in warnings))
+    if ablation.warnings:
+        tables.append("\n".join(f"Warning: {warning}" for warning in ablation.warnings))
     return "\n\n".join(tables)
 
 

@@ -113,6 +113,15 @@ def test_the_table_has_the_warnings_of_its_trainings_its_settings_and_its_versio
     assert origins == {(__version__, document["settings_fingerprint"])}
 
 
+def test_two_test_groups_are_among_the_warnings(tables: Tables) -> None:
+    videos = [Video(name, Path(name), "x", f"person{n % 2}", {"1": "test"}) for n, name in enumerate(VIDEOS)]
+    write_manifest(Path("manifest.csv"), videos)
+    last_line = tables(ALL, "--manifest", "manifest.csv")[-1]
+    (warning,) = read_json(Path("a.json"))["warnings"]
+    assert "only two groups" in warning
+    assert last_line == f"Warning: {warning}"
+
+
 def test_every_row_is_compared_with_random_cmc_and_cpc(tables: Tables) -> None:
     videos = [Video(name, Path(name), "x", f"person{n % 5}", {"1": "test"}) for n, name in enumerate(VIDEOS)]
     write_manifest(Path("manifest.csv"), videos)
