@@ -303,7 +303,8 @@ def _restore_threads() -> None:
 def _log_usage(command: str) -> None:
     usages = [resource.getrusage(who) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)]
     seconds = sum(usage.ru_utime + usage.ru_stime for usage in usages)
-    memory = sum(usage.ru_maxrss for usage in usages) // 1024
+    # No sum: a child such as git has the size of this process until it has started.
+    memory = max(usage.ru_maxrss for usage in usages) // 1024
     report(log, f"{command} used {seconds:.1f} CPU s and {memory} MiB")
 
 
