@@ -7,6 +7,7 @@
 # make test-hub: the tests with pretrained models, which are downloaded from huggingface.co.
 # make test-browser: the tests of the report in Chromium, which is installed where apt-get can.
 # make test-gpu: those that need a GPU; without one they are skipped. make test-simulated-gpu: the same on a CPU.
+# make test-windows: Python for Windows under Wine uses models that were made here. make test-macos: as on a Mac.
 # make test-journeys: README's eval_hmdb51 from a fresh clone; its halves are test-workstation and test-cluster.
 # make test-release: all tests that .ci/run leaves out, side by side. A release must pass both.
 # make test-snakemake: a tiny workflow with the oldest and the newest Snakemake that pyproject.toml accepts.
@@ -25,6 +26,8 @@ MMPOSE := workflow/envs/mmpose.post-deploy.sh
 RECORDING := data/demo_recording
 PIP_INSTALL := -m pip --disable-pip-version-check install --quiet --no-compile
 PIP := $(BIN)/python $(PIP_INSTALL) --constraint requirements.txt
+WINDOWS := $(CURDIR)/.venv-windows
+INSTALL_WINE := sh tests/apt_install.sh "wine ld" wine wine64 binutils
 INSTALL_SLURM := sh tests/apt_install.sh "slurmctld slurmd munged" slurm-wlm munge
 # the package with the server for the tests of S3 storage
 S3_SERVER := moto[server]
@@ -37,6 +40,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: demo coverage lint format schema lock docs clean conda-environments release-environments
 .PHONY: test test-slow test-snakemake test-journeys test-workstation test-cluster test-release
 .PHONY: test-slurm test-backends test-conda test-hub test-browser test-gpu test-simulated-gpu test-s3
+.PHONY: test-windows test-macos
 
 demo: .venv/run
 	@$(BIN)/cocon run eval_demo model_demo
@@ -101,12 +105,22 @@ test-cluster: .venv/slurm .venv-conda/cpu-torch.txt .venv-conda/weights.txt
 	@$(INSTALL_SLURM)
 	$(BIN)/python -m pytest -m journey tests/journeys/test_cluster.py
 
+# Once from a wheel and without torch, and once with it from a clone as git for Windows makes one.
+test-windows: .venv/dev .venv-windows/ready
+	rm -rf "$(WINDOWS)/from-linux"
+	COCON_CACHE="$(WINDOWS)/caché" $(BIN)/python -m tests.windows.commands "$(WINDOWS)/from-linux"
+	sh tests/windows/under_wine.sh "$(WINDOWS)"
+
+test-macos: .venv/dev
+	$(BIN)/python -m pytest $(call MARKED,macos)
+
 test-release:
 	@.ci/release
 
 # Two installations into .venv, or two of apt-get, cannot run at once.
 release-environments: .venv/s3 .venv/slurm .venv-conda/cpu-torch.txt .venv-conda/weights.txt
 	@$(INSTALL_SLURM)
+	@$(INSTALL_WINE)
 
 test-snakemake: .venv/dev
 	@set -e; for version in '==9.10.0' '<10'; do \
@@ -243,6 +257,13 @@ conda-environments: .venv-conda/cocon.txt .venv-conda/weights.txt
 # pytest for the environments above, which stay as their files say
 .venv-conda/pytest.txt: requirements.txt | .venv/run
 	@$(PIP) --upgrade --target .venv-conda/pytest pytest pytest-timeout
+	@touch $@
+
+.venv-windows/ready: .venv-lock/ready requirements.txt tests/windows/install_wine.sh
+	@test -n "$(CONDA)" || { echo "conda, mamba or micromamba is needed: install Miniforge or micromamba"; exit 1; }
+	@$(INSTALL_WINE)
+	@echo "installing into .venv-windows, 4 GB ..."
+	@sh tests/windows/install_wine.sh "$(WINDOWS)" "$(CONDA)" $(LOCK)
 	@touch $@
 
 # mkdocs reads the sources of the project; it need not be installed.
