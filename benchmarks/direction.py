@@ -1,6 +1,6 @@
 """What the mirror image adds to the features of a project of clips, and whether its labels choose well.
 
-    python -m benchmarks.direction RESULTS [--folds 8] [--classes NAME ...] [--per-class N] [--views VIEW ...]
+    python -m benchmarks.direction RESULTS [--classes NAME ...] [--sides LEFT RIGHT] [--per-class N]
 
 RESULTS is ``results/<name>`` of a project with ``evaluation.learn_direction``. Each fold tests another
 quarter of the training groups, and no test video is read. Figures are top-1 in per cent, as means over the
@@ -72,16 +72,18 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("results", type=Path, help="results/<name> of a finished project")
     parser.add_argument("--pretraining", default="cmc_sync", help="of the encoders whose features are read")
-    parser.add_argument("--folds", type=int, default=8, help="four of them test every training video once")
+    parser.add_argument("--folds", type=int, default=4, help="four of them test every training video once")
     parser.add_argument("--classes", nargs="+", metavar="NAME", help="default: all")
     parser.add_argument("--per-class", type=int, metavar="N", help="training videos; default: all")
-    parser.add_argument("--views", nargs="+", metavar="VIEW", help="default: all")
+    parser.add_argument("--sides", nargs=2, metavar="TEXT", help="parts of file names, as the two classes")
     args = parser.parse_args(arguments)
     logging.disable(logging.WARNING)  # silences the warnings about classes that a fold lacks
     files = sorted((args.results / "features" / args.pretraining).glob("[!.]*.h5"))
-    features = {file.stem: read_features(file) for file in files if not args.views or file.stem in args.views}
+    features = {file.stem: read_features(file) for file in files}
     videos = read_manifest(args.results / "manifest.csv")
     videos = [video for video in videos if not args.classes or video.label in args.classes]
+    if args.sides:
+        videos = [replace(video, label=side) for video in videos for side in args.sides if side in video.id]
     figures = measure(videos, features, args.folds, args.per_class)
     for title, values in figures.items():
         print(f"{title}: {np.mean(values):.1f}")

@@ -21,7 +21,9 @@ EVENING_OUT = 0.25
 #: retrieval without it reaches 72 %, where the skeleton alone reaches 100 %.
 SAME_PLACE = 0.5
 
-#: Features lose their mirror image if that gains this many standard errors on held-out training videos.
+#: Features lose their mirror image if that gains this many standard errors on held-out training videos. On
+#: JHMDB's folds it then stays, and with five labels per class the choice costs 0.3 points. Left and right in
+#: its file names are told apart in 95 % instead of 66 % (``benchmarks/direction.py``).
 DIRECTION_EVIDENCE = 1.0
 
 # ---- While most videos have no label

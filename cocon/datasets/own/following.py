@@ -182,12 +182,12 @@ def _levels_of(
         return levels
     if not levels.has_classes:
         return former
-    for video, place in zip(videos, levels.places(videos), strict=True):
+    loses_split = former.split_level is not None and levels.split_level is None
+    for video, then, now in zip(videos, places_of(former, videos), levels.places(videos), strict=True):
         clip = found.get(str(video))
-        if clip and clip.file.video == str(video) and clip.place.label:
-            loses_split = former.split_level is not None and levels.split_level is None
-            if loses_split or place.label != clip.place.label:
-                return former
+        has_stayed = clip is not None and clip.file.video == str(video)
+        if has_stayed and then.label and then.role != UNUSED and (loses_split or now.label != then.label):
+            return former
     return levels
 
 
@@ -311,10 +311,12 @@ class _Merge:
         )
         stayed = (clip for clip in known if clip.place.group == clip.known.place.group)
         groups_by_name = groups_of_names(clip.as_split_clip() for clip in stayed)
+        renamed_parts = _renamed_parts_of_groups(known)
         for clip in known:
             self._update_label(clip, names)
             self._update_split(clip)
-            self._update_group(clip, named_group(clip.place, groups_by_name))
+            if (clip.known.place.group, clip.place.group) not in renamed_parts:
+                self._update_group(clip, named_group(clip.place, groups_by_name))
 
         new_paths = {clip.file.video for clip in new}
         settled = [clip.as_split_clip() for clip in clips if clip.file.video not in new_paths]
@@ -396,6 +398,22 @@ class _Merge:
 
     def _new_row(self, file: ClipFile, cells: dict[str, str]) -> Row:
         return f"{self._table}, the new row of {file.video}", cells
+
+
+def _renamed_parts_of_groups(clips: Sequence[_Clip]) -> set[tuple[str, str]]:
+    """Return the former and the new name of each renamed folder that shares its group with other folders.
+
+    Such folders have been found to show one scene, which a new name does not change.
+    """
+    new_names: dict[str, set[str]] = defaultdict(set)
+    folders_by_group: dict[str, set[str]] = defaultdict(set)
+    for clip in clips:
+        if clip.known.place.group:
+            new_names[clip.known.place.group].add(clip.place.group)
+            folders_by_group[clip.known.group].add(clip.known.place.group)
+    parts = {name for names in folders_by_group.values() if len(names) > 1 for name in names}
+    renamed = [name for name in parts if len(new_names[name]) == 1]
+    return {(name, new_name) for name in renamed for new_name in new_names[name] if new_name not in new_names}
 
 
 def _labelled(clip: _Clip, cells: Mapping[str, str]) -> Labelled:

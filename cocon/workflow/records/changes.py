@@ -51,6 +51,7 @@ def _paired(
                 pairs.append((gone.pop(candidates[key].pop(0)), new.pop(video_id)))
 
     pair_by(lambda video_id, content: (video_id, content))
+    pair_by(lambda video_id, content: content and (video_id.rpartition("/")[2], content))  # before any copy
     pair_by(lambda video_id, content: content)
     pair_by(lambda video_id, content: video_id)
     return pairs, list(gone.values()), list(new.values())

@@ -53,9 +53,8 @@ class Drift(NamedTuple):
         """Say what follows for the encoders. ``kept_rule`` is the first that stays, or "" if none does."""
         clips = "training clip is" if self.changed == 1 else "training clips are"
         percent = math.floor(100 * self.share)  # just below the limit, it must not read as the limit
-        amount = (
-            f"{self.changed:,} {clips} new or gone, {percent} % of the {self.learned:,} they learned from"
-        )
+        share = f"{percent or 'under 1'} % of the {self.learned:,} they learned from"
+        amount = f"{self.changed:,} {clips} new or gone, {share}"
         if self.share >= LIMIT:
             return f"The encoders are pretrained again: {amount}."
         if not kept_rule:  # another reason has been given

@@ -111,6 +111,30 @@ def test_a_moved_clip_takes_the_group_that_its_folder_names_and_keeps_its_split(
     assert (after["sit/a/1"][1], after["walk/a/copy"][1]) == ("train", "test")
 
 
+def test_a_renamed_person_stays_in_a_group_that_others_are_in() -> None:
+    add(*(f"{label}/{person}/1" for label in ("run", "walk") for person in "abcd"))
+    table_from_folder(VIDEOS, by_content=True).write(TABLE)
+    edit(",b\n", ",a\n")  # as if they showed one scene
+    start_following(SECTION)
+    for label in ("run", "walk"):
+        move(f"{label}/a", f"{label}/anna")
+        move(f"{label}/c", f"{label}/carl")
+    after = run()
+    assert [after[f"run/{person}/1"][2] for person in ("anna", "b", "carl")] == ["a", "a", "carl"]
+
+
+def test_folders_that_were_taken_for_splits_become_classes_and_their_test_stays() -> None:
+    first_run(f"{folder}/{person}/1" for folder in ("train", "test", "walk") for person in "ab")
+    move("train", "strength")
+    move("test", "balance")
+    after = run()
+    assert (after["strength/a/1"][:2], after["balance/a/1"][:2]) == (
+        ("strength", "train"),
+        ("balance", "test"),
+    )
+    assert not TableUpdate(SECTION).is_needed
+
+
 def test_an_edit_outlasts_a_move_and_takes_the_new_name_of_its_class() -> None:
     first_run([*TWO_CLASSES, "sit/s0", "sit/s1"])
     edit("run/r0.mp4,run", "run/r0.mp4,walk")
