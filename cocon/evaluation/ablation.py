@@ -280,8 +280,8 @@ def warnings_of_groups(cells: Iterable[AblationCell]) -> list[str]:
 
 def write_ablation(ablation: AblationResult, output: Path, csv: Path) -> None:
     """Write everything to ``output``, and the cells as a table to ``csv``."""
-    only_in_json = ("interval", "comparisons", "groups")
-    columns = [name for name in AblationCell.__dataclass_fields__ if name not in only_in_json]
+    placed_otherwise = ("interval", "comparisons", "groups")
+    columns = [name for name in AblationCell.__dataclass_fields__ if name not in placed_otherwise]
     if not any(cell.variant for cell in ablation.cells):
         columns.remove("variant")
     # A table that is passed on alone can still be traced to its JSON file.
@@ -289,7 +289,7 @@ def write_ablation(ablation: AblationResult, output: Path, csv: Path) -> None:
     flat = [_flat(cell) | origin for cell in ablation.cells]
     compared = [f"{name}_{key}" for name in (FIRST_VARIANT, *REFERENCES) for key in _FLAT]
     used = [column for column in compared if any(column in row for row in flat)]
-    write_csv(csv, flat, [*columns, "ci95_low", "ci95_high", *used, *origin])
+    write_csv(csv, flat, [*columns, "ci95_low", "ci95_high", *used, *origin, "groups"])
     write_json(output, asdict(ablation) | {"settings_fingerprint": origin["settings"]})
 
 

@@ -233,7 +233,7 @@ def write_summary(summary: Summary, output: Path, csv: Path) -> None:
     rows = [result.row() for result in results]
     ranks = [f"r{k}" for k in ranks_of(results)]
     flat = [{**row, "ci95_low": row["ci95"][0], "ci95_high": row["ci95"][1]} for row in rows]
-    optional = [key for key in OPTIONAL if any(key in row for row in rows)]
+    optional = [key for key in (*OPTIONAL, "groups") if any(key in row for row in rows)]
     write_csv(csv, flat, [*_IDENTITY, *_FIGURES, *ranks, *optional])
     document: dict[str, object] = {"rows": rows, "means": means_over_splits(results)}
     for key in ("seen", "notes", "warnings", "label_issues", "no_accuracy"):

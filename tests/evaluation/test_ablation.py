@@ -119,6 +119,7 @@ def test_two_test_groups_are_among_the_warnings(tables: Tables) -> None:
     last_line = tables(ALL, "--manifest", "manifest.csv")[-1]
     (warning,) = read_json(Path("a.json"))["warnings"]
     assert "only two groups" in warning
+    assert {row["groups"] for row in read_csv(Path("a.csv"))} == {"2"}
     assert last_line == f"Warning: {warning}"
 
 

@@ -120,6 +120,7 @@ def test_the_interval_is_of_the_manifests_groups(splits: str, capsys: pytest.Cap
     files = ["--metrics", *Path().glob("linear*.json"), "--output", SUMMARY, "--csv", "summary.csv"]
     assert run("summary", *files, "--manifest", "manifest.csv") == 0
     assert "66.7 % (95 % interval 20.8 to 93.9, from 3 groups)" in capsys.readouterr().out
+    assert list(read_csv(Path("summary.csv"))[0])[-1] == "groups"
     accuracy = read_summary(SUMMARY).headline().accuracy
     assert (accuracy.low, accuracy.high) == pytest.approx(wilson_interval(2, 3))
 
