@@ -22,7 +22,13 @@ from cocon.errors import CheckpointError, ConfigError, DatasetError
 from cocon.inference.embedding import space_of_model
 from cocon.inference.in_memory import AnyVideos, InMemory, as_files, is_in_memory
 from cocon.inference.labeller import Labeller, zero_shot_labeller
-from cocon.inference.metrics import classification_metrics, true_labels, warn_if_unknown, warn_of_learned
+from cocon.inference.metrics import (
+    classification_metrics,
+    true_groups,
+    true_labels,
+    warn_if_unknown,
+    warn_of_learned,
+)
 from cocon.inference.observed import own_files, with_signals
 from cocon.inference.outputs.results import Results, log_warnings
 from cocon.inference.predict import predictor
@@ -306,7 +312,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             _warn_if_unreadable({result.video: result.reason for result in results if not result.usable})
             predicted = [result.label for result in results]
             is_learned = self._learned_among(listed)
-            groups = [video.group for video in listed]
+            groups = true_groups(listed, [None if label is None else str(label) for label in true])
             return classification_metrics(true, predicted, self.classes_.tolist(), is_learned, groups)
 
     def timeline(

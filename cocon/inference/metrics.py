@@ -4,12 +4,14 @@ import logging
 import os
 from collections import Counter
 from collections.abc import Collection, Sequence
-from pathlib import Path
+from itertools import takewhile
+from pathlib import Path, PurePosixPath
 from typing import Any, NamedTuple
 
 import numpy as np
 
 from cocon.datasets.manifest import Video
+from cocon.datasets.own.levels import group_in_name
 from cocon.errors import DatasetError
 from cocon.evaluation.intervals import interval_of, too_few_groups
 from cocon.inference.saved_model.learned import Learned
@@ -50,6 +52,28 @@ def true_labels(videos: Sequence[Video], classes: Collection[str]) -> list[str |
             "give a folder with a folder per class, or a table with a column label",
         )
     return labels
+
+
+def true_groups(videos: Sequence[Video], labels: Sequence[str | None]) -> list[str]:
+    """Return the group of each video, or "", given the videos' true labels.
+
+    A video from a table has the group of its row. Any other has that of its path, as in training: the folder
+    below its class, or a part of its name.
+    """
+    below_classes = {}
+    for index, (video, label) in enumerate(zip(videos, labels, strict=True)):
+        parts = Path(os.path.abspath(video.path)).parts
+        if not video.origin and label in parts[:-1]:
+            nearest = max(level for level, name in enumerate(parts[:-1]) if name == label)
+            below_classes[index] = PurePosixPath(*parts[nearest + 1 :])
+    # A level that has one folder for all videos means nothing.
+    levels = zip(*(path.parts[:-1] for path in below_classes.values()), strict=False)
+    shared = len(list(takewhile(lambda names: len(set(names)) == 1, levels)))
+    groups = [video.group for video in videos]
+    for index, path in below_classes.items():
+        folders = path.parts[shared:-1]
+        groups[index] = groups[index] or (folders[0] if folders else group_in_name(path))
+    return groups
 
 
 def warn_if_unknown(learned: Learned | None) -> None:

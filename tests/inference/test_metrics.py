@@ -1,7 +1,23 @@
+from pathlib import Path
+
 import pytest
 
+from cocon.datasets.manifest import Video
 from cocon.evaluation.intervals import wilson_interval
-from cocon.inference.metrics import classification_metrics, describe
+from cocon.inference.metrics import classification_metrics, describe, true_groups, true_labels
+
+
+@pytest.mark.parametrize(
+    ("paths", "groups"),
+    [
+        ("new/a/Ann/1.mp4 new/b/Ann/1.mp4 new/b/Bob/day/1.mp4", ["Ann", "Ann", "Bob"]),
+        ("new/a/clips/Ann/1.mp4 new/b/clips/Bob/1.mp4", ["Ann", "Bob"]),
+        ("new/a/1.mp4 new/b/1.mp4", ["", ""]),
+    ],
+)
+def test_a_folder_below_the_class_is_a_group(paths: str, groups: list[str]) -> None:
+    videos = [Video(path, Path(path), "", "", {}) for path in paths.split()]
+    assert true_groups(videos, true_labels(videos, ["a", "b"])) == groups
 
 
 def test_errors_that_come_by_groups_widen_the_interval() -> None:

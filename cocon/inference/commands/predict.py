@@ -262,7 +262,13 @@ def _evaluation(
     args: argparse.Namespace, videos: Sequence[Video], classes: Sequence[str], model: Model | None
 ) -> Callable[[Results], str]:
     """Return a function that scores results. The true labels are read now, so a fault shows at once."""
-    from cocon.inference.metrics import classification_metrics, describe, true_labels, warn_if_unknown
+    from cocon.inference.metrics import (
+        classification_metrics,
+        describe,
+        true_groups,
+        true_labels,
+        warn_if_unknown,
+    )
     from cocon.inference.timeline_metrics import scored_timelines
     from cocon.timelines.prediction.true_events import true_events
 
@@ -278,7 +284,7 @@ def _evaluation(
     def accuracies(results: Results) -> str:
         predicted = [result.label for result in results]
         is_learned = learned.among(videos) if learned else None
-        groups = [video.group for video in videos]
+        groups = true_groups(videos, true)
         return describe(classification_metrics(true, predicted, classes, is_learned, groups))
 
     return accuracies
