@@ -7,7 +7,7 @@ from pydantic import BaseModel
 from cocon.config import flat
 from cocon.config.backends import GPU_BACKENDS
 from cocon.config.compat.defaults import frozen_recipes
-from cocon.config.keys_read import RUNNING
+from cocon.config.keys_read import RUNNING, defaults_of
 from cocon.config.schema import Config, Running, Section
 from cocon.registry.encoders import TCN
 from cocon.registry.protocols import FRAMES, PROTOCOLS
@@ -31,6 +31,25 @@ def notices(config: Config) -> Iterator[str]:
     for line in moved_keys(config):
         yield f"{line}; it is read where it is"
     yield from ignored_keys(config)
+    yield from _overruled_weights(config)
+
+
+def _overruled_weights(config: Config) -> Iterator[str]:
+    """Yield a line for each recipe with changed weights of views, if all its ensembles learn their own."""
+    shipped = frozen_recipes(__version__)
+    for name, recipe in config.recipes.items():
+        evaluation = recipe.evaluation
+        as_shipped = defaults_of() | shipped.get(name, shipped["small"])
+        has_weights = any(
+            weight not in (0, as_shipped.get(f"evaluation.ensemble.{view}", 1))
+            for view, weight in evaluation.ensemble.items()
+        )
+        is_learned = all(map(evaluation.fuses_features, evaluation.protocols))
+        if has_weights and is_learned and evaluation.ensemble_views == "weighted":
+            yield (
+                f"recipes.{name}.evaluation.ensemble has no effect on {', '.join(evaluation.protocols)}: "
+                "ensemble_views is weighted, which learns the weights"
+            )
 
 
 def ignored_keys(config: Config) -> Iterator[str]:

@@ -5,6 +5,7 @@ from typing import Any
 
 import pytest
 
+from cocon.config.ignored import notices
 from cocon.config.load import load_config, load_settings
 from cocon.config.schema import Config
 from cocon.config.under_snakemake import as_snakemake_reads
@@ -20,6 +21,13 @@ def test_a_file_with_the_same_keys_for_several_recipes_is_read(repository: Path,
     file = repository / "config" / name
     config = load_config(repository / "config.yaml", file)
     assert list(unread_files(config, {name: as_snakemake_reads(file)}, ["hmdb51"])) == []
+
+
+def test_weights_are_named_where_they_are_learned(repository: Path) -> None:
+    weights = {"evaluation": {"ensemble": {"rgb": 90}}}
+    config = config_with(repository, {"recipes": {"small": weights, "r18_128": weights}})
+    (line,) = notices(config)
+    assert line.startswith("recipes.small.evaluation.ensemble has no effect on linear")
 
 
 def test_a_file_for_other_recipes_is_named(repository: Path) -> None:
