@@ -78,6 +78,11 @@ def test_a_folder_that_grows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
     assert "Pretraining included test videos" not in said
     assert classes() == ["a", "c", "d"]
 
+    original = min((VIDEOS / "d").iterdir())
+    shutil.copy(original, original.with_stem("copy"))
+    (VIDEOS / "d").rename(VIDEOS / "e")
+    assert re.search(r"1 new clip \(.*\): e/copy", run("-n"))
+
 
 @pytest.mark.parametrize(
     ("trained", "listed", "form", "stays"),
