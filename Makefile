@@ -234,10 +234,12 @@ conda-environments: .venv-conda/cocon.txt .venv-conda/weights.txt
 	@.venv-conda/cocon/bin/python -m pip list > $@
 
 # Detectron2 and MMPose in one environment: it tests the first, and makes the random weights of the journeys.
-# Conda itself creates it, so that the journeys find its packages.
+# Conda itself creates it, so that the journeys find its packages. Its `env create` would ask a mirror for a
+# channel named nodefaults.
 .venv-conda/backends.txt: workflow/envs/detectron2.yml $(MMPOSE) | .venv-conda/base/.condarc
 	@rm -rf .venv-conda/backends
-	.venv-conda/base/bin/conda env create --yes --quiet --prefix "$(ENVS)/backends" --file $< > /dev/null
+	@grep -v nodefaults $< > .venv-conda/backends.yml
+	.venv-conda/base/bin/conda env create --yes --quiet --prefix "$(ENVS)/backends" --file .venv-conda/backends.yml > /dev/null
 	@.venv-conda/backends/bin/python $(PIP_INSTALL) platformdirs pygments scipy
 	@sh $(MMPOSE) .venv-conda/backends/bin/python
 	@.venv-conda/backends/bin/python -m pip list > $@

@@ -3,7 +3,6 @@
 name: cocon
 channels:
   - conda-forge
-  - nodefaults
 dependencies:
   - python >=3.11,<3.15
   - av >=17,<19

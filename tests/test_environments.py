@@ -88,7 +88,7 @@ def test_environment_yml_mirrors_pyproject(repository: Path) -> None:
     listed = {name: bound for name, _, bound in (package.partition(" ") for package in packages)}
     project = tomllib.loads((repository / "pyproject.toml").read_text())["project"]
     expected = {"python": project["requires-python"], "pip": ""}
-    assert environment["channels"] == ["conda-forge", "nodefaults"]
+    assert environment["channels"] == ["conda-forge"], "behind a mirror, conda 26.7 fails on nodefaults"
     assert listed.pop("immutables") == ""
     requirements = required(repository, "all")
     for line in from_index["pip"]:
