@@ -61,6 +61,7 @@ def place_new_clips(
     new = [_with_role(clip, role_by_group.get(clip.group, TRAIN)) for clip in new]
     tested = set() if are_split_by_folders else _groups_to_test(undecided, new, settled, preferred)
     tested_contents = {clip.file.content for clip in known if clip.role == TEST} - {""}
+    tested_contents -= {clip.file.content for clip in known if clip.role == TRAIN}
     return [
         _with_role(clip, TEST) if clip.group in tested or clip.file.content in tested_contents else clip
         for clip in new
