@@ -22,7 +22,7 @@ SETTINGS = {
                 "stage2": {"steps": 6, "min_epochs": 1},
                 "warmup_steps": 2,
             },
-            "evaluation": {"protocols": ["linear"], "bootstrap": 10},
+            "evaluation": {"protocols": ["linear"]},
         }
     }
 }

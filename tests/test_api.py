@@ -34,7 +34,7 @@ RECIPE = {
     "extraction": {"rgb": {"short_side": 28}},
     "clip": {"blocks": 2, "frames_per_block": 3, "stride": 1, "predicted_blocks": 1, "crop": {"rgb": 24}},
     "network": {"layers": [1, 1, 1, 1], "width": 4, "features": 8},
-    "evaluation": {"pretrainings": ["random"], "protocols": ["linear"], "bootstrap": 10},
+    "evaluation": {"pretrainings": ["random"], "protocols": ["linear"]},
 }
 
 

@@ -11,7 +11,7 @@ RECIPE = {
     "clip": {"crop": {"rgb": 24, "flow": 24}},
     "network": {"width": 4, "features": 8, "views": {"rgb": {"width": 4}}},
     "pretraining": {"stage1": {"steps": 1}, "stage2": {"steps": 1, "min_epochs": 1}, "warmup_steps": 0},
-    "evaluation": {"protocols": ["linear"], "bootstrap": 10},
+    "evaluation": {"protocols": ["linear"]},
 }
 TINY = {
     "PEOPLE": 2,

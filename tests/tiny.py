@@ -37,7 +37,7 @@ RECIPE: dict[str, Any] = {
         "stage2": {"epochs": 1, "batch_size": 8},
         "validation_fraction": 0,
     },
-    "evaluation": {"pretrainings": ["cocon"], "protocols": ["linear"], "bootstrap": 100},
+    "evaluation": {"pretrainings": ["cocon"], "protocols": ["linear"]},
 }
 HMDB51: dict[str, Any] = {
     "kind": "hmdb51",

@@ -125,6 +125,11 @@ def _unused_recipe_keys(config: Config, name: str) -> Iterator[str]:
             yield f"{prefix}.pretraining.augmentation.{key} is not read: it is for tracks and sensors"
         elif key in changed_augmentation and key == "time_shift" and not has_recordings:
             yield f"{prefix}.pretraining.augmentation.{key} is not read: none of its data sets is untrimmed"
+    is_mirrored = recipe.clip.pooling == "temporal" or evaluation.skeleton
+    if evaluation.learn_direction and not is_mirrored and not f"{prefix}.".startswith(_FOLDER_RECIPES):
+        yield f"{prefix}.evaluation.learn_direction is not read: clip.pooling is plain, which mirrors nothing"
+    if "bootstrap" in evaluation.model_fields_set:
+        yield f"{prefix}.evaluation.bootstrap is not read: the intervals need no resampling"
     if evaluation.ensemble_views != "weighted":
         switches = [key for key in ("cheapest_views", "self_training") if getattr(evaluation, key)]
         if not has_recordings:

@@ -14,7 +14,7 @@ from cocon.renderer.clip import ClipKey, make_clip, write_video
 ACTIONS, FRAMES = ("jumping_jack", "squat"), 40
 BRIEFLY = {
     "pretraining": {"warmup_steps": 1, "stage1": {"steps": 2}, "stage2": {"steps": 3, "min_epochs": 0}},
-    "evaluation": {"pretrainings": ["cmc_sync"], "protocols": ["linear"], "bootstrap": 10},
+    "evaluation": {"pretrainings": ["cmc_sync"], "protocols": ["linear"]},
 }
 
 

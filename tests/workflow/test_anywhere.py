@@ -44,7 +44,7 @@ SETTINGS = {
         "small": {
             "clip": RECIPE["clip"],
             "network": RECIPE["network"],
-            "evaluation": {"pretrainings": ["random"], "protocols": ["retrieval"], "bootstrap": 100},
+            "evaluation": {"pretrainings": ["random"], "protocols": ["retrieval"]},
         }
     },
 }

@@ -28,7 +28,6 @@ RECIPE: dict[str, Any] = tiny.RECIPE | {
         "pretrainings": ["random", "cocon"],
         "finetune_pretrainings": ["cocon"],
         "finetune": {"epochs": 1},
-        "bootstrap": 100,
     },
 }
 DOCUMENT = {"datasets": {"demo": tiny.DEMO}, "recipes": {"tiny": RECIPE}}

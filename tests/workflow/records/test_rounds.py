@@ -21,7 +21,7 @@ RECIPE = {
         "validation_fraction": 0,
         "warmup_steps": 0,
     },
-    "evaluation": {"pretrainings": ["random", "stage1"], "protocols": ["linear"], "bootstrap": 10},
+    "evaluation": {"pretrainings": ["random", "stage1"], "protocols": ["linear"]},
 }
 RESULTS = Path("results/videos")
 
