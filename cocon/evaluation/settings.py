@@ -13,7 +13,7 @@ from cocon.config.schema.protocols import WithProtocols, sections_of
 from cocon.registry.protocols import FEATURES, FRAMES, protocols_on
 
 _DEFAULT = Evaluation()
-_BOOTSTRAP: PositiveInt = Field(_DEFAULT.bootstrap, description="not read; accepted for earlier programs")
+_BOOTSTRAP: PositiveInt = Field(_DEFAULT.bootstrap, description="resamples; not read, but accepted")
 
 
 class FeaturesSettings(Section):

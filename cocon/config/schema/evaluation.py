@@ -138,7 +138,7 @@ class Evaluation(BuiltIn):
         description="seconds between the steps of a timeline; `cocon run` chooses a finer one for quick "
         "events, together with extraction.fps",
     )
-    bootstrap: PositiveInt = Field(1000, description="not read: the intervals need no resampling")
+    bootstrap: PositiveInt = Field(1000, description="resamples; not read, since the intervals need none")
 
     @model_validator(mode="after")
     def _protocols_exist(self) -> Self:
