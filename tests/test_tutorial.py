@@ -42,7 +42,6 @@ def test_it_leads_from_a_folder_to_a_timeline_and_a_search(repository: Path, tmp
     settings = {"views": ["rgb"], "datasets": {}, "recipes": {"small": RECIPE}}
     (tmp_path / "config.yaml").write_text(yaml.safe_dump(settings))
     page = (repository / "docs" / "own_videos.md").read_text()
-    page, _ = page.split("## A second camera")  # tests/workflow/test_anywhere.py runs those commands
     train, *others = map(shlex.split, re.findall(r"^cocon (.+)$", page, re.M))
     train += ["--published-models", str(tiny_model(tmp_path / "tiny"))]
 
