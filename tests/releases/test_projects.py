@@ -174,6 +174,8 @@ def test_a_new_video_is_extracted_like_its_neighbours(
 ) -> None:
     grown = project(release)
     added, target = grown.add_video(), f"extract_{grown.name}"
+    with (grown.folder / grown.videos / f"{added}.mp4").open("ab") as file:
+        file.write(b"\0\0\0\x08free")  # an empty box: an exact copy would get its original's frames
     results = grown.folder / "results" / grown.name
     views = ["rgb", "pose"] if release == "0.1.0" else ["rgb", "flow", "mask", "pose"]
     shards = {view: sorted((results / "shards" / view).glob("*.h5")) for view in views}
