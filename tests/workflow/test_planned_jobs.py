@@ -23,7 +23,7 @@ OWN = {"protocols": ["linear_sgd", "mine", "finetune_coclr"], "own": {"mine": {"
     ("views", "keys", "evaluation"),
     [
         (list(VIEWS), {}, {}),
-        (["rgb"], {}, {"protocols": ["finetune", "linear"], "finetune_pretrainings": ["cmc"]}),
+        (["rgb"], {}, {"protocols": ["finetune", "linear"], "finetune_pretrainings": ["cpc"]}),
         (["rgb", "flow"], {}, OWN),
         (["rgb", "pose"], {"published_models": ["xclip"]}, {"skeleton": True}),
         (["rgb", "flow"], {"folds": 3}, {}),
