@@ -79,16 +79,16 @@ class BareWork:
         ):
             instants = list(instants_for(self._extractors, video, fps, short_side=side))
         frames = [instant.frame for instant in instants]
-        found = {}
+        outputs = {}
         for key, network in self._networks.items():
             with self._timed(type(network).__name__):
                 network.start()
-                found[key] = network.infer(frames)
+                outputs[key] = network.infer(frames)
         for extractor in self._extractors:
             with self._timed(extractor.view):
                 extractor.fps = fps or video.rate
                 extractor.start(*frames[0].shape[:2])
-                work, batch = work_of(extractor, instants, found.get(network_key(extractor), frames))
+                work, batch = work_of(extractor, instants, outputs.get(network_key(extractor), frames))
                 work(batch)
                 extractor.finish()
         with self._timed("encoders"):

@@ -81,7 +81,7 @@ class Accuracy:
 
     @property
     def basis(self) -> str:
-        """What the interval rests on, such as "4 groups"; "" if unknown, or if every video is on its own."""
+        """The basis of the interval, such as "4 groups"; "" if unknown, or if every video is on its own."""
         return counted(self.groups, "group") if self.groups and self.groups < self.n else ""
 
 

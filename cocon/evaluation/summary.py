@@ -219,10 +219,10 @@ def with_intervals(summary: Summary, scores: Mapping[Task, Path], groups: Mappin
         averaged = {str(task): hits[task] for task in hits if task in reported}
         of_mean = accuracy_interval(Sample.of(averaged, tested_groups)) if len(averaged) > 1 else None
         for row in rows:
-            own = accuracy_interval(Sample.of({row.task.split: hits[row.task]}, tested_groups))
+            of_row = accuracy_interval(Sample.of({row.task.split: hits[row.task]}, tested_groups))
             all_splits = of_mean if row.task in reported else None
             revised[row.task] = replace(
-                row, ci95=(own.low, own.high), groups=own.groups, all_splits=all_splits
+                row, ci95=(of_row.low, of_row.high), groups=of_row.groups, all_splits=all_splits
             )
     return replace(summary, results=[revised.get(row.task, row) for row in summary.results])
 

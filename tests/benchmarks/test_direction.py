@@ -19,6 +19,6 @@ def test_it_compares_both_kinds_of_features_with_the_choice(
     write_features(tmp_path / "features" / "cmc_sync" / "skeleton.h5", features["skeleton"])
     write_manifest(tmp_path / "manifest.csv", videos)
     main([str(tmp_path), "--folds", "2", "--classes", "c0", "c1", "--per-class", "8"])
-    found = json.loads(capsys.readouterr().out.splitlines()[-1])
-    assert found["as the labels choose"] == found["without it"] == [100, 100]
-    assert sum(found["with the mirror image"]) < 200
+    figures = json.loads(capsys.readouterr().out.splitlines()[-1])
+    assert figures["as the labels choose"] == figures["without it"] == [100, 100]
+    assert sum(figures["with the mirror image"]) < 200

@@ -116,8 +116,8 @@ def follow_folders(
     known = read_known_clips(settings.table)
     videos = clips_below(folder, all_formats=settings.all_formats)
     files = look_at(folder, videos, (clip.file for clip in known.clips if not clip.is_gone))
-    found, lost = recognise(known.clips, files)
-    levels = _levels_of(videos, known.levels, found)
+    recognised, lost = recognise(known.clips, files)
+    levels = _levels_of(videos, known.levels, recognised)
     places = places_of(levels, videos)
 
     rows_by_path: dict[str, list[Row]] = defaultdict(list)
@@ -127,10 +127,11 @@ def follow_folders(
     merge = _Merge(settings, columns, rows_by_path, known, {file.video for file in files})
     gone = merge.take_rows_of_lost(lost)
     clips = [
-        merge.clip_of(file, place, found.get(file.video)) for file, place in zip(files, places, strict=True)
+        merge.clip_of(file, place, recognised.get(file.video))
+        for file, place in zip(files, places, strict=True)
     ]
     has_first_classes = levels.has_classes and not known.levels.has_classes
-    merge.update(clips, found, gone, has_first_classes=has_first_classes)
+    merge.update(clips, recognised, gone, has_first_classes=has_first_classes)
 
     merged = [row for clip in clips for row in clip.rows]
     merged += [row for unknown in rows_by_path.values() for row in unknown]  # the listing reports these
@@ -174,7 +175,7 @@ def role_in(cells: Mapping[str, str]) -> str:
 
 
 def _levels_of(
-    videos: Sequence[PurePosixPath], former: FolderLevels, found: Mapping[str, KnownClip]
+    videos: Sequence[PurePosixPath], former: FolderLevels, recognised: Mapping[str, KnownClip]
 ) -> FolderLevels:
     """Read the folders anew, unless that would give another meaning to those that have not changed."""
     levels = FolderLevels.of(videos)
@@ -184,7 +185,7 @@ def _levels_of(
         return former
     loses_split = former.split_level is not None and levels.split_level is None
     for video, then, now in zip(videos, places_of(former, videos), levels.places(videos), strict=True):
-        clip = found.get(str(video))
+        clip = recognised.get(str(video))
         has_stayed = clip is not None and clip.file.video == str(video)
         if has_stayed and then.label and then.role != UNUSED and (loses_split or now.label != then.label):
             return former
@@ -287,7 +288,7 @@ class _Merge:
     def update(
         self,
         clips: Sequence[_Clip],
-        found: Mapping[str, KnownClip],
+        recognised: Mapping[str, KnownClip],
         gone: Sequence[KnownClip],
         *,
         has_first_classes: bool,
@@ -296,13 +297,13 @@ class _Merge:
 
         Args:
             clips: all files of the folder.
-            found: the known clips among them, by path.
+            recognised: the known clips among them, by path.
             gone: the clips that have no file.
             has_first_classes: whether the folders had no classes before. The clips that get their first
                 label from them are then split like new ones.
         """
-        known = [clip for clip in clips if clip.file.video in found]
-        new = [clip for clip in clips if clip.file.video not in found and not clip.rows]
+        known = [clip for clip in clips if clip.file.video in recognised]
+        new = [clip for clip in clips if clip.file.video not in recognised and not clip.rows]
         if has_first_classes:
             new += [clip for clip in known if clip.place.label and _is_untouched(clip)]
         names = ClassNames.of(

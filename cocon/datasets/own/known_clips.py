@@ -42,7 +42,7 @@ class ClipFile:
 
     @property
     def content(self) -> tuple[int, str] | None:
-        """What copies of the file have in common, or None if that is not known."""
+        """The size and the fingerprint, which all copies of the file share; None without a fingerprint."""
         return (self.size, self.fingerprint) if self.fingerprint else None
 
 
@@ -195,7 +195,7 @@ def recognise(
     Returns:
         The clip of each file that is not new, by the file's path; and the clips that have no file.
     """
-    found: dict[str, KnownClip] = {}
+    recognised: dict[str, KnownClip] = {}
     lost = dict(enumerate(clips))
 
     def match(key_of: Callable[[ClipFile], Hashable], may_match: Callable[[KnownClip], bool]) -> None:
@@ -204,8 +204,8 @@ def recognise(
             if may_match(clip) and (key := key_of(clip.file)):
                 candidates[key].append(number)
         for file in files:
-            if file.video not in found and (numbers := candidates.get(key_of(file))):
-                found[file.video] = lost.pop(numbers.pop(0))
+            if file.video not in recognised and (numbers := candidates.get(key_of(file))):
+                recognised[file.video] = lost.pop(numbers.pop(0))
 
     def name_of(file: ClipFile) -> str:
         return file.video.rpartition("/")[2]
@@ -217,4 +217,4 @@ def recognise(
     match(lambda file: file.video.rpartition(".")[0], lambda clip: not clip.is_gone)
     # The results of releases before 0.13.0 have no fingerprints.
     match(lambda file: (name_of(file), file.size), lambda clip: not clip.file.content)
-    return found, list(lost.values())
+    return recognised, list(lost.values())

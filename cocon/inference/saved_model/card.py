@@ -283,7 +283,9 @@ def _interval(rows: Sequence[Mapping[str, Any]]) -> str:
     first = rows[0]
     splits = f"mean of {len(rows)} splits" if len(rows) > 1 else ""
     if interval := first.get("all_splits"):
-        low, high, groups = interval["low"], interval["high"], interval["groups"]
+        low = interval["low"]
+        high = interval["high"]
+        groups = interval["groups"]
     elif splits:
         return splits
     else:

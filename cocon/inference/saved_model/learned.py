@@ -51,7 +51,7 @@ class Learned(BaseModel):
 
     Attributes:
         files: the learned parts of each file, by its :func:`~cocon.files.sampled_hash.sampled_hash`.
-        unknown: the number of training videos that could no longer be read, and are not among ``files``.
+        unknown: the number of training videos whose files could not be read, and are not among ``files``.
     """
 
     files: dict[str, list[Part]] = {}

@@ -101,8 +101,8 @@ def place_of(view: str, parameters: Mapping[str, Any], home: Path | None, for_te
         return str(bundled)
     if is_on_hub(source):
         return source if was_used(source) else find_weights(parameters["weights"], ()) or source
-    if found := find_weights(parameters["weights"], _likely_folders(source, home)):
-        return found
+    if new_place := find_weights(parameters["weights"], _likely_folders(source, home)):
+        return new_place
     if Path(source).is_dir():  # the extraction names the difference
         return source
     raise AssetError(

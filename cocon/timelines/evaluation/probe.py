@@ -52,9 +52,9 @@ def evaluate(task: Task, rows: Sequence[Event], features: Mapping[str, StepFeatu
     prediction = held_out.predicted(PROBE)
     frames_N = frames_in(tested.known_K2)[::_EVERY]
     true = _happening(tested, tested.events, frames_N)
-    found = _happening(tested, prediction.events, frames_N)
-    classes_C, numbers_M = np.unique(true + found, return_inverse=True)
-    labels_N, found_N = np.split(numbers_M, 2)
+    predicted = _happening(tested, prediction.events, frames_N)
+    classes_C, numbers_M = np.unique(true + predicted, return_inverse=True)
+    labels_N, predicted_N = np.split(numbers_M, 2)
     recordings = [tested.recording_at(time) for time in frames_N]
     starts_N = frames_N - [tested.offsets[recording] for recording in recordings]
     chunks = [f"{name}@{start // CHUNK}" for name, start in zip(recordings, starts_N, strict=True)]
@@ -72,7 +72,7 @@ def evaluate(task: Task, rows: Sequence[Event], features: Mapping[str, StepFeatu
         ids,
         tuple(classes_C.tolist()),
         labels_N,
-        np.eye(len(classes_C), dtype=np.float32)[found_N],
+        np.eye(len(classes_C), dtype=np.float32)[predicted_N],
         listed=len(frames_N),
         chance=float(np.bincount(labels_N).max() / len(labels_N)),
         groups=dict(zip(ids, groups, strict=True)),

@@ -290,7 +290,9 @@ class VideoLists:
             )
             for split in splits
         ]
-        learned = [list({video.id: video for video in (*some, *formerly)}.values()) for some in learned]
+        learned = [
+            list({video.id: video for video in (*of_split, *formerly)}.values()) for of_split in learned
+        ]
         return seen_in_pretraining(self.videos(dataset), splits, learned)
 
     def _check_labels(self, dataset: str) -> None:

@@ -37,28 +37,28 @@ def hand_over_frames(path: Path, videos: Sequence[Video], contents: Contents) ->
     origin = view_named(former.view).origin
     stored = _stored_by_content(path.parent, contents)
     sources = {video.id: FileState.of(video.path) for video in videos}
-    found = {}
+    stored_places = {}
     for video in videos:
         row = former.videos.get(video.id)
         if row and row.source.same_state(sources[video.id]):
             continue
         for shard, stored_id in stored.get(contents.today(video, origin), ()):
             if not differing(former.view, former.parameters, shard.parameters):
-                found[video.id] = shard, stored_id
-    if not found:
+                stored_places[video.id] = shard, stored_id
+    if not stored_places:
         return
     writer = ShardWriter(
         path,
         view=former.view,
-        video_ids=list(found),
+        video_ids=list(stored_places),
         parameters=former.parameters,
         codec=cast(Codec, former.codec),
-        sources={video_id: sources[video_id] for video_id in found},
+        sources={video_id: sources[video_id] for video_id in stored_places},
     )
     try:
         with writer:
             for video_id in writer.pending:
-                writer.copy(*found[video_id], video_id)
+                writer.copy(*stored_places[video_id], video_id)
     except (CoConError, ValueError) as error:  # the job extracts what is damaged, and reports a full disk
         log.debug("%s: moved videos are extracted again: %s", path, error)
 
