@@ -96,7 +96,10 @@ def scaled(frames_THWC: np.ndarray, size: int) -> np.ndarray:
     """Resize ``uint8`` frames to squares of ``size`` px (bilinear, averaging when they shrink)."""
     if frames_THWC.shape[1:3] == (size, size):
         return frames_THWC
-    import torch  # not at the top: a prediction scales nothing, and runs without it
+    try:
+        import torch
+    except ImportError:  # a prediction runs without it
+        return _scaled_without_torch(frames_THWC, size)
     import torch.nn.functional as F
 
     x_TCHW = torch.from_numpy(np.ascontiguousarray(frames_THWC)).permute(0, 3, 1, 2)
@@ -104,3 +107,17 @@ def scaled(frames_THWC: np.ndarray, size: int) -> np.ndarray:
         F.interpolate(x_TCHW, (size, size), mode="bilinear", antialias=True).permute(0, 2, 3, 1).numpy()
     )
     return result
+
+
+def _scaled_without_torch(frames_THWC: np.ndarray, size: int) -> np.ndarray:
+    """Apply torch's triangular filter, which OpenCV lacks. Only the rounding of each pass may differ."""
+    for axis in (2, 1):
+        length = frames_THWC.shape[axis]
+        scale = length / size
+        centres_S1 = (np.arange(size)[:, None] + 0.5) * scale
+        distances_SL = np.abs(np.arange(length) + 0.5 - centres_S1) / max(scale, 1)
+        weights_SL = np.maximum(1 - distances_SL, 0)
+        weights_SL /= weights_SL.sum(1, keepdims=True)
+        filtered = np.tensordot(weights_SL, frames_THWC, (1, axis))
+        frames_THWC = np.moveaxis(filtered + 0.5, 0, axis).astype(np.uint8)
+    return frames_THWC

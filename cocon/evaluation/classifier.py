@@ -113,21 +113,24 @@ def load_classifiers(files: Mapping[str, Path]) -> dict[str, tuple[Classifier, C
     return loaded
 
 
+def reads_whole_height(classifier: Classifier, view: str) -> bool:
+    """Return whether a classifier is tested on the largest square of a frame, as the authors test persons."""
+    return classifier.as_authors and view_named(view).content in ("silhouette", "heatmaps")
+
+
 def window_probabilities(
     classifier: nn.Module, shards: ShardSet, video_ids: Sequence[str], clip: Clip, **options: Any
 ) -> Iterator[np.ndarray]:
     """Yield the softmax (windows, classes) of each video; see :func:`class_probabilities`."""
     classifier.eval()
-    if isinstance(classifier, Classifier) and classifier.head == "probe" and classifier.mirror:
-        # As in the linear probe, a window is averaged with its mirror image before the softmax.
+    if isinstance(classifier, Classifier) and classifier.averages_mirror_image:
         return map(softmax, apply_to_windows(classifier, shards, video_ids, clip, mirrored=True, **options))
 
     def classify(x_BNCKHW: Tensor) -> Tensor:
         logits_BC: Tensor = classifier(x_BNCKHW)
         return logits_BC.float().softmax(1)
 
-    as_authors = isinstance(classifier, Classifier) and classifier.as_authors
-    whole_height = as_authors and view_named(shards.view).content in ("silhouette", "heatmaps")
+    whole_height = isinstance(classifier, Classifier) and reads_whole_height(classifier, shards.view)
     return apply_to_windows(classify, shards, video_ids, clip, whole_height=whole_height, **options)
 
 
@@ -209,7 +212,7 @@ def predict(
     classes = next(info.classes for _, info in loaded.values())
     shard_sets = {view: open_view(shards, view, shard_count) for view in classifiers}
     for view, (_, info) in loaded.items():
-        _check_extraction(classifiers[view], info, shard_sets[view])
+        check_extraction(classifiers[view], info, shard_sets[view])
     listed = list(dict.fromkeys(video for shard_set in shard_sets.values() for video in shard_set.videos))
     ids = listed
     for shard_set in shard_sets.values():
@@ -259,7 +262,7 @@ def training_extraction(path: Path, info: ClassifierInfo, view: str) -> dict[str
     return ShardSet(files[:1]).shards[0].parameters if files else {}
 
 
-def _check_extraction(path: Path, info: ClassifierInfo, shards: ShardSet) -> None:
+def check_extraction(path: Path, info: ClassifierInfo, shards: ShardSet) -> None:
     """Refuse shards that were extracted with other settings than the classifier's training shards."""
     view = info.task.view
     expected = training_extraction(path, info, view)

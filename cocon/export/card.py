@@ -30,7 +30,7 @@ def model_card(
         results: the accuracies to show.
         name: the name of the encoder.
         licence: the licence of the weights, or an empty string if none is stated.
-        left_out: the observed views of the training whose encoders are not exported.
+        left_out: the other views of the training, whose encoders are not exported.
     """
     views = list(config.views)
     pooled = _POOLED[config.embedding]

@@ -108,7 +108,7 @@ def export(
     if clip.follows and any(view_named(view).is_cropped for view in loaded):
         followed = _followed_view_parameters(clip.follows, extraction, shards, shard_count)
     versions = {name: version for name, version in provenance().items() if version}
-    left_out = sorted(observed.observed.keys() - origins.keys())
+    left_out = sorted({*observed.observed, *observed.training_views} - origins.keys())
     with replaced_folder(output) as folder:
         views = {}
         for view, (_, network, info) in loaded.items():

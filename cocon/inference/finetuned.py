@@ -1,10 +1,8 @@
 """Labels video files with fine-tuned classifiers."""
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Mapping
 from functools import partial
 from pathlib import Path
-
-import numpy as np
 
 from cocon.config.schema import Clip
 from cocon.errors import CheckpointError
@@ -12,39 +10,12 @@ from cocon.evaluation.classifier import (
     ClassifierInfo,
     load_classifiers,
     training_extraction,
-    window_probabilities,
 )
 from cocon.evaluation.ensemble import mean_of_views, view_weights
 from cocon.inference.labeller import Labeller
 from cocon.inference.views.extraction import Machine, Parameters
 from cocon.inference.views.features import FeatureExtractor
-from cocon.models.classifier import Classifier
-from cocon.shards import ShardSet
-from cocon.training.devices import resolve_device
-
-
-class _WindowProbabilities(FeatureExtractor):
-    """An extractor whose features of a window are the class probabilities of each view's classifier."""
-
-    def __init__(
-        self,
-        classifiers: Mapping[str, Classifier],
-        clip: Clip,
-        extraction: Parameters,
-        machine: Machine,
-        batch_size: int,
-    ) -> None:
-        super().__init__(clip, extraction, machine=machine, batch_size=batch_size)
-        self._device = resolve_device(machine.device)
-        self._classifiers = {view: classifier.to(self._device) for view, classifier in classifiers.items()}
-
-    def load(self, views: Collection[str]) -> None:
-        """Do nothing: the classifiers are loaded."""
-
-    def _encode(self, view: str, shards: ShardSet, ids: Sequence[str], clip: Clip) -> Iterator[np.ndarray]:
-        return window_probabilities(
-            self._classifiers[view], shards, ids, clip, device=self._device, batch_size=self.batch_size
-        )
+from cocon.inference.views.probabilities import WindowProbabilities
 
 
 def finetuned_labeller(
@@ -63,16 +34,14 @@ def finetuned_labeller(
             is unknown.
     """
     shares = view_weights(files, weights)
-    loaded = load_classifiers(files)
-    classifiers = {view: classifier for view, (classifier, _) in loaded.items()}
-    infos = {view: info for view, (_, info) in loaded.items()}
-    features = _WindowProbabilities(
-        classifiers, _common_clip(infos), _extraction(files, infos), machine, batch_size
+    infos = {view: info for view, (_, info) in load_classifiers(files).items()}
+    features = FeatureExtractor(
+        _common_clip(infos), _extraction(files, infos), machine=machine, batch_size=batch_size
     )
     geometric = all(info.geometric for info in infos.values())
     fuse = partial(mean_of_views, weights=shares, geometric=geometric)
     classes = next(iter(infos.values())).classes
-    return Labeller(features, classes, list(files), fuse, threshold=0.0)
+    return Labeller(WindowProbabilities(features, files), classes, list(files), fuse, threshold=0.0)
 
 
 def _common_clip(infos: Mapping[str, ClassifierInfo]) -> Clip:

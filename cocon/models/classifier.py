@@ -66,6 +66,11 @@ class Classifier(nn.Module):
         if frozen or head == "encoder":
             self.aggregator.requires_grad_(False)
 
+    @property
+    def averages_mirror_image(self) -> bool:
+        """Whether a window's logits are averaged with those of its mirror image, as in the linear probe."""
+        return self.head == "probe" and self.mirror
+
     def backbone(self) -> list[nn.Parameter]:
         """Return the pretrained parameters that the head depends on."""
         parts = [self.encoder] if self.head == "encoder" else [self.encoder, self.aggregator]

@@ -25,6 +25,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--manifest", type=Path, help="table of the videos")
     add_shards(parser, required=False)
     add("--encoders", type=Path, nargs="+", metavar="FILE", help="one file per trained view")
+    about = "the fine-tuned classifier of each encoder, which replaces the linear classifier"
+    add("--classifiers", nargs="+", default=[], metavar="VIEW=FILE", help=about)
     add("--frozen", nargs="+", default=[], metavar="VIEW", help="further views: skeleton, pretrained models")
     add("--features", nargs="+", default=[], metavar="VIEW=FILE", help="what they lack is computed")
     add("--split", help="whose training videos fit the similarity of search; default: the first")
@@ -47,7 +49,9 @@ def run(args: argparse.Namespace) -> None:
     if len(missing) == len(_INPUTS):
         unread = "--frozen --features --split --summary --metrics --events --annotated --motifs --settings"
         warn_if_given(
-            args, f"{unread} --shard-count --device --threads", "without --encoders no model is fitted"
+            args,
+            f"{unread} --classifiers --shard-count --device --threads",
+            "without --encoders no model is fitted",
         )
         if args.bundle:
             _bundle(args.bundle, args.output)
@@ -60,6 +64,10 @@ def run(args: argparse.Namespace) -> None:
         raise ConfigError(f"a new model needs {' and '.join(missing)} as well", "see `cocon model --help`")
     if args.events and args.motifs:
         raise ConfigError("a model has either classes or motifs", "leave out --events or --motifs")
+    if args.classifiers and (args.events or args.motifs):
+        raise ConfigError(
+            "fine-tuned classifiers are for a model of clips", "leave out --events and --motifs"
+        )
     if not args.events:
         warn_if_given(args, "--annotated", "it is about --events")
     if args.summary:
@@ -75,6 +83,7 @@ def run(args: argparse.Namespace) -> None:
         parse_settings(args.settings, ModelSettings),
         frozen=args.frozen,
         features=parse_inputs(args.features, "--features"),
+        finetuned=parse_inputs(args.classifiers, "--classifiers"),
         split=args.split,
         summary=args.summary,
         events=args.events,

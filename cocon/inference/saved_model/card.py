@@ -11,7 +11,7 @@ from cocon.evaluation.metrics import TRADEOFFS, Result
 from cocon.evaluation.summary import Summary
 from cocon.export.card import labels_used
 from cocon.features.clips.selection import stored_views
-from cocon.inference.saved_model.config import ModelConfig
+from cocon.inference.saved_model.config import Finetuned, ModelConfig
 from cocon.inference.saved_model.networks import Network, networks_of
 from cocon.registry.parts import PARTS
 from cocon.registry.pretrainings import RANDOM
@@ -47,6 +47,7 @@ def model_card(
     timelines: Evaluation | None = None,
     motifs: Motifs | None = None,
     onnx_fault: str = "",
+    training_views: Sequence[str] = (),
 ) -> str:
     """Return the text of the model's ``README.md``.
 
@@ -59,6 +60,7 @@ def model_card(
         timelines: the evaluation of a model of untrimmed recordings.
         motifs: what a model of recordings without labels has found.
         onnx_fault: why the encoders could not be written as ONNX.
+        training_views: the views that only took part in pretraining.
     """
     labels = labels_used([info.network for info in encoders], [info.extra for info in encoders])
     training = f"trained here ({config.pretraining}) {labels}"
@@ -68,7 +70,7 @@ def model_card(
         f"| {view} | {100 * weights.get(view, 0):.0f} % | {_origin(view, config, training)} |"
         for view in config.views
     )
-    for name in sorted(config.observed.keys() - by_origin(config.views).keys()):
+    for name in sorted({*config.observed, *training_views} - by_origin(config.views).keys()):
         how = (
             f"measures of its files, and two encoders, {training}"
             if name in config.needed
@@ -80,9 +82,15 @@ def model_card(
     purpose = "It embeds and searches videos. Its training videos had no classes, so it does not predict."
     use = 'cocon.load("model").embed("new/")'
     if config.classes:
+        fitted = f"Its classifier was fitted on all {config.labelled_videos:,} labelled videos."
+        if config.finetuned:
+            fitted = (
+                f"It was fine-tuned on the {config.labelled_videos:,} training videos of split "
+                f"{_text(config.finetuned.split)}. Embeddings and search use the encoders before fine-tuning."
+            )
         purpose = (
             f"It labels videos with {len(config.classes)} classes: {', '.join(map(_text, config.classes))}. "
-            f"Its classifier was fitted on all {config.labelled_videos:,} labelled videos."
+            f"{fitted}"
         )
         if count := config.pseudo_labelled_videos:
             purpose += (
@@ -109,10 +117,17 @@ def model_card(
         results = _timelines(timelines)
     elif motifs:
         results = _motifs(motifs)
-    if config.labelled_videos or not marks_events:
+    if config.finetuned:
+        results += (
+            f"## Accuracy on held-out videos\n\n{_finetuned_accuracy(config, config.finetuned, summary)}"
+        )
+    elif config.labelled_videos or not marks_events:
         results += f"## Accuracy on held-out videos\n\n{_accuracy(config, summary, training)}"
     predicted_from = config.views if marks_events else list(dict.fromkeys([*weights, *fast]))
     networks = networks_of(config.extraction, stored_views(predicted_from, config.clip))
+    rejection = 'Only a timeline has "none of the classes".'
+    if config.finetuned:
+        rejection = "So is each segment of a timeline, unless you give a `--threshold`."
     versions = ", ".join(f"{program} {version}" for program, version in config.made_with.items())
     return f"""\
 ---
@@ -146,7 +161,7 @@ import cocon
 ## Limits
 
 - It may not tell apart what the training videos did not show: other people, places or cameras.
-- A prediction is always one of the classes. Only a timeline has "none of the classes".
+- A prediction is always one of the classes. {rejection}
 - Whether it serves all groups of people equally well has not been examined.
 """
 
@@ -235,7 +250,7 @@ def _grouped(networks: Sequence[Network]) -> dict[tuple[str, str], list[str]]:
 def _origin(view: str, config: ModelConfig, training: str) -> str:
     """Return where the features of a view come from; ``training`` says how the encoders were trained."""
     if view_named(view).is_encoded:
-        return f"an encoder, {training}"
+        return f"fine-tuned from an encoder {training}" if config.finetuned else f"an encoder, {training}"
     if view_named(view).is_observed:
         return "statistics of the measures of its files"
     if view not in config.published:
@@ -278,6 +293,27 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
     return "\n".join(lines) + "\n\n" + " ".join(map(_text, filter(None, sentences)))
 
 
+def _finetuned_accuracy(config: ModelConfig, finetuned: Finetuned, summary: Summary | None) -> str:
+    """Return the top-1 of the very networks that the model has."""
+    view = ENSEMBLE if len(finetuned.shares) > 1 else next(iter(finetuned.shares))
+    wanted = (finetuned.protocol, finetuned.split, view)
+    rows = [row for row in config.accuracy if (row["protocol"], row["split"], row["view"]) == wanted]
+    if not rows:
+        return "Not stated when the model was written."
+    row = rows[0]
+    table = [
+        ("protocol", "top-1", "95 % interval"),
+        (finetuned.protocol, f"{100 * row['top1']:.1f} %", _interval([row])),
+    ]
+    sentences = [
+        f"This model has not seen the labels of these {row['n']:,} test videos; the most frequent class has "
+        f"{100 * row['chance']:.1f} % of them. A prediction uses one crop, whatever the protocol tests."
+    ]
+    if summary:
+        sentences += [summary.seen_note, *summary.warnings_on(Headline([Result.from_row(row)]))]
+    return f"{_table(table)}\n\n" + " ".join(map(_text, filter(None, sentences)))
+
+
 def _interval(rows: Sequence[Mapping[str, Any]]) -> str:
     """Return the interval of one cell's mean over its splits, with the number of groups behind it."""
     first = rows[0]
@@ -299,7 +335,7 @@ def _speed(config: ModelConfig, weights: Mapping[str, float], fast: Sequence[str
     """Return the section on accuracy against cost; "" without a fast classifier or a choice of views."""
     rows = [Result.from_row(row) for row in config.accuracy if row["protocol"] == "linear"]
     tested = next((row.tradeoffs for row in rows if row.tradeoffs), {})
-    if not (tested or fast):
+    if config.finetuned or not (tested or fast):
         return ""
     views = {name: tradeoff.views for name, tradeoff in tested.items()} or {
         DELIVERED: tuple(weights),

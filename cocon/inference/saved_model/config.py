@@ -34,11 +34,21 @@ LEARNED = "learned.json"
 FAST_CLASSIFIER = "classifier_fast.npz"
 FORMAT: Final = "cocon-model"
 #: The latest format version. A model gets the lowest one that can hold it, see :func:`version_of`.
-VERSION = 7
+VERSION = 8
 COPY_AGAIN = "copy the whole folder again, or delete it and run `cocon run` in its project"
 FOLDER = FolderFormat(
     NAME, FORMAT, VERSION, "a", "model", "`cocon run VIDEOS` writes one to results/<name>/model", COPY_AGAIN
 )
+
+
+class Finetuned(Section):
+    """The fine-tuned classifiers that a model has in the place of a linear one, one for each encoder."""
+
+    protocol: str = Field(description="name of the protocol that has trained them")
+    split: str = Field(description="they have learned the labels of its training videos")
+    shares: dict[str, float] = Field(description="weight of each view's probabilities; their sum is 1")
+    geometric: bool = Field(description="whether the views are joined by their geometric mean")
+    whole_height: tuple[str, ...] = Field(description="views whose crop is the largest square of a frame")
 
 
 class ModelConfig(Section):
@@ -61,6 +71,7 @@ class ModelConfig(Section):
     labelled_videos: int = Field(ge=0, description="number of videos that the classifier was fitted on")
     pseudo_labelled_videos: int = Field(0, ge=0, description="videos that self-training has labelled")
     accuracy: list[dict[str, Any]] = Field(description="rows of summary.json")
+    finetuned: Finetuned | None = Field(None, description="of a model that classifies by fine-tuned networks")
     timelines: dict[str, Any] = Field({}, description="of a model of recordings: its held-out figures")
     subject: Subject | None = Field(None, description="of a model of recordings: how its subject looked")
     observed: dict[ObservedName, ObservedConfig] = Field({}, description="second videos, tracks and sensors")
@@ -117,9 +128,16 @@ class ModelConfig(Section):
 
 
 def version_of(
-    views: Iterable[str], *, of_recordings: bool, has_namings: bool = False, has_heads: bool = False
+    views: Iterable[str],
+    *,
+    of_recordings: bool,
+    has_namings: bool = False,
+    has_heads: bool = False,
+    is_finetuned: bool = False,
 ) -> int:
     """Return the format version of a model with these ``views``, so that no earlier release misreads it."""
+    if is_finetuned:
+        return 8
     if has_heads or has_namings:
         return 7
     if of_recordings or any(view_named(view).origin for view in views):
@@ -132,6 +150,11 @@ def encoder_file(view: str) -> str:
     return f"{view}.safetensors"
 
 
+def classifier_file(view: str) -> str:
+    """Return the file name of a view's fine-tuned classifier."""
+    return f"{view}.classifier.safetensors"
+
+
 def observed_file(name: str) -> str:
     """Return the file name of the measures and encoders of a tracker or a sensor."""
     return f"{name}.observed.npz"
@@ -139,7 +162,8 @@ def observed_file(name: str) -> str:
 
 def write_config(folder: Path, config: ModelConfig) -> None:
     """Write ``model.json`` with its checksum."""
-    left_out = {"checksum", *(key for key in ("table", "subject", "observed") if not getattr(config, key))}
+    later_keys = ("table", "subject", "observed", "finetuned")  # earlier releases refuse unknown keys
+    left_out = {"checksum", *(key for key in later_keys if not getattr(config, key))}
     document = config.model_dump(mode="json", by_alias=True, exclude=left_out)
     for view in document.get("observed", {}).values():
         if view["naming"] is None:  # format 6 has no such key
@@ -166,7 +190,9 @@ def read_config(folder: Path) -> ModelConfig:
     needed += [encoder_file(view) for view in config.views if view_named(view).is_encoded]
     optional = CLASSIFIER, FAST_CLASSIFIER, EVENTS, FAST_EVENTS, OBSERVED_SIMILARITY, REFERENCE, LEARNED
     needed += [name for name in optional if name in config.files]
-    if config.classes and CLASSIFIER not in config.files and EVENTS not in config.files:
+    if config.finetuned:
+        needed += map(classifier_file, config.finetuned.shares)
+    elif config.classes and CLASSIFIER not in config.files and EVENTS not in config.files:
         needed.append(CLASSIFIER)  # it will be reported as missing
     for name in needed:
         FOLDER.verify(folder / name, config.files.get(name))

@@ -4,7 +4,7 @@ import logging
 import os
 from collections.abc import Callable, Mapping
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from typing import Self, TypeVar
 
@@ -24,6 +24,8 @@ from cocon.inference.saved_model.config import (
     OBSERVED_SIMILARITY,
     REFERENCE,
     SIMILARITY,
+    Finetuned,
+    classifier_file,
     encoder_file,
     observed_file,
     read_config,
@@ -34,6 +36,7 @@ from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.kept_chunks import KeptChunks
 from cocon.inference.views.observed import ObservedModel
+from cocon.inference.views.probabilities import WindowProbabilities
 from cocon.inference.views.reference import Reference
 from cocon.registry.views import view_named
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
@@ -149,6 +152,8 @@ class Model:
         Where marked ranges could not teach every class, as one behaviour or overlapping ones cannot, that of
         time steps takes its place.
         """
+        if self.config.finetuned:
+            return self._finetuned_labeller(self.config.finetuned)
         if self._of_events and CLASSIFIER not in self.config.files:
             return self._of_events[EVENTS]
         return self._labeller(CLASSIFIER, self.config.threshold)
@@ -200,6 +205,16 @@ class Model:
         views = list(classifier.weights)
         probabilities = classifier.probabilities
         return Labeller(self.features, config.classes, views, probabilities, threshold, config.typical_frames)
+
+    def _finetuned_labeller(self, finetuned: Finetuned) -> Labeller:
+        """Return the classifier that averages the probabilities of windows, and then those of the views."""
+        from cocon.evaluation.ensemble import mean_of_views  # other models start sooner without it
+
+        config = self.config
+        files = {view: self.folder / classifier_file(view) for view in finetuned.shares}
+        features = WindowProbabilities(self.features, files, finetuned.whole_height)
+        fuse = partial(mean_of_views, weights=finetuned.shares, geometric=finetuned.geometric)
+        return Labeller(features, config.classes, list(files), fuse, config.threshold, config.typical_frames)
 
     def _read(self, name: str, build: Callable[[Mapping[str, np.ndarray]], T]) -> T:
         """Build an object from the arrays of a file; raises CheckpointError if that is damaged."""

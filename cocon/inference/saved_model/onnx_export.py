@@ -11,12 +11,13 @@ import torch
 
 from cocon.data.cropping import crop_size
 from cocon.errors import CheckpointError
+from cocon.evaluation.classifier import load_classifier
 from cocon.export.onnx_operations import ExportableOperations
 from cocon.files import atomic_path, sha256_of, write_json
-from cocon.inference.saved_model.config import ModelConfig, encoder_file
+from cocon.inference.saved_model.config import ModelConfig
 from cocon.inference.saved_model.onnx_files import Encodes, source_checksum, verified_onnx
 from cocon.inference.views.onnx_encoder import INPUT, OUTPUT, OnnxEncoder
-from cocon.inference.views.window_network import WindowNetwork
+from cocon.inference.views.window_network import WindowClassifier, WindowModule, WindowNetwork
 from cocon.machine.gpu_errors import first_line
 from cocon.registry.encoders import TCN_STEPS
 from cocon.registry.views import view_named
@@ -46,17 +47,25 @@ def write_onnx(model: Path, config: ModelConfig, output: Path, kind: Encodes) ->
     paths = kind.files(output, config)
     if not paths:
         return []
-    wrapper = StepNetwork if kind is Encodes.STEPS else WindowNetwork
     for view, path in paths.items():
-        network, _ = load_network(model / encoder_file(view), view=view)
         with atomic_path(path) as temporary:
-            temporary.write_bytes(converted(wrapper(network, view, config.clip, config.mirror)))
+            temporary.write_bytes(converted(_module(model / kind.source(view), view, config, kind)))
     files = {path.name: sha256_of(path) for path in paths.values()}
     write_json(output / kind.index, {"source": source_checksum(config, kind), "files": files})
     return [*paths.values(), output / kind.index]
 
 
-def converted(network: StepNetwork | WindowNetwork) -> bytes:
+def _module(path: Path, view: str, config: ModelConfig, kind: Encodes) -> StepNetwork | WindowModule:
+    """Load the network in a file, with all that is computed before and after it."""
+    if kind is Encodes.CLASSES:
+        classifier, _ = load_classifier(path, view)
+        return WindowClassifier(classifier, view, config.clip)
+    network, _ = load_network(path, view=view)
+    wrapper = StepNetwork if kind is Encodes.STEPS else WindowNetwork
+    return wrapper(network, view, config.clip, config.mirror)
+
+
+def converted(network: StepNetwork | WindowModule) -> bytes:
     """Return a network in ONNX format: for batches of any number of steps, or for one window at a time.
 
     The fixed size spares the unrolled aggregator thousands of operations on shapes, which are slow to load.
@@ -87,7 +96,7 @@ def converted(network: StepNetwork | WindowNetwork) -> bytes:
     return file.getvalue()
 
 
-def _random_input(network: StepNetwork | WindowNetwork, batch: int) -> np.ndarray:
+def _random_input(network: StepNetwork | WindowModule, batch: int) -> np.ndarray:
     """Return a batch of blocks, or of windows of frames or of a signal."""
     generator = np.random.default_rng(0)
     view = view_named(network.view)

@@ -10,21 +10,26 @@ from pathlib import Path
 from cocon.errors import CheckpointError
 from cocon.files import fingerprint, sha256_of
 from cocon.files.checked import read_object, reading
-from cocon.inference.saved_model.config import CLASSIFIER, ModelConfig, encoder_file
+from cocon.inference.saved_model.config import CLASSIFIER, ModelConfig, classifier_file, encoder_file
 from cocon.registry.views import view_named
 from cocon.timelines.classifier.files import EVENTS
 
 
 class Encodes(Enum):
-    """What an ONNX file encodes: the time steps of recordings, or the windows of clips and of the search."""
+    """What an ONNX file computes: the features of time steps or of windows, or a window's logits."""
 
     STEPS = ""
     WINDOWS = ".windows"
+    CLASSES = ".classifier"
 
     @property
     def index(self) -> str:
         """The name of the file with the checksums."""
         return f"onnx{self.value}.json"
+
+    def source(self, view: str) -> str:
+        """Return the name of the file that a view's ONNX file is converted from."""
+        return classifier_file(view) if self is Encodes.CLASSES else encoder_file(view)
 
     def files(self, folder: Path, config: ModelConfig) -> dict[str, Path]:
         """Return the paths that the ONNX files of a model have in a folder, by view."""
@@ -34,7 +39,9 @@ class Encodes(Enum):
 
 def kinds_of(config: ModelConfig) -> list[Encodes]:
     """Return the kinds of ONNX files that a model can use."""
-    return list(Encodes) if EVENTS in config.files else [Encodes.WINDOWS]
+    if config.finetuned:
+        return [Encodes.CLASSES, Encodes.WINDOWS]
+    return [Encodes.STEPS, Encodes.WINDOWS] if EVENTS in config.files else [Encodes.WINDOWS]
 
 
 def needed_to_predict(config: ModelConfig) -> list[Encodes]:
@@ -47,12 +54,12 @@ def needed_to_predict(config: ModelConfig) -> list[Encodes]:
 def source_checksum(config: ModelConfig, kind: Encodes) -> str:
     """Return a hash of all that a model's ONNX files depend on; labels are no part of it."""
     views = {
-        view: [config.files[encoder_file(view)], config.clip.crop_of(view)]
+        view: [config.files.get(kind.source(view)), config.clip.crop_of(view)]
         for view in config.views
         if view_named(view).is_encoded
     }
     settings = [views, config.clip.frames_per_block, config.mirror]
-    if kind is Encodes.WINDOWS:
+    if kind is not Encodes.STEPS:
         settings += [config.clip.blocks, config.clip.pooling]
     return fingerprint(settings)
 

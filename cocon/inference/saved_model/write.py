@@ -35,11 +35,13 @@ from cocon.inference.saved_model.config import (
     REFERENCE,
     SIMILARITY,
     ModelConfig,
+    classifier_file,
     encoder_file,
     observed_file,
     version_of,
     write_config,
 )
+from cocon.inference.saved_model.finetuned import describe_classifiers
 from cocon.inference.saved_model.ingredients import Ingredients
 from cocon.inference.saved_model.learned import Learned
 from cocon.inference.saved_model.onnx_export import write_onnx
@@ -93,6 +95,7 @@ def write_model(
     metrics: Sequence[Path] = (),
     motifs: Path | None = None,
     annotated: Path | None = None,
+    finetuned: Mapping[str, Path] | None = None,
 ) -> ModelConfig:
     """Fit a model and write its folder.
 
@@ -116,6 +119,7 @@ def write_model(
         metrics: files with a row of accuracies each, where there is no summary.
         motifs: the file of motifs, in the place of ``events``. They become the classes.
         annotated: the table of the time that ``events`` has learned from; None: all of the manifest.
+        finetuned: the fine-tuned classifier of each encoder, by view. They replace the fitted classifier.
 
     Raises:
         CoConError: an input is missing or does not belong to the others, or ``output`` is something else.
@@ -126,6 +130,10 @@ def write_model(
     ingredients = Ingredients(encoders, frozen, shards, shard_count, settings.clip, settings.mirror, machine)
     if len(ingredients.views) == 1:  # it is evaluated by its own protocol, not by an ensemble
         settings = settings.model_copy(update={"ensemble_views": "all"})
+    tuned = None
+    if finetuned:
+        tuned, tuned_classes = describe_classifiers(finetuned, ingredients, settings.ensemble)
+        split = tuned.split
     timelines = read_evaluation(events) if events else None
     found_motifs = read_motifs(motifs) if motifs else None
     step_result = timelines or found_motifs  # either comes with a classifier of time steps
@@ -139,7 +147,13 @@ def write_model(
     similarities = _similarities(examples, tables, settings, of_clips=not step_result)
     if step_result and (ingredients.observed or any(by_origin(tables))):
         similarities[OBSERVED_SIMILARITY] = _similarity_of_recordings(examples, tables, ingredients)
-    classifiers = _classifiers(examples, tables, settings, ingredients.clip)
+    if tuned:
+        examples = Examples(examples.gallery, examples.gallery)  # they have not learned from the test videos
+        classes = tuned_classes
+        classifiers = {}
+    else:
+        classes = (step_result or examples).classes
+        classifiers = _classifiers(examples, tables, settings, ingredients.clip)
     thresholds = {name: examples.threshold_of(classifier) for name, classifier in classifiers.items()}
     with Reading.of(next(iter(ingredients.extraction.values()), {})).applied():
         learned = _learned(manifest, examples, bool(timelines), annotated)
@@ -149,6 +163,8 @@ def write_model(
     with replaced_folder(output) as folder:
         for view, path in ingredients.checkpoints.items():
             shutil.copyfile(path, folder / encoder_file(view))
+        for view, path in (finetuned or {}).items():
+            shutil.copyfile(path, folder / classifier_file(view))
         if events and timelines:
             shutil.copyfile(events.with_name(EVENTS), folder / EVENTS)
             if timelines.fast:
@@ -169,10 +185,11 @@ def write_model(
                 of_recordings=bool(step_result or settings.observed),
                 has_namings=bool(settings.namings),
                 has_heads=settings.heads != NO_HEADS,
+                is_finetuned=bool(tuned),
             ),
             dataset=dataset_name(manifest),
             pretraining=ingredients.pretraining,
-            classes=(step_result or examples).classes,
+            classes=classes,
             views=tuple(ingredients.views),
             extraction=ingredients.extraction,
             clip=ingredients.clip,
@@ -185,6 +202,7 @@ def write_model(
             accuracy=[
                 result.row() for result in results if result.task.pretraining == ingredients.pretraining
             ],
+            finetuned=tuned,
             timelines=timelines.delivered.figures.model_dump(mode="json") if timelines else {},
             subject=subject_of(ingredients.stored, ingredients.clip) if step_result else None,
             observed={name: settings.config_of(name) for name in settings.observed},
@@ -199,10 +217,20 @@ def write_model(
             or similarities.get(SIMILARITY)
         )
         weights = weighted.weights if weighted else {}
+        if tuned:
+            weights = tuned.shares
         fast = list(classifiers[FAST_CLASSIFIER].weights) if FAST_CLASSIFIER in classifiers else []
         onnx_fault = _add_onnx(folder, config, output.with_name(f".{output.name}.onnx"))
         card = model_card(
-            config, ingredients.infos, weights, evaluated, fast, timelines, found_motifs, onnx_fault
+            config,
+            ingredients.infos,
+            weights,
+            evaluated,
+            fast,
+            timelines,
+            found_motifs,
+            onnx_fault,
+            settings.training_views,
         )
         write_text(folder / CARD, card)
     return config

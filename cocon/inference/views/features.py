@@ -71,6 +71,8 @@ class FeatureExtractor:
         home: the folder of the model, in or near which the networks of its extraction may lie.
     """
 
+    _of_windows = Encodes.WINDOWS
+
     def __init__(
         self,
         clip: Clip,
@@ -273,7 +275,7 @@ class FeatureExtractor:
             has_network = view_named(view).is_encoded and not view_named(view).is_signal_of_recording
             if not has_network or view in self._window_encoders:
                 continue
-            if onnx := self._onnx_of(view, Encodes.WINDOWS):
+            if onnx := self._onnx_of(view, self._of_windows):
                 self._window_encoders[view] = OnnxEncoder(onnx, self._threads, part=1)
             else:
                 self._load_in_torch(view)
@@ -384,8 +386,13 @@ class FeatureExtractor:
         """Return the features (W, D) of one video. Memory holds the frames of one batch of windows."""
         count = len(eval_windows(shards.videos[video_id].frames, clip))
         parts = [slice(first, first + self.batch_size) for first in range(0, count, self.batch_size)]
-        batches = (read_windows(shards, video_id, clip, view, part=part) for part in parts)
+        batches = (self._read_windows(view, shards, video_id, clip, part) for part in parts)
         return np.concatenate(list(map(self._window_encoders[view], batches)))
+
+    def _read_windows(
+        self, view: str, shards: ShardSet, video_id: str, clip: Clip, part: slice
+    ) -> np.ndarray:
+        return read_windows(shards, video_id, clip, view, part=part)
 
     def _encode(self, view: str, shards: ShardSet, ids: Sequence[str], clip: Clip) -> Iterator[np.ndarray]:
         """Yield the features (W, D) of each video from the network of a trained view."""

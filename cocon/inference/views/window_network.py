@@ -6,11 +6,46 @@ from torch import Tensor, nn
 
 from cocon.config.schema import Clip
 from cocon.data import augmentation
+from cocon.models.classifier import Classifier
 from cocon.models.network import ViewNetwork, clip_statistics
 from cocon.registry.views import view_named
 
 
-class WindowNetwork(nn.Module):
+class WindowModule(nn.Module):
+    """Normalises windows, and applies the network of a subclass to them.
+
+    Args:
+        view: the view that the network was trained on.
+        clip: the settings of a window.
+        is_mirrored: whether the output for frames is averaged with that for their mirror image.
+    """
+
+    def __init__(self, view: str, clip: Clip, is_mirrored: bool) -> None:
+        super().__init__()
+        self.view = view
+        self.clip = clip
+        self.is_mirrored = is_mirrored and view_named(view).is_picture
+
+    def forward(self, windows: Tensor) -> Tensor:
+        """Return the outputs (B, D) for windows from :func:`~cocon.data.reader.read_windows`."""
+        if not self.is_mirrored:
+            return self._outputs(augmentation.to_network_input(windows, self.view, self.clip))
+        x_BTCHW = augmentation.unit_range(windows)
+        # As one batch, the network is in the ONNX file only once.
+        both = torch.cat([x_BTCHW, augmentation.mirror(x_BTCHW, self.view)])
+        plain_BD, mirrored_BD = self._outputs(augmentation.normalise(both, self.view, self.clip)).chunk(2)
+        return (plain_BD + mirrored_BD) / 2
+
+    def encode(self, windows: np.ndarray) -> np.ndarray:
+        """Run :meth:`forward` on numpy arrays."""
+        with torch.inference_mode():
+            return self.forward(torch.from_numpy(windows)).numpy()
+
+    def _outputs(self, x_BNCKHW: Tensor) -> Tensor:
+        raise NotImplementedError
+
+
+class WindowNetwork(WindowModule):
     """Computes the same features as :func:`~cocon.features.clips.encode.window_features`.
 
     Args:
@@ -21,30 +56,27 @@ class WindowNetwork(nn.Module):
     """
 
     def __init__(self, network: ViewNetwork, view: str, clip: Clip, mirror: bool) -> None:
-        super().__init__()
+        super().__init__(view, clip, mirror and clip.pooling == "temporal")
         self.network = network
-        self.view = view
-        self.clip = clip
-        self.is_mirrored = mirror and clip.pooling == "temporal" and view_named(view).is_picture
         self.eval()
 
-    def forward(self, windows: Tensor) -> Tensor:
-        """Return the features (B, D) of windows from :func:`~cocon.data.reader.read_windows`."""
-        if not self.is_mirrored:
-            return self._features(augmentation.to_network_input(windows, self.view, self.clip))
-        x_BTCHW = augmentation.unit_range(windows)
-        # As one batch, the network is in the ONNX file only once.
-        both = torch.cat([x_BTCHW, augmentation.mirror(x_BTCHW, self.view)])
-        plain_BD, mirrored_BD = self._features(augmentation.normalise(both, self.view, self.clip)).chunk(2)
-        return (plain_BD + mirrored_BD) / 2
-
-    def encode(self, windows: np.ndarray) -> np.ndarray:
-        """Run :meth:`forward` on numpy arrays."""
-        with torch.inference_mode():
-            return self.forward(torch.from_numpy(windows)).numpy()
-
-    def _features(self, x_BNCKHW: Tensor) -> Tensor:
+    def _outputs(self, x_BNCKHW: Tensor) -> Tensor:
         z_BNDSS = self.network.encode(x_BNCKHW)
         return clip_statistics(
             z_BNDSS, self.network.context(z_BNDSS), temporal=self.clip.pooling == "temporal"
         )
+
+
+class WindowClassifier(WindowModule):
+    """Computes the logits behind :func:`~cocon.evaluation.classifier.window_probabilities`.
+
+    The softmax is left out, because a saturated one would hide a faulty conversion to ONNX.
+    """
+
+    def __init__(self, classifier: Classifier, view: str, clip: Clip) -> None:
+        super().__init__(view, clip, classifier.averages_mirror_image)
+        self.classifier = classifier
+        self.eval()
+
+    def _outputs(self, x_BNCKHW: Tensor) -> Tensor:
+        return self.classifier.forward(x_BNCKHW)

@@ -4,3 +4,7 @@ from cocon.inference.saved_model.config import version_of
 def test_releases_that_would_ignore_a_decoders_delay_refuse_new_models_of_recordings() -> None:
     assert version_of(["rgb"], of_recordings=True) == 6
     assert version_of(["rgb"], of_recordings=False) == 1
+
+
+def test_releases_without_finetuned_models_refuse_them() -> None:
+    assert version_of(["rgb"], of_recordings=False, is_finetuned=True) == 8

@@ -3,12 +3,16 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+import torch
 
 import cocon
+from cocon.classifiers.clips.logistic import softmax
 from cocon.cli import main
 from cocon.config.schema import Clip, Network
+from cocon.data.cropping import scaled
 from cocon.data.reader import read_windows
 from cocon.errors import CheckpointError
+from cocon.evaluation.classifier import window_probabilities
 from cocon.features.clips.encode import window_features
 from cocon.inference.saved_model.config import read_config
 from cocon.inference.saved_model.load import Model
@@ -16,7 +20,8 @@ from cocon.inference.saved_model.onnx_export import converted
 from cocon.inference.saved_model.onnx_files import verified_onnx
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.onnx_encoder import OnnxEncoder
-from cocon.inference.views.window_network import WindowNetwork
+from cocon.inference.views.window_network import WindowClassifier, WindowNetwork
+from cocon.models.classifier import Classifier
 from cocon.registry.views import VIEWS
 from cocon.shards import ShardSet
 from cocon.timelines.features.network import StepNetwork
@@ -55,6 +60,27 @@ def test_windows_have_the_features_of_the_training(
     (expected_WD,) = window_features(view, shards, ["0_5"], clip, network=network, mirror=mirror)
     encoder = OnnxEncoder(converted(WindowNetwork(network, view, clip, mirror)), part=1)
     np.testing.assert_allclose(encoder(read_windows(shards, "0_5", clip, view)), expected_WD, atol=1e-4)
+
+
+@pytest.mark.parametrize("head", ["probe", "encoder"])
+def test_a_classifier_has_the_probabilities_of_its_evaluation(project: Project, head: str) -> None:
+    clip = CLIP.model_copy(update={"blocks": 3, "frames_per_block": 2})
+    classifier = Classifier(initial_network("flow", RESNET, seed=0), 3, 0.5, head=head)
+    classifier.linear.weight.data *= 10
+    shards = ShardSet.of_folder(project.folder / "shards/flow")
+    options = {"device": torch.device("cpu"), "batch_size": 4}
+    (expected_WC,) = window_probabilities(classifier, shards, ["0_5"], clip, **options)
+    network = OnnxEncoder(converted(WindowClassifier(classifier, "flow", clip)), part=1)
+    logits_WC = network(read_windows(shards, "0_5", clip, "flow"))
+    np.testing.assert_allclose(softmax(logits_WC), expected_WC, atol=1e-4)
+
+
+@pytest.mark.parametrize("side", [20, 40, 80])
+def test_frames_are_scaled_alike_without_torch(side: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    frames_THWC = np.random.default_rng(0).integers(256, size=(2, side, side + 3, 17), dtype="u1")
+    expected_THWC = scaled(frames_THWC, 32).astype(int)
+    monkeypatch.setitem(sys.modules, "torch", None)
+    np.testing.assert_allclose(scaled(frames_THWC, 32), expected_THWC, atol=2)
 
 
 def test_an_encoder_that_is_traced_wrongly_is_refused() -> None:
