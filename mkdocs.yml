@@ -20,6 +20,7 @@ nav:
       - Label fewer videos: few_labels.md
       - Your own recordings: own_recordings.md
       - Other modalities: own_signals.md
+      - A model of RGB alone: rgb_alone.md
       - A model in your own program: serve.md
       - The paper's pipeline: reproduce_paper.md
       - When something fails: troubleshooting.md

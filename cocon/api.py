@@ -72,6 +72,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             for long ones of a fixed camera; None: as ``cocon run`` chooses.
         published_models: pretrained models that are further views, downloaded at their first use; None:
             X-CLIP and DINOv2 for clips, with a GPU also V-JEPA 2, and none for recordings.
+        model_views: the views that the model may use, such as ``["rgb"]``; the others only take part in
+            pretraining. None: all.
         settings: overrides of the configuration, for instance ``{"views": ["rgb", "flow"]}``.
         device: ``auto``, ``cpu`` or ``cuda``.
         n_jobs: CPU cores; None or -1: all, -2: all but one, and so on.
@@ -95,6 +97,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
     )
     __metadata_request__predict: ClassVar = dict.fromkeys(("videos", "views", "rate"), UNUSED)
     __metadata_request__predict_proba: ClassVar = dict.fromkeys(("videos", "views", "rate"), UNUSED)
+    model_views: Sequence[str] | None = None  # for pickles of earlier releases
 
     def __init__(
         self,
@@ -102,6 +105,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         *,
         recipe: str | None = None,
         published_models: Sequence[str] | None = None,
+        model_views: Sequence[str] | None = None,
         settings: Mapping[str, Any] | None = None,
         device: str = "auto",
         n_jobs: int | None = None,
@@ -111,6 +115,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         self.workdir = workdir
         self.recipe = recipe
         self.published_models = published_models
+        self.model_views = model_views
         self.settings = settings
         self.device = device
         self.n_jobs = n_jobs
@@ -161,6 +166,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         training_videos, labels = _training_data(videos, y, groups, table)
         machine = self._machine({})
         sources = self.published_models
+        model_views = [self.model_views] if isinstance(self.model_views, str) else self.model_views
         overrides = merged({"device": self.device}, self.settings or {})
         if machine.interpreters:
             overrides = merged(overrides, {"interpreters": _as_json(machine.interpreters)})
@@ -175,12 +181,15 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             cores=machine.threads,
             verbose=self.verbose,
             views=GivenViews.of(views, rate, training_views),
+            model_views=model_views,
         ) as (folder, interpreters):
             config = read_config(folder)
             non_text_labels = [label for label in labels if type(label) in (bool, int, float)]
             parameters = _as_json(
                 {"labels": non_text_labels, "recipe": self.recipe, "settings": self.settings}
             )
+            if model_views:
+                parameters["model_views"] = list(model_views)
             if parameters != config.estimator:
                 write_config(folder, config.model_copy(update={"estimator": parameters}))
             backends = {extraction.get("backend") for extraction in config.extraction.values()}
@@ -567,7 +576,8 @@ def load(
     """
     model = VideoClassifier(device=device, interpreters=interpreters)._open(folder)
     config = model._model.config
-    noted = {name: value for name, value in config.estimator.items() if name in ("recipe", "settings")}
+    restored = ("recipe", "model_views", "settings")
+    noted = {name: value for name, value in config.estimator.items() if name in restored}
     parameters = origin_of(model.folder_, config.dataset) | noted
     model.set_params(published_models=list(config.published.values()), **parameters)
     return model

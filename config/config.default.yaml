@@ -90,6 +90,9 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # the views of this data set, a subset of the top-level key views; empty: all of them [list, each rgb, flow, mask or
     # pose]
     views: []
+    # the views, modalities and pretrained models that the table, the model and the export may use, such as [rgb]; other
+    # views only take part in pretraining; empty: all [list, each text]
+    model_views: []
     # frozen models that are further views: xclip, dinov2, vjepa2, or another encoder of transformers by its name on the
     # model hub or its folder [list, each text]
     published_models: []
@@ -122,8 +125,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     truth_flow_every: 6  # ground-truth flow is rendered once in so many frames [integer ≥ 1]
     compare_backends: false  # the report compares every installed backend with the ground truth, as score_<name> does
   ucf101:  # UCF101 in videos/<Class>/v_<Class>_gXX_cYY.avi and its official split lists.
-    # as in datasets.demo: splits, views, published_models, observed, precomputed, shards_of, pretrain_on, encoders,
-    # start_from, evaluate_on, pretrain_split, track_videos, card_accuracies
+    # as in datasets.demo: splits, views, model_views, published_models, observed, precomputed, shards_of, pretrain_on,
+    # encoders, start_from, evaluate_on, pretrain_split, track_videos, card_accuracies
     recipe: r18_128
     shards: 1
     archives: null  # where get_<name> puts its archives, or finds yours; null: next to the videos [path or null]
@@ -147,8 +150,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     videos: data/kinetics400/videos  # folder with <id>_<start>_<end>.mp4 anywhere below [path]
     lists: data/kinetics400/lists  # folder with train.csv and val.csv (test.csv if it has labels) [path]
   folder:  # Your own videos: a folder and a CSV table with the columns video, label, split (or split_1, ...).
-    # as in datasets.demo: views, published_models, observed, precomputed, shards_of, pretrain_on, encoders, start_from,
-    # evaluate_on, track_videos, card_accuracies
+    # as in datasets.demo: views, model_views, published_models, observed, precomputed, shards_of, pretrain_on,
+    # encoders, start_from, evaluate_on, track_videos, card_accuracies
     recipe: r18_128
     shards: 1
     splits: []  # those to evaluate on; empty: all of the table [list, each text]
@@ -497,6 +500,9 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # encoders that are evaluated by the slow protocols, which train on frames: linear_sgd and the kinds of finetune
       # [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync, cocon_nce or coclr]
       finetune_pretrainings: [random, cocon]
+      # the protocol whose classifier the saved model has; linear: on frozen features, fitted on all labels; a kind of
+      # finetune: the fine-tuned networks of the first split
+      model_protocol: linear
       # your own protocols by name; each names an existing one under like, and gives the keys that differ from it
       # [sections]
       own: {}

@@ -15,7 +15,7 @@ from cocon.config.schema.datasets import MOST_MOTIFS
 from cocon.errors import ConfigError
 from cocon.files import VIDEO_SUFFIXES, output_file
 from cocon.registry.published_models import PINNED
-from cocon.registry.views import view_named
+from cocon.registry.views import VIEWS, view_named
 
 if TYPE_CHECKING:
     from cocon.config.schema import Config
@@ -199,14 +199,27 @@ def model_names(text: str) -> list[str]:
     return [] if names == ["none"] else names
 
 
+def view_names(text: str) -> list[str]:
+    """Parse the value of ``--model-views``: names that are separated by commas, or "all"."""
+    names = list(dict.fromkeys(name.strip() for name in text.split(",")))
+    if not all(names) or ("all" in names and len(names) > 1):
+        raise argparse.ArgumentTypeError("give all, or names that are separated by commas")
+    return [] if names == ["all"] else names
+
+
 def with_joined_model_names(arguments: Sequence[str]) -> list[str]:
     """Return the command line with ``--published-models a b`` turned into ``--published-models a,b``.
 
-    argparse would also take the videos or targets that follow the option for its values.
+    The same holds for ``--model-views``. argparse would also take the videos or targets that follow such an
+    option for its values.
     """
     joined: list[str] = []
     for word in arguments:
-        if joined[-2:-1] == ["--published-models"] and _names_model(word):
+        is_model = joined[-2:-1] == ["--published-models"] and _names_model(word)
+        is_view = (
+            joined[-2:-1] == ["--model-views"] and word in (*VIEWS, *PINNED) and not os.path.exists(word)
+        )
+        if is_model or is_view:
             joined[-1] = f"{joined[-1].rstrip(',')},{word}"
         else:
             joined.append(word)
@@ -283,6 +296,11 @@ def views_of(args: argparse.Namespace) -> GivenViews:
         by_name: dict[str, Path] = {}
         for given in getattr(args, option.replace("-", "_"), None) or ():
             name, _, folder = given.partition("=")
+            if option == "training-view" and name in VIEWS:
+                raise ConfigError(
+                    f"--training-view adds a folder of another modality, and {name} is a view of the video",
+                    "name the views that the model keeps instead, as in --model-views rgb",
+                )
             if not folder or name in by_name:
                 raise ConfigError(
                     f"--{option} {given} needs a name of its own", "write NAME=FOLDER, as tracks=dlc/"

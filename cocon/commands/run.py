@@ -26,6 +26,7 @@ from cocon.commands.arguments import (
     columns_of,
     model_names,
     motif_count,
+    view_names,
     views_of,
 )
 from cocon.commands.plugin_option import plugin_options
@@ -72,6 +73,7 @@ examples:
   cocon run videos/                                 everything, for your own videos
   cocon run videos/ --table labels.csv              with the labels of some of them
   cocon run videos/ --view side=camera2/            with a second camera, tracks or a sensor
+  cocon run videos/ --model-views rgb               a model that needs only RGB
   cocon run recordings/                             long recordings without labels: their motifs
   cocon run recordings/ --table actions.xlsx        with labels and times from a table
   cocon run tracks/ --table events.csv --rate 30    keypoint tracks or a sensor, without videos
@@ -79,6 +81,7 @@ examples:
 #: the options that set keys of other names
 _FLAGS = {
     "follow_folders": "--follow-folders",
+    "model_views": "--model-views",
     "columns": "--column",
     "observed": "--view",
     "precomputed": "--view",
@@ -153,6 +156,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         + f"{','.join(PUBLISHED_MODELS)}, and with a GPU vjepa2; for recordings, none",
     )
     parser.add_argument(
+        "--model-views",
+        type=view_names,
+        metavar="NAMES",
+        help="the views that the model may use, separated by commas, such as rgb; the others only take part "
+        "in pretraining (default: all); later runs keep it",
+    )
+    parser.add_argument(
         "--follow-folders",
         action="store_true",
         help="for a project of an earlier release: update the table that was written for the folder with the "
@@ -200,6 +210,7 @@ def run(args: argparse.Namespace) -> None:
         motif_names=getattr(args, "motif_names", None),
         new_defaults=args.new_defaults,
         follow_folders=getattr(args, "follow_folders", False),
+        model_views=getattr(args, "model_views", None),
     )
     is_read_by_programs = not runs_jobs and not options.dryrun  # as the graph of --dag is
     with contextlib.redirect_stdout(sys.stderr if is_read_by_programs else sys.stdout):
@@ -262,7 +273,7 @@ def _say_outcome(config: Config, targets: Sequence[str], progress: Progress) -> 
         model = shlex.join([str(folder / "model"), *plugin_options()])
         project = shlex.join([str(folder), *plugin_options()])
         say(f"\nmodel: {(folder / 'model').absolute()}")
-        needs_views = config.observed_views_of(name) or config.datasets[name].precomputed
+        needs_views = config.observed_views_of(name) or _views_to_give(config, name)
         has_classes = bool(read_json(folder / "model" / "model.json")["classes"])
         if has_classes and needs_views:
             _say_how_to_predict(config, name, model)
@@ -277,12 +288,15 @@ def _say_outcome(config: Config, targets: Sequence[str], progress: Progress) -> 
             say(f"\n{comparison}")
 
 
+def _views_to_give(config: Config, name: str) -> list[str]:
+    """Return the views whose folders a prediction needs beside the videos."""
+    section = config.datasets[name]
+    observed = [view for view, source in config.observed_of(name).items() if source.files]
+    return list(filter(section.model_may_use, [*observed, *section.precomputed]))
+
+
 def _say_how_to_predict(config: Config, name: str, model: str) -> None:
-    needed = [
-        view for view, source in config.observed_of(name).items() if source.files and not source.training_only
-    ]
-    needed += config.datasets[name].precomputed
-    views = "".join(f" --view {view}=NEW_{view.upper()}" for view in needed)
+    views = "".join(f" --view {view}=NEW_{view.upper()}" for view in _views_to_give(config, name))
     if config.datasets[name].form == CLIPS:
         say(f"  label new clips:      cocon predict NEW_FOLDER{views} --model {model}")
     else:
@@ -402,6 +416,8 @@ def _differing_choices(config: Config, targets: Sequence[str], choices: Choices)
     names = _data_sets_of(config, targets) if targets else list(config.datasets)[:1]
     if not names and (choices.recipe or choices.table or choices.published_models is not None):
         log.warning("--table, --recipe and --published-models are ignored: no target names a data set")
+    if not names and choices.model_views is not None:
+        log.warning("--model-views is ignored: no target names a dataset; set its key model_views instead")
     for name in names:
         section = config.datasets[name]
         models = choices.published_models

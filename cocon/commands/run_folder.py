@@ -64,6 +64,7 @@ def describe_folder(
             columns=choices.columns,
             recipe=choices.recipe,
             published_models=choices.published_models,
+            model_views=choices.model_views or (),
             subjects=choices.subjects,
             views=choices.views,
             motifs=choices.motifs,
@@ -124,12 +125,26 @@ def chosen_keys(config: Config, name: str, choices: Choices) -> dict[str, Any]:
     """Return the keys of a data set that the command line changes, as far as it may.
 
     Raises:
-        ConfigError: an option is for another form of data set.
+        ConfigError: an option is for another form of data set, or ``--model-views`` cannot be obeyed.
     """
     section = config.datasets[name]
     keys = _keys_of_table(section, choices) if isinstance(section, FolderDataset) else {}
     guide = guide_for(config, name, section.model_copy(update=keys))
-    return keys | guide.keys_of_options(section, choices)
+    keys |= guide.keys_of_options(section, choices)
+    if choices.model_views is not None and set(choices.model_views) != set(section.model_views):
+        keys["model_views"] = list(choices.model_views)
+    if keys and keys.get("model_views", section.model_views):
+        _check_model_views(config, name, keys)
+    return keys
+
+
+def _check_model_views(config: Config, name: str, keys: Mapping[str, Any]) -> None:
+    """Refuse changes of a data set that contradict its ``model_views``, before its settings keep them."""
+    section = config.datasets[name]
+    section = section.model_validate(section.model_dump(exclude_unset=True) | dict(keys))
+    changed = config.model_copy(update={"datasets": config.datasets | {name: section}})
+    if faults := changed.faults_of_model_views(name):
+        raise ConfigError(f"--model-views {','.join(section.model_views)}: {faults[0]}")
 
 
 def _keys_of_table(section: FolderDataset, choices: Choices) -> dict[str, Any]:

@@ -47,6 +47,7 @@ class Choices:
         motif_names: the table that names motifs; None: as the settings say.
         new_defaults: whether a project that was begun without labels takes the time step that they need.
         follow_folders: whether the table that was written for the folder is to follow it from now on.
+        model_views: the views that the model may use; empty: all; None: as the settings say.
     """
 
     recipe: str | None = None
@@ -61,6 +62,7 @@ class Choices:
     motif_names: Path | None = None
     new_defaults: bool = False
     follow_folders: bool = False
+    model_views: Sequence[str] | None = None
 
 
 @dataclass(frozen=True)

@@ -67,6 +67,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--audit", type=Path, help="what `cocon audit` wrote: adds the accuracies without duplicates"
     )
+    parser.add_argument("--protocol", default="", help="that of the saved model, which gives the headline")
     add_table_files(parser)
 
 
@@ -99,7 +100,9 @@ def run(args: argparse.Namespace) -> None:
     notes = notes_on(results, args.encoders)
     if args.given_encoders:
         notes.append("The encoders were trained elsewhere, and may have seen the test videos.")
-    summary = Summary(results, seen, notes, setting, len(audit.label_issues), args.no_accuracy or "")
+    summary = Summary(
+        results, seen, notes, setting, len(audit.label_issues), args.no_accuracy or "", protocol=args.protocol
+    )
     groups = groups_in(args.manifest) if args.manifest else {}
     summary = with_intervals(summary, scores, groups)
     if args.manifest:

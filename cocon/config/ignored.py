@@ -110,7 +110,7 @@ def _unused_recipe_keys(config: Config, name: str) -> Iterator[str]:
     recipe = config.recipes[name]
     prefix = f"recipes.{name}"
     evaluation = recipe.evaluation
-    has_pretrained_models = any(map(config.published_views_of, datasets))
+    has_pretrained_models = any(config.datasets[dataset].published_models for dataset in datasets)
     if _is_set(recipe.extraction, "published", f"{prefix}.") and not has_pretrained_models:
         yield f"{prefix}.extraction.published is not read: none of its data sets has published_models"
     has_recordings = any(getattr(config.datasets[dataset], "untrimmed", False) for dataset in datasets)
@@ -150,7 +150,7 @@ def _unused_recipe_keys(config: Config, name: str) -> Iterator[str]:
     on_frames = [PROTOCOLS[evaluation.kind(name)].reads == FRAMES for name in evaluation.protocols]
     if not any(on_frames) and "finetune_pretrainings" in evaluation.model_fields_set:
         yield f"{prefix}.evaluation.finetune_pretrainings is not read: no protocol trains on frames"
-    if all(on_frames) and "pretrainings" in evaluation.model_fields_set:
+    if all(on_frames) and "pretrainings" in evaluation.model_fields_set and not evaluation.saves_finetuned:
         yield f"{prefix}.evaluation.pretrainings is not read: all protocols train on frames"
     pretraining_recipes = {config.datasets[config.trained_on(dataset)].recipe for dataset in config.datasets}
     if "pretraining" in recipe.model_fields_set and name not in pretraining_recipes:

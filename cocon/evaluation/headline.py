@@ -36,6 +36,7 @@ class Headline:
         pretraining: the pretraining to report. If it is empty or has no results, the main one is used.
         published: the paper's figures of fine-tuning that these results can be compared with. If there are
             any for the pretraining, fine-tuning is reported, and otherwise the first protocol.
+        protocol: the protocol to report instead, if it has results.
 
     Attributes:
         title: what was measured.
@@ -48,12 +49,18 @@ class Headline:
     """
 
     def __init__(
-        self, results: Sequence[Result], pretraining: str = "", published: Sequence[Published] = ()
+        self,
+        results: Sequence[Result],
+        pretraining: str = "",
+        published: Sequence[Published] = (),
+        protocol: str = "",
     ) -> None:
         pretrainings = ordered("pretraining", (row.task.pretraining for row in results))
         wanted = pretraining if pretraining in pretrainings else main_of(pretrainings)
         figures = [figure for figure in published if OURS[figure.model] == wanted]
-        protocol = figures[0].protocol if figures else min(results, key=position).task.protocol
+        if all(row.task.protocol != protocol for row in results):
+            protocol = figures[0].protocol if figures else min(results, key=position).task.protocol
+        figures = [figure for figure in figures if figure.protocol == protocol]
         self.table = table = AccuracyTable([row for row in results if row.task.protocol == protocol])
         name = wanted if wanted in table.pretrainings else main_of(table.pretrainings)
         self.pretraining = name

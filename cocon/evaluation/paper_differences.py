@@ -95,8 +95,9 @@ def _data_differences(config: Config, dataset: str, by_kinetics: bool) -> Iterat
     paper_views = ["flow", "rgb"] if by_kinetics else ["flow", "mask", "pose", "rgb"]
     pretrained_views = config.encoded_views_of(config.trained_on(dataset), in_training=True)
     evaluated_views = config.encoded_views_of(dataset) + config.frozen_views_of(dataset)
-    for views in (pretrained_views, evaluated_views):
-        yield from _compare({"views": sorted(views)}, {"views": paper_views})
+    yield from _compare({"views": sorted(pretrained_views)}, {"views": paper_views})
+    if evaluated.model_views != ("rgb",):  # the paper reports rgb alone too
+        yield from _compare({"views": sorted(evaluated_views)}, {"views": paper_views})
 
 
 def _size_differences(config: Config, video_counts: Mapping[str, int]) -> Iterator[str]:

@@ -18,7 +18,7 @@ Gains = dict[str, dict[str, PairedDifference]]
 def pretraining_gains(
     results: Sequence[Result], scores: Mapping[Task, Path], groups: Mapping[str, str]
 ) -> Gains:
-    """Compare the cells of the row "all views" with its untrained one, on the same test videos.
+    """Compare the cells of all views, or of the only one, with the untrained cell, on the same test videos.
 
     Args:
         results: the rows of a summary of clips. Protocols that lack the untrained cell are left out.
@@ -30,7 +30,9 @@ def pretraining_gains(
     """
     gains: Gains = {}
     for protocol, rows in grouped(results, lambda row: row.task.protocol).items():
-        cells = AccuracyTable(rows).cells.get(ENSEMBLE, {})
+        cells_by_view = AccuracyTable(rows).cells
+        view = ENSEMBLE if len(cells_by_view) > 1 else rows[0].task.view
+        cells = cells_by_view.get(view, {})
         if RANDOM not in cells or len(cells) == 1:
             continue
         hits = {pretraining: _hits(cell, scores) for pretraining, cell in cells.items()}
@@ -43,13 +45,17 @@ def pretraining_gains(
     return gains
 
 
-def gain_sentence(pretrained: float, gain: PairedDifference) -> str:
-    """Describe the gain of a model whose accuracy is ``pretrained``, from 0 to 1."""
-    untrained = pretrained - gain.difference
+def gain_sentence(pretrained: Accuracy, gain: PairedDifference) -> str:
+    """Describe the gain of a model whose accuracy is ``pretrained``."""
+    untrained = pretrained.value - gain.difference
+    view = pretrained.rows[0].task.view
+    baseline = (
+        "untrained encoders, all views give" if view == ENSEMBLE else f"an untrained encoder, {view} gives"
+    )
     interval = f"paired 95 % interval {100 * gain.low:+.1f} to {100 * gain.high:+.1f}"
     verdict = "" if gain.clear or not gain.difference else ", which may be chance"
     return (
-        f"With untrained encoders, all views give {100 * untrained:.1f} %. "
+        f"With {baseline} {100 * untrained:.1f} %. "
         f"Pretraining changes that by {100 * gain.difference:+.1f} points ({interval}){verdict}."
     )
 

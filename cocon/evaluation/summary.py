@@ -59,6 +59,7 @@ class Summary:
         label_issues: How many labels the audit doubts.
         no_accuracy: Why there are no rows yet.
         gains: What pretraining adds to all views together, in the reported splits.
+        protocol: The protocol of the headline, if the model is a fine-tuned one.
     """
 
     results: list[Result]
@@ -68,6 +69,7 @@ class Summary:
     label_issues: int = 0
     no_accuracy: str = ""
     gains: Gains = field(default_factory=dict)
+    protocol: str = ""
 
     @property
     def reported(self) -> list[Result]:
@@ -83,12 +85,12 @@ class Summary:
     def headline(self, pretraining: str = "") -> Headline:
         """Return the result of a pretraining, by default of the main one. There must be results."""
         cells = cells_beside(self.reported, self.setting) if self.setting else []
-        return Headline(self.reported, pretraining, [cell.published for cell in cells])
+        return Headline(self.reported, pretraining, [cell.published for cell in cells], self.protocol)
 
     def gain_of(self, headline: Headline) -> str:
         """Return the sentences on what pretraining adds to a headline, or "" if that was not measured."""
         gain = self.gains.get(headline.table.protocol, {}).get(headline.pretraining)
-        return gain_sentence(headline.accuracy.value, gain) if gain else ""
+        return gain_sentence(headline.accuracy, gain) if gain else ""
 
     @property
     def warnings(self) -> list[str]:
@@ -236,7 +238,7 @@ def write_summary(summary: Summary, output: Path, csv: Path) -> None:
     optional = [key for key in (*OPTIONAL, "groups") if any(key in row for row in rows)]
     write_csv(csv, flat, [*_IDENTITY, *_FIGURES, *ranks, *optional])
     document: dict[str, object] = {"rows": rows, "means": means_over_splits(results)}
-    for key in ("seen", "notes", "warnings", "label_issues", "no_accuracy"):
+    for key in ("seen", "notes", "warnings", "label_issues", "no_accuracy", "protocol"):
         if value := getattr(summary, key):
             document[key] = value
     if summary.gains:

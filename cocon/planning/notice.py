@@ -155,7 +155,7 @@ class Notice:
 
     def _download(self) -> str:
         datasets = self.config.datasets
-        models = self.config.datasets[self.dataset].published_models
+        models = self.config.published_views_of(self.dataset).values()
         local_archives = [name for name in self._archives if getattr(datasets[name], "from_archives", ())]
         sizes = {
             self._title(name): size for name, size in self._archives.items() if name not in local_archives

@@ -139,8 +139,9 @@ class Inputs:
         self.pretraining = pretraining or main_of(self.pretrainings)
         self._rows = [row for row in self.summary.results if row.task.pretraining == self.pretraining]
         shown = ordered("view", (row.task.view for row in self._rows))
-        # An observed view without a row is a training view.
+        # An observed view without a row is a training view too.
         encoded = [view for view in self.views if view in shown or not view_named(view).origin]
+        encoded = [view for view in encoded if view not in self.settings.training_views]
         self.evaluated = (*encoded, *(view for view in shown if view_named(view).is_frozen))
         self.ensembles = (
             tuple(view for view in reversed(shown) if view in ENSEMBLES) if shown else (ENSEMBLE,)

@@ -13,3 +13,4 @@ class ReportSettings(Section):
     recipe: Recipe = Recipe()
     seed: int | None = Field(None, description="seed of the configuration")
     device: str = Field("", description="auto, cpu or cuda")
+    training_views: tuple[str, ...] = Field((), description="views that only take part in pretraining")

@@ -37,6 +37,7 @@ from cocon.wiring.reruns import Reruns
 from cocon.wiring.settings import given_settings, read_settings
 from cocon.workflow.checks import plugins, prerequisites, trainings, trial
 from cocon.workflow.checks.locks import RunLocks
+from cocon.workflow.checks.used_encoders import describe_model_views, warnings_of_pretrain_on
 from cocon.workflow.plain_errors import PlainErrors
 from cocon.workflow.project import Project
 from cocon.workflow.setup.backend_choice import choose_backends, uses_conda
@@ -134,12 +135,22 @@ class Session:
             for fault in kept_faults(self.config, dataset):
                 logger.warning(f"{dataset}: {fault}; `cocon run eval_{dataset} --new-defaults` corrects that")
 
+    def _report_views(self) -> None:
+        """Say which views the models of the targets use, and where borrowed encoders do not fit."""
+        for dataset in sorted({goal.dataset for goal in self.goals}):
+            if line := describe_model_views(self.config, dataset):
+                logger.info(printable(line), extra={"decision": True})
+        lines = (line for goal in self.goals for line in warnings_of_pretrain_on(self.config, goal))
+        for line in dict.fromkeys(lines):
+            logger.warning(printable(line))
+
     def _unread_by_targets(self) -> list[str]:
         """Return a line for each setting that the targets do not read; none if their needs are unknown."""
         config = self.config
         if not self.goals or (self._is_part_of_another and not self.targets):
             return []
-        datasets = set()
+        # The goal of an export is the data set whose encoders it reads.
+        datasets = {name for name in config.datasets if f"export_{name}" in self.targets}
         pretrainings: dict[str, set[str]] = defaultdict(set)
         for goal in self.goals:
             source = config.trained_on(goal.dataset)
@@ -157,6 +168,7 @@ class Session:
         self.machine.count_gpus(ask_torch=self._is_real_run)
         choose_backends(self.config, has_gpu=self.machine.gpus.of_job() > 0)
         self._report_settings()
+        self._report_views()
         if self._is_real_run and self.machine.is_cluster():
             keep_configuration(Path(".snakemake/slurm_commands"))
         rule_names.group_as_named(self.workflow)

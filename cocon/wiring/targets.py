@@ -5,6 +5,7 @@ from typing import Any
 from cocon.wiring.bindings import Bindings
 from cocon.wiring.session import Session
 from cocon.workflow.stages import ablations, encoders, extraction, form_jobs, given_encoders, wildcards
+from cocon.workflow.stages.export import exported_from
 
 
 def inputs_by_target(session: Session, bindings: Bindings) -> dict[str, Any]:
@@ -23,10 +24,13 @@ def inputs_by_target(session: Session, bindings: Bindings) -> dict[str, Any]:
             "pretrain": bind(encoders.target, dataset=name),
             "model": bind(form_jobs.model_target, dataset=name),
             "extract": bindings.stored(extraction.target(project, name)),
-            "export": f"{project.paths.dataset(name)}/export/{config.recipe_of(name).evaluation.chosen}",
         }
         for verb, files in files_by_verb.items():
             targets[f"{verb}_{name}"] = after_downloads(verb, name, files)
+        pretraining = config.recipe_of(name).evaluation.chosen
+        source = exported_from(config, name, pretraining)
+        folder = f"{project.paths.dataset(name)}/export/{pretraining}"
+        targets[f"export_{name}"] = after_downloads("export", source, folder)
     for name, ablation in config.ablations.items():
         targets[f"ablation_{name}"] = after_downloads(
             "ablation", ablation.dataset, ablations.target(project, name)

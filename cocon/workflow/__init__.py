@@ -7,8 +7,8 @@ rules, and ``records`` notes what they have made. They share the ``project``.
 takes the rule's wildcards and returns a :class:`~cocon.workflow.jobs.Job`. That has three things: ``inputs``,
 the files that it reads; ``depends``, the settings and fingerprints that decide its result; and ``options``,
 the arguments of its command. Options never repeat a job: the device is only an option, while a learning rate
-is also in ``depends``. The stages are ``extraction``, ``encoders``, ``evaluation``, ``model``, ``tables`` and
-``ablations``; ``form_jobs`` has the jobs in which clips and recordings differ.
+is also in ``depends``. The stages are ``extraction``, ``encoders``, ``export``, ``evaluation``, ``model``,
+``tables`` and ``ablations``; ``form_jobs`` has the jobs in which clips and recordings differ.
 
 **A record** is the small file in ``made/`` in which a finished job has noted its ``depends``. Data that no
 rule makes, such as a list of videos or the file of a sensor, is noted by its *identity*: a fingerprint of

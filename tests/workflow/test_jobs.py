@@ -18,7 +18,7 @@ from cocon.evaluation.settings import FinetuneSettings
 from cocon.training.pretrain import PretrainSettings
 from cocon.workflow.project import Paths, Project
 from cocon.workflow.records.lists import VideoLists
-from cocon.workflow.stages import encoders, evaluation, extraction
+from cocon.workflow.stages import encoders, evaluation, export, extraction
 from tests.workflow.conftest import DEMO, MINE, VIEWS, config_with, write_table, write_video
 
 
@@ -386,7 +386,7 @@ def mine(recipe: Any = None, **keys: Any) -> Config:
 def test_a_model_card_waits_for_accuracies_that_there_are(
     keys: Any, pretraining: str, has_summary: bool
 ) -> None:
-    found = encoders.export(Project(mine(**keys)), "mine", pretraining).inputs["summary"]
+    found = export.export(Project(mine(**keys)), "mine", pretraining).inputs["summary"]
     assert found == ["results/mine/summary.json"] * has_summary
 
 

@@ -123,10 +123,10 @@ rule encoder:
 
 rule export:
     input:
-        encoders=input_of(encoders.export, "encoders"),  # pretrain/{pretraining}/*.safetensors
-        shards=input_of(encoders.export, "shards"),  # shards/*/*.h5
-        summary=input_of(encoders.export, "summary"),  # summary.json
-        changed=rerun_marker(encoders.export),
+        encoders=input_of(export.export, "encoders"),  # pretrain/{pretraining}/*.safetensors
+        shards=input_of(export.export, "shards"),  # shards/*/*.h5
+        summary=input_of(export.export, "summary"),  # summary.json
+        changed=rerun_marker(export.export),
     output:
         directory(f"{RESULTS}/{{dataset}}/export/{{pretraining}}"),
     log:
@@ -136,11 +136,11 @@ rule export:
     resources:
         **growing(mem_mb=4000, runtime=10),
     params:
-        options=options_of(encoders.export),
+        options=options_of(export.export),
         more=lambda wildcards, input: cli_options(
             shards=shards_folder(wildcards, input), summary=input.summary
         ),
-        record=record_of(encoders.export),
+        record=record_of(export.export),
     message:
         "Exporting the encoders {wildcards.pretraining} of {wildcards.dataset}"
     shell:

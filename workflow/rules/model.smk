@@ -7,6 +7,7 @@ rule model:
         shards=input_of(form_jobs.model, "shards"),  # shards/*/*.h5
         encoders=input_of(form_jobs.model, "encoders"),  # pretrain/*/*.safetensors
         features=input_of(form_jobs.model, "features"),  # features/*/*.h5
+        classifiers=input_of(form_jobs.model, "classifiers"),  # evaluation/*/*/*.safetensors
         summary=input_of(form_jobs.model, "summary"),  # summary.json
         metrics=input_of(form_jobs.model, "metrics"),  # evaluation/*/*/*.json
         events=input_of(form_jobs.model, "events"),  # the result of the rule events or motifs

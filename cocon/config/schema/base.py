@@ -112,7 +112,11 @@ class Section(BaseModel):
     """
 
     model_config = ConfigDict(
-        extra="forbid", frozen=True, allow_inf_nan=False, json_schema_extra=_complete_schema
+        extra="forbid",
+        frozen=True,
+        allow_inf_nan=False,
+        json_schema_extra=_complete_schema,
+        protected_namespaces=(),  # before 2.10, pydantic warns of keys that begin with model_
     )
     deprecated: ClassVar[frozenset[str]] = frozenset()
     as_default: ClassVar[Mapping[str, Any]] = {}

@@ -13,6 +13,7 @@ from cocon.config.schema.datasets import Dataset, DemoDataset
 from cocon.config.schema.evaluation import Evaluation, PretrainingName
 from cocon.config.schema.extraction import BackendName, Extraction
 from cocon.config.schema.jobs import Jobs
+from cocon.config.schema.model_views import faults_of_model_views
 from cocon.config.schema.network import Network
 from cocon.config.schema.observed import ObservedView
 from cocon.config.schema.pretraining import Pretraining
@@ -196,6 +197,13 @@ class Config(Section):
         faults = [*_faults_of_trainings(self), *_faults_of_data_sets(self)]
         return [fault.text for fault in faults if any(key in keys for key in fault.stops or ())]
 
+    def faults_of_model_views(self, dataset: str) -> list[str]:
+        """Describe why no model can be made of a data set's ``model_views``; nothing if one can."""
+        if not self.datasets[dataset].model_views:
+            return []
+        followed = self.recipe_of(self.trained_on(dataset)).clip.follows
+        return list(faults_of_model_views(self.datasets[dataset], self.views_of(dataset), followed))
+
     @property
     def variants(self) -> dict[str, Variant]:
         """The data sets that :func:`cocon.config.sweeps.add_variants` has added, by name."""
@@ -231,6 +239,17 @@ class Config(Section):
         chosen = [view for view in self.views if view in listed] or self.views
         return [view for view in self.views if view in chosen or view in self.datasets[dataset].precomputed]
 
+    def predicting_views_of(self, dataset: str) -> list[str]:
+        """Return the views of a data set's videos that its model may use."""
+        return list(filter(self.datasets[dataset].model_may_use, self.views_of(dataset)))
+
+    def training_views_of(self, dataset: str) -> list[str]:
+        """Return the views, of the video or observed, that only pretrain the encoders of a data set."""
+        source = self.trained_on(dataset)
+        present = [*self.views_of(dataset), *self.observed_of(dataset)]
+        used = set(filter(self.datasets[dataset].model_may_use, present))
+        return [name for name in (*self.views_of(source), *self.observed_of(source)) if name not in used]
+
     def observed_of(self, dataset: str) -> dict[str, ObservedView]:
         """Return the second videos, tracks and sensors of a data set, sorted by name."""
         return dict(sorted(self.datasets[dataset].observed.items()))
@@ -242,34 +261,35 @@ class Config(Section):
 
     def observed_views_of(self, dataset: str, *, in_training: bool = False) -> list[str]:
         """Return the views that are computed from observed ones. ``in_training`` adds training-only ones."""
-        names = [
-            name
-            for name, observed in self.observed_of(dataset).items()
-            if in_training or not observed.training_only
-        ]
-        return [view for name in names for view in self.datasets[dataset].views_of(name)]
+        section = self.datasets[dataset]
+        names = [name for name in self.observed_of(dataset) if in_training or section.model_may_use(name)]
+        return [view for name in names for view in section.views_of(name)]
 
     def encoded_views_of(self, dataset: str, *, in_training: bool = False) -> list[str]:
         """Return the views of a data set that have an encoder. ``in_training`` adds training-only ones."""
-        views = [*self.views_of(dataset), *self.observed_views_of(dataset, in_training=in_training)]
+        views = self.views_of(dataset) if in_training else self.predicting_views_of(dataset)
+        views += self.observed_views_of(dataset, in_training=in_training)
         return [view for view in views if view_named(view).is_encoded]
 
     def published_views_of(self, dataset: str) -> dict[str, str]:
-        """Return the source of each of a data set's pretrained models, by the name of its view."""
-        return {view_name(source): source for source in self.datasets[dataset].published_models}
+        """Return the source of each pretrained model that a data set's model may use, by its view."""
+        section = self.datasets[dataset]
+        return {
+            view: source for view, source in section.published_views.items() if section.model_may_use(view)
+        }
 
     def frozen_views_of(self, dataset: str) -> list[str]:
         """Return the views that are evaluated but not trained: statistics and pretrained models."""
         views = [view for view in self.observed_views_of(dataset) if view.endswith(STATISTICS)]
         views += self.published_views_of(dataset)
-        if self.recipe_of(dataset).evaluation.skeleton and "pose" in self.views_of(dataset):
+        if self.recipe_of(dataset).evaluation.skeleton and "pose" in self.predicting_views_of(dataset):
             views.insert(0, SKELETON)
         return views
 
     def recipe_of(self, dataset: str, *, kept_defaults: bool = True) -> Recipe:
         """Return the recipe that a data set is processed with.
 
-        If crops would follow a view that the data set lacks, they show the whole picture. Without
+        If crops would follow a view that the model lacks, they show whole frames, in pretraining too. Without
         ``kept_defaults``, the recipe has the current defaults instead of those of the data set's release.
         """
         recipe = self.recipes[self.datasets[dataset].recipe]
@@ -280,7 +300,7 @@ class Config(Section):
             recipe = recipe.with_backends(backends)
         if precomputed := self.datasets[dataset].precomputed:
             recipe = recipe.with_backends(dict.fromkeys(precomputed, FROM_FILES))
-        if recipe.clip.follows and recipe.clip.follows not in self.views_of(dataset):
+        if recipe.clip.follows and recipe.clip.follows not in self.predicting_views_of(dataset):
             return recipe.model_copy(update={"clip": recipe.clip.model_copy(update={"framing": "whole"})})
         return recipe
 
@@ -354,6 +374,8 @@ def _faults_of_data_sets(config: Config) -> Iterator[_Fault]:
     for name in config.datasets:
         for text in (*_misfits(config, name), *_faults_of_published_models(config, name)):
             yield _Fault(text, [f"datasets.{name}"])
+        for text in config.faults_of_model_views(name):
+            yield _Fault(f"datasets.{name}.model_views: {text}", [f"datasets.{name}"])
 
 
 def _misfits(config: Config, name: str) -> Iterator[str]:
@@ -381,6 +403,8 @@ def _misfits(config: Config, name: str) -> Iterator[str]:
     is_source = any(section.pretrain_on == name for section in config.datasets.values())
     if dataset.observed and dataset.form != CLIPS and recipe.evaluation.of_clips:
         yield f"{key}.observed: the recipe '{dataset.recipe}' evaluates clips; choose the recipe 'recordings'"
+    if recipe.evaluation.saves_finetuned and dataset.form != CLIPS:
+        yield f"recipes.{dataset.recipe}.evaluation.model_protocol is for clips, and {name} has recordings"
     if recipe.clip.framing != "centre":  # other framings scale their crops
         return
     for view in views:

@@ -28,6 +28,7 @@ from cocon.config.schema.base import (
 from cocon.config.schema.observed import GreyLevels, ObservedName, ObservedView, PrecomputedName
 from cocon.errors import ConfigError
 from cocon.registry.forms import CLIPS, RECORDINGS
+from cocon.registry.published_models import view_name
 from cocon.registry.views import SECOND_VIDEO, SIGNAL, STATISTICS, SWAY, WHOLE, shards_of, views_of_observed
 
 #: The number of the demo's first validation person. Training and test persons have lower numbers.
@@ -81,6 +82,11 @@ class _Dataset(Section):
     splits: tuple[Name, ...] = Field(("1",), min_length=1, description="official splits to evaluate on")
     views: tuple[ViewName, ...] = Field(
         (), description="the views of this data set, a subset of the top-level key views; empty: all of them"
+    )
+    model_views: tuple[str, ...] = Field(
+        (),
+        description="the views, modalities and pretrained models that the table, the model and the export "
+        "may use, such as [rgb]; other views only take part in pretraining; empty: all",
     )
     published_models: tuple[str, ...] = Field(
         (),
@@ -157,6 +163,17 @@ class _Dataset(Section):
     def second_cameras(self) -> dict[str, Path]:
         """The folder of each observed view that consists of videos, by its name."""
         return {name: view.files for name, view in self.observed.items() if view.files and view.is_video}
+
+    @property
+    def published_views(self) -> dict[str, str]:
+        """The source of each of the ``published_models``, by the name of its view."""
+        return {view_name(source): source for source in self.published_models}
+
+    def model_may_use(self, name: str) -> bool:
+        """Return whether a prediction may read a view of the video, an observed one or a pretrained model."""
+        if name in self.observed and self.observed[name].training_only:
+            return False
+        return name in self.model_views or not self.model_views
 
     def views_of(self, name: str) -> list[str]:
         """Return the views that are computed from the files which ``observed`` has under this name."""

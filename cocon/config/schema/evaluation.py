@@ -102,6 +102,11 @@ class Evaluation(BuiltIn):
         description="encoders that are evaluated by the slow protocols, which train on frames: linear_sgd "
         "and the kinds of finetune",
     )
+    model_protocol: str = Field(
+        "linear",
+        description="the protocol whose classifier the saved model has; linear: on frozen features, fitted "
+        "on all labels; a kind of finetune: the fine-tuned networks of the first split",
+    )
     own: dict[Name, OwnProtocol] = Field(
         {},
         description="your own protocols by name; each names an existing one under like, and gives the keys "
@@ -149,6 +154,28 @@ class Evaluation(BuiltIn):
             if name not in known:
                 raise ValueError(f"protocols: there is no '{name}' (there are: {', '.join(known)})")
         return self
+
+    @model_validator(mode="after")
+    def _model_is_evaluated(self) -> Self:
+        if not self.saves_finetuned:
+            return self
+        protocol = self.model_protocol
+        on_frames = [name for name in (*PROTOCOLS, *self.own) if PROTOCOLS[self.kind(name)].reads == FRAMES]
+        if protocol not in on_frames:
+            raise ValueError(f"model_protocol: write linear or one of {', '.join(on_frames)}")
+        if protocol not in self.protocols:
+            raise ValueError(f"model_protocol: add {protocol} to protocols as well")
+        if self.delivered not in self.finetune_pretrainings:
+            raise ValueError(
+                f"model_protocol: the model has the encoders of {self.delivered}; "
+                "add that to finetune_pretrainings"
+            )
+        return self
+
+    @property
+    def saves_finetuned(self) -> bool:
+        """Whether the saved model classifies with fine-tuned networks instead of frozen features."""
+        return self.model_protocol != "linear"
 
     @property
     def idle(self) -> dict[str, str]:

@@ -122,7 +122,7 @@ def _find_partners(settings: Dataset, videos: Sequence[Video]) -> Partners:
         return offsets.get(view, video.path, video.id) if in_row is None else in_row
 
     # A prediction lacks the training views, so these must not be the ones that others are aligned to.
-    views = sorted(settings.observed.items(), key=lambda item: (item[1].training_only, item[0]))
+    views = sorted(settings.observed.items(), key=lambda item: (not settings.model_may_use(item[0]), item[0]))
     sources = [
         ViewSource(name, view.files, view.is_video, view.rate, read_options(settings, name))
         for name, view in views

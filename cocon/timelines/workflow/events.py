@@ -211,11 +211,11 @@ def _seen_training_views(project: Project, dataset: str) -> list[str]:
     A training view is an observed view that only pretraining reads. New recordings will lack it, so the
     accuracy may be too good if the encoders have learned from it on held-out groups, and the report says so.
     """
-    names = [name for name, view in project.config.observed_of(dataset).items() if view.training_only]
+    section = project.config.datasets[dataset]
+    names = [name for name in project.config.observed_of(dataset) if not section.model_may_use(name)]
     if not names:
         return []
     listed = listed_recordings(project, dataset)
-    section = project.config.datasets[dataset]
     # Without a test split, each group is held out in turn.
     held_out_rows = [row for row in listed.events if row.split == TEST] or listed.events
     held_out_groups = {row.group for row in held_out_rows}

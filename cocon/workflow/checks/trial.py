@@ -26,6 +26,7 @@ from cocon.workflow.jobs import Inputs, Job, changed_keys, cli_options
 from cocon.workflow.project import Project
 from cocon.workflow.stages import downloads, encoders, extraction
 from cocon.workflow.stages.evaluated import with_starts
+from cocon.workflow.stages.export import exported_from
 
 #: The rules that are tried, in the order of a run.
 RULES = ("extract", "pretrain_stage1", "pretrain_stage2", "finetune")
@@ -38,7 +39,7 @@ class Goal:
 
     Attributes:
         verb: the first word of the target, such as ``eval``.
-        dataset: its data set.
+        dataset: its data set; for an export, the one whose encoders are exported.
         pretrainings: the encoders that it needs.
         protocols: how it evaluates them.
     """
@@ -83,7 +84,11 @@ def _goal_of(config: Config, target: str) -> Goal | None:
             for pretraining in evaluation.evaluated_by(protocol)
         ]
         return Goal(verb, name, tuple(evaluated), tuple(evaluation.protocols))
-    if verb in ("pretrain", "export", "model"):
+    if verb == "export":
+        return Goal(verb, exported_from(config, name, evaluation.chosen), (evaluation.chosen,))
+    if verb == "model" and evaluation.saves_finetuned:
+        return Goal(verb, name, (evaluation.chosen,), (evaluation.model_protocol,))
+    if verb in ("pretrain", "model"):
         return Goal(verb, name, (evaluation.chosen,))
     return Goal(verb, name) if verb == "extract" else None
 

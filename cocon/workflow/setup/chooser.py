@@ -22,7 +22,7 @@ from cocon.files.hub import check_available
 from cocon.machine.gpu import find_gpus
 from cocon.registry.forms import CLIPS
 from cocon.registry.pretrainings import PRESETS, RANDOM
-from cocon.registry.published_models import PINNED
+from cocon.registry.published_models import PINNED, view_name
 from cocon.registry.views import PHOTOGRAPH
 from cocon.text.words import counted
 from cocon.workflow.setup.new_settings import NewSettings
@@ -109,8 +109,10 @@ class Chooser:
             new.choose_for_dataset(reason, use_unlabelled=True)
         return True
 
-    def choose_pretrained_models(self, named: Sequence[str] | None, overwrite: bool) -> None:
-        """Choose the pretrained models that become frozen views, and check that they are available."""
+    def choose_pretrained_models(
+        self, named: Sequence[str] | None, overwrite: bool, model_views: Sequence[str] = ()
+    ) -> None:
+        """Choose the pretrained models for frozen views, and check that the used ones are available."""
         models: Sequence[str] = ()
         if named is not None:
             reason = "You have named the pretrained models."
@@ -121,7 +123,7 @@ class Chooser:
             reason, models = self._usual_models()
         self.new.choose_for_dataset(reason, published_models=list(models))
         if self.download and not overwrite:
-            check_available(models)
+            check_available([model for model in models if not model_views or view_name(model) in model_views])
 
     def choose_training(self, listing: Listing, given: Given) -> None:
         """Choose all that depends on the listed videos: recipe, views, shards and batches."""

@@ -42,10 +42,12 @@ def trained(
     cores: int | None,
     verbose: bool,
     views: GivenViews | None = None,
+    model_views: Sequence[str] | None = None,
 ) -> Iterator[tuple[Path, dict[str, Path]]]:
     """Train, and keep other fits out of ``workdir`` until the block ends: they wait.
 
-    The arguments are those of :func:`~cocon.workflow.setup.new_project.start_project`.
+    The arguments are those of :func:`~cocon.workflow.setup.new_project.start_project`, and
+    ``model_views`` is the data set's key of that name.
 
     Yields:
         The folder of the model, and the project's interpreters by backend.
@@ -59,6 +61,8 @@ def trained(
             report(log, text)
 
     config = load_settings(workdir, changes=overrides)
+    if model_views:
+        overrides = merged(overrides, {"datasets": {NAME: {"model_views": list(model_views)}}})
     sources = published_models and [
         os.path.abspath(source) if os.path.isdir(source) else source for source in published_models
     ]
@@ -89,14 +93,14 @@ def trained(
 
 
 def origin_of(model: Path, dataset: str) -> dict[str, Any]:
-    """Return the ``recipe`` of a model and, after a fit, its ``workdir``, if it is still in its project."""
+    """Return parameters such as ``recipe`` and ``workdir``, if a model is still in its project."""
     if len(model.parents) < 3:
         return {}
     workdir = model.parents[2]  # <workdir>/results/<dataset>/model
     if "recipe" in (section := _section(workdir / SETTINGS, dataset)):
         return {"recipe": section["recipe"], "workdir": workdir}
     if "recipe" in (section := _section(workdir / f"{dataset}.yaml", dataset)):
-        return {"recipe": section["recipe"]}
+        return {key: section[key] for key in ("recipe", "model_views") if key in section}
     return {}
 
 

@@ -40,6 +40,7 @@ def start_project(
     columns: Mapping[str, Any] | None = None,
     recipe: str | None = None,
     published_models: Sequence[str] | None = None,
+    model_views: Sequence[str] = (),
     overrides: Mapping[str, Any] | None = None,
     overwrite: bool = False,
     subjects: Subjects | None = None,
@@ -60,6 +61,7 @@ def start_project(
         columns: how that table is read, as the keys of a data set's ``columns``.
         recipe: the name of the recipe; None chooses one that suits the videos.
         published_models: pretrained models to add as frozen views; None chooses those that suit the videos.
+        model_views: if any are named, other pretrained models need not be within reach.
         overrides: changes of the configuration, which are written into the settings.
         overwrite: whether existing files are replaced, except for a table that follows the same folder.
             Otherwise only missing ones are written.
@@ -122,7 +124,7 @@ def start_project(
                 if chooser.choose_listing(given):
                     break
         if not is_signals:
-            chooser.choose_pretrained_models(published_models, overwrite)
+            chooser.choose_pretrained_models(published_models, overwrite, model_views)
 
     is_earlier = not is_chosen("follow_folders", results) and not known_clips_file(generated_path).exists()
     may_follow = isinstance(videos, Path) and not (user_gave_table or is_earlier or new.section.untrimmed)

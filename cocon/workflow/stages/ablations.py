@@ -8,6 +8,7 @@ import os
 from collections.abc import Mapping, Sequence
 from itertools import product
 
+from cocon.config import merged
 from cocon.config.keys_read import Document, values_of
 from cocon.config.schema import Config
 from cocon.config.sweeps import grid, variant_label, variant_name
@@ -20,7 +21,13 @@ from cocon.versions import STAGES
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
 from cocon.workflow.stages.encoders import seen
-from cocon.workflow.stages.evaluated import Cell, ablation_rows, frozen_views, with_starts
+from cocon.workflow.stages.evaluated import (
+    Cell,
+    ablation_rows,
+    frozen_views,
+    model_views_setting,
+    with_starts,
+)
 
 #: A sweep of these keys also compares the frozen views, and the ensemble of all views.
 _KEYS_OF_FROZEN_VIEWS = ("evaluation.heads", "extraction.published.")
@@ -33,11 +40,12 @@ def relations(project: Project, dataset: str, run: str, pretraining: str, split:
     section = project.config.recipe_of(dataset).evaluation.relations
     seed = project.paths.seed_of(run)
     features = project.paths.all_features(dataset, run, pretraining)
+    depends = {"version": STAGES["relations"], "evaluation": {"relations": values_of(section)}, "seed": seed}
     return project.job(
         project.paths.relations(dataset, run, pretraining, split),
         f"relations of {dataset}",
         {"views": features, "manifest": project.manifest(dataset, split)},
-        {"version": STAGES["relations"], "evaluation": {"relations": values_of(section)}, "seed": seed},
+        merged(depends, model_views_setting(project.config, dataset)),
         seed=seed,
         settings={"relations": changed_keys(section)},
     )
@@ -51,7 +59,7 @@ def neighbours(project: Project, dataset: str, run: str, pretraining: str, split
         project.paths.neighbours(dataset, run, pretraining, split),
         f"neighbours of {dataset}",
         {"views": features, "manifest": project.manifest(dataset, split)},
-        {"version": STAGES["neighbours"], "seed": seed},
+        {"version": STAGES["neighbours"], "seed": seed, **model_views_setting(project.config, dataset)},
         seed=seed,
     )
 

@@ -9,6 +9,7 @@ from pathlib import Path
 from cocon.config.schema import Config, Hmdb51Dataset, Ucf101Dataset
 from cocon.datasets.public.get import is_lacking
 from cocon.workflow.project import Paths
+from cocon.workflow.stages.export import exported_from
 
 #: targets that read the encoders of ``pretrain_on``, by the first word of their names
 _EVALUATING = ("eval", "model", "ablation")
@@ -31,7 +32,9 @@ def target_of(config: Config, file: str) -> tuple[str, str] | None:
             name = file.removeprefix(f"{folder}/")
             if name.startswith(("shards/", "manifest", "pretraining")):
                 return "extract", dataset
-            return "pretrain" if name.startswith(("pretrain/", "export/")) else "eval", dataset
+            if name.startswith("export/"):
+                return "pretrain", exported_from(config, dataset, name.split("/")[1])
+            return "pretrain" if name.startswith("pretrain/") else "eval", dataset
     return None
 
 

@@ -1,4 +1,4 @@
-"""Jobs that initialise, pretrain and export encoders.
+"""Jobs that initialise and pretrain encoders.
 
 The arguments of these functions are the wildcards of their rules. :mod:`cocon.workflow` describes them, and
 explains records and the spare inputs of a training.
@@ -27,7 +27,6 @@ from cocon.workflow.project import Project
 from cocon.workflow.records.leeway import Leeway
 from cocon.workflow.stages.evaluated import with_starts
 from cocon.workflow.stages.given_encoders import check_given, check_start
-from cocon.workflow.stages.observed import observed_settings
 from cocon.workflow.stages.pretrained_clips import contents_of_videos, has_leeway, leeway_of
 from cocon.workflow.stages.training_data import TrainingData
 
@@ -176,31 +175,6 @@ def _trainings(project: Project, dataset: str, encoders: Iterable[tuple[str, str
             yield from (pretrain_stage1(project, dataset, run, view) for view in views)
         elif pretraining != RANDOM:
             yield pretrain_stage2(project, dataset, run, pretraining)
-
-
-def export(project: Project, dataset: str, pretraining: str) -> Job:
-    """Return the job that exports encoders for other programs.
-
-    Random encoders do not record how their views were extracted, so their export also reads the shards.
-    """
-    config = project.config
-    paths = project.paths
-    section = project.config.datasets[dataset]
-    views = config.encoded_views_of(dataset)
-    evaluated = pretraining in config.recipe_of(dataset).evaluation.pretrainings and not section.pretrain_on
-    return project.job(
-        f"{paths.dataset(dataset)}/export/{pretraining}",
-        f"export of {dataset}",
-        {
-            "encoders": paths.encoders(dataset, "", pretraining, views),
-            "shards": paths.all_shards(dataset) if pretraining == RANDOM else [],
-            "summary": [paths.summary(dataset)] if section.card_accuracies and evaluated else [],
-        },
-        {"version": STAGES["export"]},
-        dataset=dataset,
-        settings=observed_settings(project, dataset) or None,
-        shard_count=config.shard_count(dataset),
-    )
 
 
 def target(project: Project, dataset: str) -> list[str]:

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from cocon.config.compat.releases import is_chosen
+from cocon.config.keys_read import Document
 from cocon.config.schema import Config
 from cocon.evaluation.paper import NETWORKS, Setting, wanted
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
@@ -35,6 +36,12 @@ class Cell(NamedTuple):
     def name(self) -> str:
         """All fields as one string, which records use."""
         return f"{self.run}{self.pretraining}/{self.view}/{self.protocol}_split{self.split}"
+
+
+def model_views_setting(config: Config, dataset: str) -> Document:
+    """Return ``model_views`` for the record of a job whose inputs stay as they are when that key changes."""
+    # In a section of the recipe, a key differs from a record that lacks it.
+    return {"evaluation": {"model_views": sorted(config.datasets[dataset].model_views) or None}}
 
 
 def frozen_views(config: Config, dataset: str, pretraining: str, protocol: str = "linear") -> list[str]:
@@ -140,12 +147,14 @@ def setting_of(config: Config, dataset: str) -> Setting:
     network = config.recipe_of(source).network.of("rgb")
     # Nothing else of a network counts where its layers already are those of no published figure.
     shape = network.model_dump(include={"encoder", "width", "features"}) if network.layers in NETWORKS else {}
+    # The paper counts the views of pretraining, also where it tests rgb alone.
+    views = {*config.views_of(source), *config.encoded_views_of(source)}
     return Setting(
         kind=config.datasets[dataset].kind,
         pretrained_on=config.datasets[source].kind,
         layers=network.layers,
         pixels=config.recipe_of(dataset).clip.crop.get("rgb", 1),
-        views=len(config.encoded_views_of(source)),
+        views=len(views),
         **shape,
     )
 
@@ -158,5 +167,6 @@ def cells_of_paper(paths: Paths, dataset: str, splits: Sequence[str]) -> list[Ce
     return [
         Cell(paths.run_for(dataset, pretraining, split), pretraining, view, "finetune", split)
         for pretraining, view in rows
+        if view in summary_rows(paths.config, dataset, pretraining, "finetune")
         for split in splits
     ]

@@ -166,7 +166,7 @@ def source_of(config: Config, dataset: str, view: str) -> str:
     Raises:
         ConfigError: the data set has no such view.
     """
-    sources = config.published_views_of(dataset)
+    sources = config.datasets[dataset].published_views
     if view not in sources:
         raise ConfigError(f"{dataset} has no view '{view}'", f"add it to datasets.{dataset}.published_models")
     return sources[view]

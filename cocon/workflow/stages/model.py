@@ -5,7 +5,8 @@ from collections.abc import Collection
 from cocon.config.keys_read import clip_settings, mirror_settings, protocol_settings
 from cocon.datasets.frame_folders import example_folder, misses_colour, reading_of
 from cocon.datasets.manifest import TRAIN
-from cocon.datasets.own.unlabelled import uses_unlabelled
+from cocon.datasets.own.unlabelled import has_report, uses_unlabelled
+from cocon.errors import ConfigError
 from cocon.versions import STAGES
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
@@ -18,7 +19,25 @@ from cocon.workflow.stages.observed import observed_settings
 def model(project: Project, dataset: str) -> Job:
     """Return the job that writes the model of a data set of clips."""
     has_summary = project.lists.listing(dataset).has_report(project.config.datasets[dataset])
-    return model_job(project, dataset, summary=[project.paths.summary(dataset)] if has_summary else [])
+    job = model_job(project, dataset, summary=[project.paths.summary(dataset)] if has_summary else [])
+    files = _finetuned_classifiers(project, dataset)
+    options = [f"{view}={file}" for view, file in files.items()]
+    return job.extended({"classifiers": list(files.values())}, classifiers=options)
+
+
+def _finetuned_classifiers(project: Project, dataset: str) -> dict[str, str]:
+    """Return the classifiers of the first split by view, or nothing if the model has a linear one."""
+    evaluation = project.config.recipe_of(dataset).evaluation
+    if not evaluation.saves_finetuned:
+        return {}
+    paths = project.paths
+    split = project.lists.splits(dataset)[0]
+    run = paths.run_for(dataset, evaluation.delivered, split)
+    files = {}
+    for view in project.config.encoded_views_of(dataset):
+        metrics = paths.metrics(dataset, run, evaluation.delivered, view, evaluation.model_protocol, split)
+        files[view] = metrics.removesuffix(".json") + ".safetensors"
+    return files
 
 
 def model_job(
@@ -42,7 +61,7 @@ def model_job(
     pretraining = evaluation.delivered
     trained = config.encoded_views_of(dataset)
     run = paths.run_for(dataset, pretraining, split)
-    views = joined_views(config, dataset, pretraining)
+    views = joined_views(config, dataset, pretraining, protocol=evaluation.model_protocol)
     videos = project.lists.videos(dataset)
     roles = {role for video in videos if video.label for role in video.splits.values()}
     uses_stored_features = TRAIN in roles or features_of_all(config, dataset)
@@ -72,6 +91,9 @@ def model_job(
     if table := {key: dataset_keys[key] for key in table_keys if key in dataset_keys}:
         settings["table"] = table
     settings |= observed_settings(project, dataset)
+    if teachers := config.training_views_of(dataset):
+        settings["training_views"] = teachers
+    recorded = fusion | {name: protocol_settings(section) for name, section in protocols.items()}
     return project.job(
         f"{paths.dataset(dataset)}/model",
         f"model of {dataset}",
@@ -87,7 +109,7 @@ def model_job(
             "encoders": pretraining,
             "split": split,
             "views": sorted(views),
-            "evaluation": fusion | {name: protocol_settings(section) for name, section in protocols.items()},
+            "evaluation": recorded | {"model_protocol": evaluation.model_protocol},
             **clip_settings(recipe.clip, trained, without={"predicted_blocks"}),
             **mirror,
         },
@@ -105,7 +127,13 @@ def target(project: Project, dataset: str) -> list[str]:
     """Return the files of the target ``model_<dataset>``, including all that `cocon suggest` reads."""
     config = project.config
     paths = project.paths
-    check_training(project, dataset, [config.recipe_of(dataset).evaluation.delivered])
+    evaluation = config.recipe_of(dataset).evaluation
+    check_training(project, dataset, [evaluation.delivered])
+    if evaluation.saves_finetuned and not has_report(config.datasets[dataset], project.lists.videos(dataset)):
+        raise ConfigError(
+            f"a fine-tuned model needs labelled videos to train and to test on, which {dataset} lacks",
+            "label more videos, or set evaluation.model_protocol to linear",
+        )
     files = [f"{paths.dataset(dataset)}/model"]
     if uses_unlabelled(config.datasets[dataset]):
         files += features_read(paths, dataset, project.lists.splits(dataset)[:1])

@@ -95,7 +95,11 @@ def observed_settings(project: Project, dataset: str) -> Document:
     section = project.config.datasets[dataset]
     if not section.observed:
         return {}
-    settings = {"observed": changed_keys(section)["observed"], "untrimmed": section.form != CLIPS}
+    observed = changed_keys(section)["observed"]
+    for name, keys in observed.items():
+        if not section.model_may_use(name):
+            keys["training_only"] = True
+    settings = {"observed": observed, "untrimmed": section.form != CLIPS}
     namings = project.lists.listing(dataset).namings
     if namings and not section.legacy_pairing:
         settings["namings"] = {view: changed_keys(naming) for view, naming in namings.items()}

@@ -16,7 +16,14 @@ from cocon.versions import STAGES
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
 from cocon.workflow.stages.encoders import check_training, seen
-from cocon.workflow.stages.evaluated import Cell, cells_of, cells_of_paper, joined_views, setting_of
+from cocon.workflow.stages.evaluated import (
+    Cell,
+    cells_of,
+    cells_of_paper,
+    joined_views,
+    model_views_setting,
+    setting_of,
+)
 
 
 def audit(project: Project, dataset: str) -> Job:
@@ -25,7 +32,8 @@ def audit(project: Project, dataset: str) -> Job:
     paths = project.paths
     splits = project.lists.splits(dataset)
     evaluation = config.recipe_of(dataset).evaluation
-    views = config.encoded_views_of(dataset)
+    # Duplicates show best in rgb, even if the model does not use it.
+    views = config.views_of(dataset) or config.encoded_views_of(dataset)
     view = PHOTOGRAPH if PHOTOGRAPH in views else views[0]
     features = {}
     if any(PROTOCOLS[evaluation.kind(name)].reads == FEATURES for name in evaluation.protocols):
@@ -67,7 +75,13 @@ def summary(project: Project, dataset: str) -> Job:
     cells = [] if reason else cells_of(project.paths, dataset, project.lists.splits(dataset))
     job = summary_job(project, dataset, cells, audit=[project.paths.audit(dataset)], no_accuracy=reason)
     manifest = project.paths.manifest(dataset)
-    return job.extended({"manifest": manifest}, manifest=manifest)
+    evaluation = project.config.recipe_of(dataset).evaluation
+    return job.extended(
+        {"manifest": manifest},
+        {"evaluation": {"model_protocol": evaluation.model_protocol}},
+        manifest=manifest,
+        protocol=evaluation.model_protocol if evaluation.saves_finetuned else None,
+    )
 
 
 def summary_job(
@@ -145,13 +159,13 @@ def page(project: Project, dataset: str) -> Job:
             "shards": paths.all_shards(dataset),
             "truth": paths.truth_figures(dataset),
         },
-        {"version": STAGES["report"], **settings},
+        {"version": STAGES["report"], **settings, **model_views_setting(config, dataset)},
         views=views,
         title=dataset,
         pretraining=config.recipe_of(dataset).evaluation.delivered if untested else None,
         encoders=paths.trainings(dataset),
         shard_count=config.shard_count(dataset),
-        settings={**settings, "device": config.device},
+        settings={**settings, "device": config.device, "training_views": config.training_views_of(dataset)},
     )
 
 

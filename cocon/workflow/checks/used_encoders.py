@@ -1,0 +1,48 @@
+"""Says which encoders and crops a model gets, where ``model_views`` or ``pretrain_on`` decide that."""
+
+from collections.abc import Iterator
+
+from cocon.config.schema import Config
+from cocon.workflow.checks.trial import Goal
+
+
+def describe_model_views(config: Config, dataset: str) -> str:
+    """Return sentences on what becomes of each view, or "" if the data set has no ``model_views``."""
+    section = config.datasets[dataset]
+    if not section.model_views:
+        return ""
+    sentences = [f"The model of {dataset} uses only {', '.join(section.model_views)}."]
+    if teachers := config.training_views_of(dataset):
+        sentences.append(f"Only in pretraining: {', '.join(teachers)}.")
+    if unused := [view for view in section.published_views if not section.model_may_use(view)]:
+        sentences.append(f"Not used: {', '.join(unused)}.")
+    followed = config.recipes[section.recipe].clip.follows
+    if followed in teachers and config.recipe_of(dataset).clip.framing == "whole":
+        sentences.append(f"The encoders see whole frames, since crops would need {followed}.")
+    return " ".join(sentences)
+
+
+def warnings_of_pretrain_on(config: Config, goal: Goal) -> Iterator[str]:
+    """Yield the warnings for one target of the command line."""
+    dataset = goal.dataset
+    source = config.trained_on(dataset)
+    if source == dataset or goal.verb == "extract":
+        return
+    if goal.verb == "pretrain":
+        yield (
+            f"pretrain_{dataset} trains encoders that its evaluation and its model do not use, "
+            f"since it has `pretrain_on: {source}`; pretrain_{source} trains those"
+        )
+    elif goal.verb == "export":
+        yield (
+            f"the export of {dataset} keeps the encoders that were trained on it, in spite of "
+            f"`pretrain_on: {source}`; delete {config.results / dataset / 'export'} to export those instead"
+        )
+    elif not config.datasets[source].encoders:  # the files of given encoders are compared with the recipe
+        trained = config.recipe_of(source).clip.framing
+        evaluated = config.recipe_of(dataset).clip.framing
+        if trained != evaluated:
+            yield (
+                f"the encoders of {source} learn with the framing '{trained}', but {dataset} uses them with "
+                f"'{evaluated}', which can cost accuracy; give both the same model_views and clip.framing"
+            )

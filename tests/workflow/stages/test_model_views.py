@@ -1,0 +1,137 @@
+"""What the jobs of a data set read when its model may use only some views, or borrows its encoders."""
+
+import json
+from pathlib import Path
+from typing import Any
+
+import pytest
+from pydantic import ValidationError
+
+from cocon.config.keys_read import defaults_of, differences
+from cocon.config.schema import Config
+from cocon.workflow.checks.trial import goals_of
+from cocon.workflow.checks.used_encoders import warnings_of_pretrain_on
+from cocon.workflow.project import Project
+from cocon.workflow.stages import ablations, encoders, export, extraction, model, tables
+from cocon.workflow.stages.evaluated import setting_of, summary_rows
+from tests.workflow.conftest import DEMO, config_with
+
+CROPPED = {"clip": {"framing": "persons"}, "evaluation": {"skeleton": True}}
+SENSOR = {"files": "imu", "content": "signals"}
+
+
+@pytest.fixture(autouse=True)
+def in_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+def demo_with(recipe: Any = CROPPED, **keys: Any) -> Config:
+    return config_with(recipe, datasets={"demo": DEMO | keys})
+
+
+def borrowing(source: Any = None, **keys: Any) -> Config:
+    other = DEMO | {"shards_of": "demo", "pretrain_on": "demo"} | keys
+    return config_with(CROPPED, datasets={"demo": DEMO | (source or {}), "other": other})
+
+
+def warnings_of(config: Config, target: str) -> str:
+    (goal,) = goals_of(config, [target])
+    return "\n".join(warnings_of_pretrain_on(config, goal))
+
+
+def test_all_views_teach_on_the_framing_of_the_model() -> None:
+    project = Project(demo_with(model_views=["rgb"], published_models=["xclip"]))
+    training = encoders.pretrain_stage2(project, "demo", "", "cocon").depends
+    assert training["views"] == ["flow", "mask", "pose", "rgb"]
+    assert training["clip"]["framing"] == "whole"
+    assert setting_of(project.config, "demo").views == 4
+    assert not any("xclip" in shard for shard in extraction.target(project, "demo"))
+    assert model.model(project, "demo").inputs["shards"] == ["results/demo/shards/rgb/00000.h5"]
+
+
+@pytest.mark.parametrize(
+    ("named", "evaluated", "framing"),
+    [
+        (["rgb"], ["rgb"], "whole"),
+        (["rgb", "xclip"], ["rgb", "xclip"], "whole"),
+        (["pose", "rgb"], ["rgb", "pose", "skeleton"], "persons"),
+        (["flow", "imu"], ["flow", "imu.signal", "imu.statistics"], "whole"),
+    ],
+)
+def test_the_table_has_the_named_views_and_their_handcrafted_features(
+    named: list[str], evaluated: list[str], framing: str
+) -> None:
+    config = demo_with(model_views=named, published_models=["xclip", "dinov2"], observed={"imu": SENSOR})
+    rows = summary_rows(config, "demo", "cocon", "linear")
+    assert [row for row in rows if not row.startswith("ensemble")] == evaluated
+    assert config.recipe_of("demo").clip.framing == framing
+
+
+def test_with_the_papers_crops_only_what_follows_the_pretraining_reruns() -> None:
+    projects = Project(demo_with({})), Project(demo_with({}, model_views=["rgb", "flow"]))
+
+    def reruns(make_job: Any, *wildcards: str) -> bool:
+        before, after = (make_job(project, "demo", *wildcards).depends for project in projects)
+        return bool(differences(before, after, defaults_of()) and differences(after, before, defaults_of()))
+
+    assert not reruns(encoders.pretrain_stage2, "", "cocon")
+    assert all(map(reruns, [model.model, tables.summary, tables.page]))
+    assert reruns(export.export, "cocon")
+    assert reruns(ablations.relations, "", "cocon", "1")
+    assert reruns(ablations.neighbours, "", "cocon", "1")
+
+
+@pytest.mark.parametrize(
+    ("named", "fault"),
+    [
+        (["rbg"], "no view 'rbg' .there are: rgb, flow, mask, pose, imu, xclip"),
+        (["rgb", "skeleton"], "skeleton is computed from pose"),
+        (["rgb", "vjepa2"], "vjepa2 is not among the published_models"),
+        (["rgb", "imu"], "imu is a training view"),
+        (["xclip"], "add rgb or flow or mask or pose"),
+    ],
+)
+def test_views_that_give_no_model_are_refused(named: list[str], fault: str) -> None:
+    observed = {"imu": SENSOR | {"training_only": True}}
+    with pytest.raises(ValidationError, match=fault):
+        demo_with(model_views=named, published_models=["xclip"], observed=observed)
+
+
+@pytest.mark.parametrize(
+    ("keys", "fault"),
+    [
+        ({"model_protocol": "retrieval"}, "write linear or one of"),
+        ({"model_protocol": "finetune_probe"}, "add finetune_probe to protocols"),
+        ({"model_protocol": "finetune", "pretrainings": ["cmc"]}, "encoders of cmc; add that"),
+    ],
+)
+def test_a_finetuned_model_must_be_in_the_table(keys: Any, fault: str) -> None:
+    with pytest.raises(ValidationError, match=fault):
+        demo_with({"evaluation": keys})
+
+
+def test_borrowed_encoders_never_get_other_crops_silently() -> None:
+    with pytest.raises(ValidationError, match="give 'demo' the same model_views"):
+        borrowing(model_views=["rgb"])
+    assert "'persons', but other uses them with 'whole'" in warnings_of(
+        borrowing(views=["rgb"]), "model_other"
+    )
+    alone = {"model_views": ["rgb"]}
+    assert "'whole', but other uses them with 'persons'" in warnings_of(borrowing(alone), "eval_other")
+    assert not warnings_of(borrowing(alone, **alone), "eval_other")
+    assert "pretrain_demo trains those" in warnings_of(borrowing(), "pretrain_other")
+
+
+def test_an_export_has_the_evaluated_encoders_unless_it_was_made_of_its_own() -> None:
+    config = borrowing(views=["rgb"])
+    inputs = export.export(Project(config), "other", "cocon").inputs
+    assert inputs["encoders"] == ["results/demo/pretrain/cocon/rgb.safetensors"]
+    assert "results/demo/shards/pose/00000.h5" in inputs["shards"]
+    assert not warnings_of(config, "export_other")
+
+    earlier = Path("results/other/export/cocon/config.json")
+    earlier.parent.mkdir(parents=True)
+    earlier.write_text(json.dumps({"dataset": "other"}))
+    inputs = export.export(Project(config), "other", "cocon").inputs
+    assert inputs["encoders"] == ["results/other/pretrain/cocon/rgb.safetensors"]
+    assert "delete results/other/export" in warnings_of(config, "export_other")
