@@ -126,7 +126,7 @@ def test_labels_keep_their_type_and_every_input_its_row(
     metrics = model.evaluate("videos/walk", [9] * 6)
     assert (metrics["accuracy"], metrics["learned"], metrics["others"]) == (1, 6, None)
     assert model.score(map(str, ["videos/walk/0.mp4", "new"]), [9, 9, 9], [4, 3, 1]) == 5 / 8
-    assert "has learned 1 of the 3 videos, so the accuracy of all is too high" in caplog.text
+    assert "was trained on 1 of the 3 videos, so the overall accuracy is too high" in caplog.text
     assert "on the other 2 it is 25.0 %" in caplog.text
     with cocon.load(model.folder_) as loaded:
         assert loaded.classes_.tolist() == [9, 10]
@@ -241,7 +241,7 @@ def test_mistakes_get_a_sentence() -> None:
         model.fit(np.zeros((2, 3)), ["a", "b"])
     with pytest.raises(ConfigError, match="several labels per video"):
         model.fit("new", np.eye(2))
-    with pytest.raises(ConfigError, match="the labels 1 and '1' read the same"):
+    with pytest.raises(ConfigError, match="the labels 1 and '1' are equal as strings"):
         model.fit("new", [1, "1"])
     with pytest.raises(ConfigError, match="a table goes with a folder"):
         model.fit("new", ["a", "b"], table="events.csv")

@@ -108,7 +108,7 @@ def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
         nargs="*",
         type=Path,
         metavar="VIDEO",
-        help="a video or a folder of numbered pictures (its id is its name without the suffix), or a folder "
+        help="a video or a folder of numbered images (its id is its name without the suffix), or a folder "
         "of videos (the ids are the paths below it)",
     )
     videos(
@@ -139,7 +139,7 @@ def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
     views(
         "--remember",
         action="store_true",
-        help="keep a hidden second name of the output, from which the next run copies unchanged videos; for "
+        help="keep a hidden link to the output, from which the next run copies unchanged videos; for "
         "workflows that remove outputs before they run a job again",
     )
     views("--settings", default="{}", metavar="JSON", help="JSON or YAML, or a file (see below)")
@@ -191,9 +191,9 @@ def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
 
 def _add_reading(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
-    add("--frame-rate", type=float, metavar="F", help="frames per second of folders of pictures (default 25)")
-    add("--timestamps", action="store_true", help="place pictures by the Unix times in their names")
-    add("--series", metavar="WORD", help="of a folder, read the pictures with this word in their names")
+    add("--frame-rate", type=float, metavar="F", help="frames per second of image folders (default 25)")
+    add("--timestamps", action="store_true", help="place images by the Unix timestamps in their names")
+    add("--series", metavar="WORD", help="in a folder, read only the images with this word in their names")
     about = "one scale for all videos in grey of more than 8 bit, as 16-bit values"
     add("--grey-levels", type=int, nargs=2, metavar=("BLACK", "WHITE"), help=about)
 
@@ -274,8 +274,8 @@ def _extract(options: argparse.Namespace) -> None:
 def _folders_of_pictures(view: str, rows: Collection[Video]) -> dict[Path, Path]:
     if not any(view in row.precomputed for row in rows):
         raise CoConError(
-            f"the backend files needs a folder of pictures for each video's {view}",
-            f"set `precomputed` in the data set, or give a --manifest with a column {PICTURES_PREFIX}{view}",
+            f"the backend files needs a folder of images for each video's {view}",
+            f"set `precomputed` in the dataset, or give a --manifest with a column {PICTURES_PREFIX}{view}",
         )
     return {row.path: folder for row in rows if (folder := row.precomputed[view])}
 

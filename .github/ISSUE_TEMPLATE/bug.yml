@@ -13,7 +13,7 @@ body:
     id: log
     attributes:
       label: Output
-      description: The message with its hint, and of a workflow the log in results/<data set>/logs.
+      description: The message with its hint, and of a workflow the log in results/<dataset>/logs.
       render: text
     validations:
       required: true
@@ -21,7 +21,7 @@ body:
     id: configuration
     attributes:
       label: Configuration
-      description: The entry of the data set and its recipe in config.yaml, as far as you changed it.
+      description: The entry of the dataset and its recipe in config.yaml, as far as you changed it.
       render: yaml
   - type: input
     id: version

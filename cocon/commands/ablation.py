@@ -67,10 +67,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--sizes", nargs="*", default=[], metavar="JSON", help="output of `cocon sizes`, by split"
     )
     parser.add_argument(
-        "--logs", nargs="*", default=[], metavar="JSONL", help="logs of the trainings: repeats their warnings"
+        "--logs", nargs="*", default=[], metavar="JSONL", help="training logs, whose warnings are repeated"
     )
     parser.add_argument(
-        "--settings", type=parse_object, default={}, metavar="JSON", help="the settings to note in the table"
+        "--settings",
+        type=parse_object,
+        default={},
+        metavar="JSON",
+        help="the settings to record in the table",
     )
     add_table_files(parser)
 

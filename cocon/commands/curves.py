@@ -1,7 +1,8 @@
-"""``cocon curves``: do trainings find videos of the same class, or push them apart? One figure of many logs.
+"""``cocon curves``: do training runs find videos of the same class, or push them apart?
 
-A path may be a pattern of many: ``results/demo/{,seed1/}pretrain/{cpc,nce}/log.jsonl``. What goes on from
-stage 1 needs the logs of its stage 1 as well, so that its steps count from the beginning.
+It draws one figure from many logs. A path may be a pattern of many:
+``results/demo/{,seed1/}pretrain/{cpc,nce}/log.jsonl``. A run that continues from stage 1 needs the logs of
+its stage 1 as well, so that its steps count from the beginning.
 """
 
 import argparse

@@ -1,4 +1,4 @@
-"""Get a public data set, and check any data set before a long run."""
+"""Get a public dataset, and check any dataset before a long run."""
 
 import argparse
 import logging
@@ -27,7 +27,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     actions = parser.add_subparsers(dest="action", required=True, metavar="ACTION")
     get = actions.add_parser(
         "get",
-        help="download and unpack a public data set",
+        help="download and unpack a public dataset",
         description="Download the archives of UCF101, HMDB51 or Kinetics-400 (or take your own) and "
         "unpack them. An interrupted download or unpacking resumes.",
     )
@@ -42,7 +42,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="use your archives, or folders with archives or files, instead of downloading",
     )
     get.add_argument("--keep", action="store_true", help="do not remove downloaded archives")
-    get.add_argument("--settings", help="the data set's section as JSON, instead of --config")
+    get.add_argument("--settings", help="the dataset's section as JSON, instead of --config")
     get.add_argument("--output", type=output_file, help="write a receipt, JSON")
 
     check = actions.add_parser(

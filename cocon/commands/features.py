@@ -48,7 +48,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="without --checkpoint: name of the other encoders",
     )
     add("--output", type=output_file, required=True, help="the .h5 file of features")
-    add("--reuse", type=Path, metavar="FILE", help="keeps the features, and gives those that it has already")
+    add(
+        "--reuse",
+        type=Path,
+        metavar="FILE",
+        help="feature cache: stores new features and reuses existing ones",
+    )
     add("--settings", default="{}", help="JSON or a file: clip, mirror, learn_direction")
     add("--amp", choices=("auto", "off"), default="auto", help="auto: half precision on a GPU")
     add_inference(parser)

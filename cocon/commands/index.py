@@ -1,4 +1,4 @@
-"""``cocon index``: write the manifest of a data set, or of one shard."""
+"""``cocon index``: write the manifest of a dataset, or of one shard."""
 
 import argparse
 import logging
@@ -23,7 +23,7 @@ log = logging.getLogger(__name__)
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of ``cocon index``."""
     add = parser.add_argument
-    add("--settings", required=True, help="the data set's section of config.yaml, as JSON")
+    add("--settings", required=True, help="the dataset's section of config.yaml, as JSON")
     add("--output", type=output_file, required=True, help="the manifest, a CSV file")
     add("--shard", type=int, metavar="K", help="list part K of the videos (from 0); default: all")
     add("--shards", type=int, default=1, metavar="N", help="of N parts, assigned by id (default 1)")
@@ -65,7 +65,7 @@ def run(args: argparse.Namespace) -> None:
     listing = listing_of(
         settings.model_copy(update={"observed": needed}) if settings.form == CLIPS else settings
     )
-    what = "the data set"
+    what = "the dataset"
     videos = listing.videos
     if args.shard is not None:
         stored = with_precomputed(listing.stored, settings.precomputed)

@@ -1,4 +1,4 @@
-"""``cocon launch -- COMMAND``: run a distributed training, as one or more processes.
+"""``cocon launch -- COMMAND``: run a distributed training job, as one or more processes.
 
 Each process gets a GPU that no other job uses (see ``cocon lease``). In a SLURM job the processes form a job
 step; if a signal stopped the run and its state is saved, the job is requeued.

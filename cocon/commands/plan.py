@@ -1,9 +1,9 @@
 """``cocon plan NAME``: estimate hours, bytes and jobs of an evaluation before it starts.
 
 Extraction, training steps and features are measured for a few seconds each on this machine,
-then multiplied by the number of videos of the data set, which need not exist yet. Without a GPU, the
+then multiplied by the number of videos of the dataset, which need not exist yet. Without a GPU, the
 operations of a step are counted and divided by the sustained speed of a GPU (``--gpu-tflops``). The speeds
-of a run's trial replace these, if it had the same settings.
+of a run's smoke test replace these, if it had the same settings.
 """
 
 import argparse
@@ -25,7 +25,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=float,
         default=10.0,
         metavar="X",
-        help="10^12 operations a second that one of them keeps up, where this machine has none to measure "
+        help="10^12 operations per second that one GPU sustains, if this machine has none to measure "
         "on (default: %(default)s)",
     )
     add("--json", action="store_true", help="print JSON instead of tables")

@@ -1,4 +1,4 @@
-"""Render the demo data set, the small set with two persons per frame, or a recording of several actions."""
+"""Render the demo dataset, the small set with two persons per frame, or a recording of several actions."""
 
 import argparse
 
@@ -19,7 +19,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
     parser.epilog = _EXAMPLES
     parser.formatter_class = argparse.RawDescriptionHelpFormatter
-    parser.add_argument("--settings", help="the data set's section of config.yaml, as JSON")
+    parser.add_argument("--settings", help="the dataset's section of config.yaml, as JSON")
     parser.add_argument("--root", type=output_folder, help="output folder, instead of `root` in the settings")
     instead = parser.add_mutually_exclusive_group()
     instead.add_argument(
@@ -27,7 +27,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=int,
         choices=(1, 2),
         default=1,
-        help="2: instead of the data set, render twelve clips of two persons each, to score backends that "
+        help="2: instead of the dataset, render twelve clips of two persons each, to score backends that "
         "find several persons; uses only the seed of the settings (default: 1)",
     )
     instead.add_argument(
@@ -35,7 +35,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         nargs="+",
         choices=ACTIONS,
         metavar="ACTION",
-        help="instead of the data set, render recording.mp4, in which a new person does these actions in a "
+        help="instead of the dataset, render recording.mp4, in which a new person does these actions in a "
         "row, and recording.csv with their true times; uses only the seed of the settings. The actions: "
         + ", ".join(ACTIONS),
     )
@@ -60,4 +60,4 @@ def run(args: argparse.Namespace) -> None:
     elif settings:
         render(settings.model_copy(update={"root": args.root or settings.root}), args.processes)
     else:
-        raise CoConError("--settings is missing", "give the data set's section of config.yaml, as JSON")
+        raise CoConError("--settings is missing", "give the dataset's section of config.yaml, as JSON")

@@ -25,7 +25,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument("--settings", default="{}", help="the recipe and the seed of the run: JSON or a file")
     parser.add_argument("--output", type=output_file, help="output file; default: <results>/report.html")
-    parser.add_argument("--title", default="", help="name of the data set; default: that of the folder")
+    parser.add_argument("--title", default="", help="name of the dataset; default: that of the folder")
     parser.add_argument(
         "--views",
         nargs="+",

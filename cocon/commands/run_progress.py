@@ -29,7 +29,7 @@ from cocon.workflow.plain_errors import sentence
 #: stage is a target, which runs nothing.
 STAGES = {
     "videos": "render get index index_for_pretraining index_events",
-    "trial": "check_backend try trial",
+    "smoke test": "check_backend try trial",
     "views": "download extract_in_one_pass extract extract_persons extract_signals "
     "score_shards score_backends",
     "encoders": "initialise pretrain_stage1 pretrain_stage2 encoder export",

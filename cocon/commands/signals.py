@@ -27,12 +27,12 @@ _SAMPLE = 4_000_000
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
     add = parser.add_argument
-    add("--settings", required=True, help="the data set's section of config.yaml, as JSON")
+    add("--settings", required=True, help="the dataset's section of config.yaml, as JSON")
     add("--view", required=True, help="its name under `observed` there")
     add("--time-step", type=float, default=STEP, metavar="S", help="seconds between the steps of a timeline")
     scale = parser.add_mutually_exclusive_group().add_argument
-    scale("--encoder", type=Path, metavar="FILE", help="a trained encoder of the view, whose scale is taken")
-    scale("--training-settings", metavar="JSON", help="another data set, on which the scale is learned")
+    scale("--encoder", type=Path, metavar="FILE", help="a trained encoder of the view, whose scale is used")
+    scale("--training-settings", metavar="JSON", help="another dataset, on which the scale is learned")
     add("--output", type=output_file, required=True, help="the shard, <view>/00000.h5")
 
 
@@ -41,7 +41,9 @@ def run(args: argparse.Namespace) -> None:
     settings = parse_settings(args.settings, AnyDataset).root
     name = args.view.removesuffix(SIGNAL)
     if name not in settings.observed or settings.observed[name].is_video or not args.time_step > 0:
-        raise ConfigError("--view has to be an observed view of the settings, and --time-step above 0")
+        raise ConfigError(
+            "--view has to be a modality under `observed` in the settings, and --time-step above 0"
+        )
     listed = listing_of(settings)
     observed = listed.observed[name]
     measures = None
@@ -67,7 +69,10 @@ def run(args: argparse.Namespace) -> None:
         lambda recording: sample.get(recording) or observed.read(recording),
     )
     log.info(
-        "%s: %s, %d measures", args.output, counted(len(paths), "recording"), sum(map(len, measures.means))
+        "%s: %s, %d handcrafted features",
+        args.output,
+        counted(len(paths), "recording"),
+        sum(map(len, measures.means)),
     )
 
 
@@ -75,7 +80,7 @@ def _of_encoder(path: Path) -> Measures:
     hint = "give a file of results/<name>/pretrain/<pretraining>"
     metadata = read_metadata(path, hint)
     if not view_named(metadata.get("view", "")).is_observed or "extraction" not in metadata:
-        raise CheckpointError(f"{path} is no trained encoder of tracks or a sensor", hint)
+        raise CheckpointError(f"{path} is not a trained encoder of tracks or a sensor", hint)
     return Measures.model_validate(metadata["extraction"])
 
 

@@ -33,4 +33,7 @@ def run(args: argparse.Namespace) -> None:
     sizes = {row.id: (row.source_width, row.source_height) for row in rows}
     result = classes_by_size(labelled_split(videos, args.split), sizes)
     write_json(args.output, vars(result))
-    say(f"{result.sizes} sizes; {100 * result.top1:.1f} % of {result.n} test videos follow from them")
+    say(
+        f"{result.sizes} sizes; {100 * result.top1:.1f} % of {result.n} test videos are classified "
+        "correctly by size alone"
+    )

@@ -54,12 +54,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument(
         "--setting",
-        help="data sets, network and views, to select published figures: JSON or a file",
+        help="datasets, network and views, to select published figures: JSON or a file",
     )
     parser.add_argument(
         "--encoders",
         type=Path,
-        help="folder with one folder per pretraining: failed trainings get a warning",
+        help="folder with one folder per pretraining: failed training runs get a warning",
     )
     parser.add_argument(
         "--given-encoders", action="store_true", help="note that the encoders were trained elsewhere"

@@ -1,4 +1,4 @@
-"""``cocon trial``: the steps of the smoke test before the long extraction of a public data set."""
+"""``cocon trial``: the steps of the smoke test before the long extraction of a public dataset."""
 
 import argparse
 from pathlib import Path
@@ -22,8 +22,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--output", type=output_file, required=True, help=".json with the machine and the speeds")
     add_device(training)
 
-    add = steps.add_parser("estimate", help="join the measured speeds, and estimate the run").add_argument
-    add("speeds", nargs="*", type=Path, help="the files in <results>/<data set>/trial/<rule>/")
+    add = steps.add_parser("estimate", help="combine the measured speeds, and estimate the run").add_argument
+    add("speeds", nargs="*", type=Path, help="the files in <results>/<dataset>/trial/<rule>/")
     add("--target", required=True, help="the target whose time is estimated, such as eval_hmdb51")
     add("--settings", required=True, help="JSON or a file: the configuration")
     add("--cpus", type=int, metavar="N", help="cores of the machine; default: jobs go to a cluster")

@@ -48,7 +48,7 @@ def decode(bodies: Iterable[bytes], quality: int, out_THW3: np.ndarray) -> None:
     """
     _, height, width, channels = out_THW3.shape
     if channels != 3:
-        raise ValueError(f"a picture of dct has 3 channels, not {channels}")
+        raise ValueError(f"a dct frame has 3 channels, not {channels}")
     blocks = math.ceil(height / 8) * math.ceil(width / 8) + 2 * math.ceil(height / 16) * math.ceil(width / 16)
     for body, out_HW3 in zip(bodies, out_THW3, strict=True):
         wide = np.frombuffer(body, _WIDE, int.from_bytes(body[:4], "little"), 4)
@@ -57,7 +57,7 @@ def decode(bodies: Iterable[bytes], quality: int, out_THW3: np.ndarray) -> None:
         try:
             values_KB.put(wide["index"], wide["value"])
         except IndexError as error:
-            raise ValueError("a coefficient lies outside of the frame") from error
+            raise ValueError("a coefficient is outside the frame") from error
         _picture(values_KB, _scales(quality), out_HW3)
 
 

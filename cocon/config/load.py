@@ -200,7 +200,7 @@ class _File:
                 raise ConfigError(f"{where}: 'include': {error} (it is {name!r})") from None
             path = next(filter(Path.is_file, paths), None)
             if path is None:
-                hint = "it is looked for from the folder of the file, the working folder, and the program's"
+                hint = "it is searched for in the file's folder, the working folder and the program's folder"
                 raise ConfigError(f"{where}: there is no file {name} to include", hint)
             file = _read(path, name)
             if "include" in file.document:
@@ -246,7 +246,7 @@ def parse_settings(text: str, section: type[SectionT]) -> SectionT:
     if issubclass(section, AnyDataset) and isinstance(document, dict) and "datasets" in document:
         names = list(document["datasets"]) if isinstance(document["datasets"], dict) else []
         if len(names) != 1:
-            raise ConfigError(f"{name} has {len(names)} data sets", "give the section of one of them")
+            raise ConfigError(f"{name} has {len(names)} datasets", "give the section of one of them")
         document = document["datasets"][names[0]]
         prefix = f"datasets.{names[0]}."
     places = {

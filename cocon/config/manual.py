@@ -28,7 +28,7 @@ _EXAMPLE_NAMES = {
 }
 #: A section that shares this many keys with an earlier one refers to it instead of repeating them.
 _MIN_SHARED_KEYS = 3
-_TITLES = ("Top level", "Jobs", "Data sets", "Recipes", "Ablations")
+_TITLES = ("Top level", "Jobs", "Datasets", "Recipes", "Ablations")
 
 _HEAD_OF_FILE = """\
 # yaml-language-server: $schema=../workflow/schemas/config.schema.json

@@ -32,22 +32,28 @@ _CURLY_QUOTES = "“”„‟‘’‚‛"
 
 #: Patterns in a line that YAML refuses, each with the cause and a hint.
 _CAUSES = {
-    r"^\s*```": ("a mark of Markdown", "delete the lines with ```"),
+    r"^\s*```": ("Markdown syntax", "delete the lines with ```"),
     r"^\s*//": ("a comment that begins with //", "begin it with #"),
-    r"\t": ("a tab", "write blanks in its place: YAML does not take tabs"),
-    _ODD_BLANK: ("a non-breaking space, or another blank of a web page", "write it again, as a plain one"),
+    r"\t": ("a tab", "use spaces instead: YAML does not allow tabs"),
+    _ODD_BLANK: (
+        "a non-breaking space, or other special whitespace from a web page",
+        "retype it as a plain space",
+    ),
     f"[{_CURLY_QUOTES}]": ("a curly quotation mark", "write a straight one"),
-    r"^\s*[\w.-]+:[^\s/\\]": ("no blank after the colon", "write 'key: value'"),
+    r"^\s*[\w.-]+:[^\s/\\]": ("no space after the colon", "write 'key: value'"),
     r'"[^"]*\\': ("a backslash between double quotation marks", r"write single ones: 'C:\videos'"),
 }
 #: Phrases in PyYAML's errors, each with the cause and a hint.
 _PROBLEMS = {
     "mapping values": (
-        "a second ': ', or too many blanks in front",
+        "a second ': ', or too much indentation",
         "put text with ': ' between quotation marks",
     ),
     "expected ':'": ("no colon", "write 'key: value'"),
-    "<block": ("another indentation than the lines above", "begin the keys of a section in the same column"),
+    "<block": (
+        "a different indentation from the lines above",
+        "begin the keys of a section in the same column",
+    ),
     "another document": ("a second document", "delete the line with ---"),
     "unexpected end": ("a quotation mark that is never closed", "close it"),
     "expected ','": ("a bracket that is never closed, or a missing comma", "close it"),
@@ -176,7 +182,9 @@ class _DocumentBuilder:
         if node.style is None:
             text = re.sub(f"^{_ODD_BLANK}+|{_ODD_BLANK}+$", "", text)
             if text[:1] in _CURLY_QUOTES:
-                raise self._error(node, f"{text[0]} is no quotation mark of YAML", "write a straight one")
+                raise self._error(
+                    node, f"{text[0]} is not a valid quotation mark in YAML", "write a straight one"
+                )
         return text.encode("utf-16", "surrogatepass").decode("utf-16", "surrogatepass")
 
     def _error(self, node: yaml.Node, fault: str, hint: str = "") -> ConfigError:

@@ -10,7 +10,7 @@ from cocon.config.problems import validated
 from cocon.config.schema import Section
 from cocon.errors import ConfigError
 
-_HINT = "keyword-only parameters are settings, such as `depth: int = 2`: numbers, texts, paths or tuples"
+_HINT = "keyword-only parameters are settings, such as `depth: int = 2`: numbers, strings, paths or tuples"
 
 
 class _PartSettings(Section):

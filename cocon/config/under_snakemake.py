@@ -93,7 +93,8 @@ def _check(path: Path) -> None:
     except (ValueError, yaml.YAMLError) as error:
         cause = " ".join(str(error).split())
         raise ConfigError(
-            f"Snakemake cannot read {path}: {cause}", "put dates and signs between quotation marks"
+            f"Snakemake cannot read {path}: {cause}",
+            "put dates and special characters between quotation marks",
         ) from None
 
 

@@ -73,7 +73,9 @@ def per_video(values: Iterable[Any], what: str, videos: int) -> list[Any]:
         for value in plain_values:
             earlier = value if value is None else by_text.setdefault(str(value), value)
             if earlier != value:
-                raise ConfigError(f"the labels {earlier!r} and {value!r} read the same", "use one type")
+                raise ConfigError(
+                    f"the labels {earlier!r} and {value!r} are equal as strings", "use one type"
+                )
     return plain_values
 
 

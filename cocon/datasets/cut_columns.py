@@ -24,7 +24,7 @@ _EDGE = re.compile(
     "(?P<circle>radius|diameter)|(?P<centre>c[xy]|[xy]cent(?:er|re)|cent(?:er|re)[xy]))(?:(?:in)?(?:px|pixels?))?"
 )
 _FOUR_NUMBERS = re.compile(r"\D*(\d+(\.\d+)?[^\d.]+){3}\d+(\.\d+)?\D*")
-_HINT = "a region has the columns x,y,width,height: pixels from the top left corner of the picture"
+_HINT = "a region has the columns x,y,width,height: pixels from the top left corner of the frame"
 #: In pixels. A smaller side is probably a fraction of the picture, or a typing error.
 _MIN_SIDE = 8
 

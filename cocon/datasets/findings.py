@@ -86,7 +86,7 @@ def check_videos(name: str, settings: Any, videos: Sequence[Video], max_failed_f
     if not (settings.observed and is_untrimmed(settings)):  # their ranges are not used as clips
         findings += _divided_recordings(duplicates)
     for finding in findings:
-        log.warning(f"data set '{name}': {finding.sentence}")
+        log.warning(f"dataset '{name}': {finding.sentence}")
     missing = without_file([video for video in videos if not video.there])  # the listing saw the others
     if settings.in_place_of_videos:  # a table of videos may be used for a sensor that some of them lack
         max_failed_fraction = max(max_failed_fraction, 0.5)
@@ -99,7 +99,7 @@ def check_videos(name: str, settings: Any, videos: Sequence[Video], max_failed_f
             dataset_source.advice.format(name=name, videos=settings.videos, archives=archives),
         )
     for finding in _classes_without_files(videos, missing):
-        log.warning(f"data set '{name}': {finding.sentence}")
+        log.warning(f"dataset '{name}': {finding.sentence}")
     if not (
         is_untrimmed(settings) or settings.in_place_of_videos
     ):  # these were checked when they were listed
@@ -190,9 +190,11 @@ def against_official(videos: Sequence[Video], official: Official) -> Iterator[Fi
     """Yield the differences between the lists and the counts that the data set's authors published."""
     labels = sorted({video.label for video in videos})
     if official.classes and len(labels) != official.classes:
-        yield Finding(f"the lists have {len(labels)} classes, published are {official.classes}")
+        yield Finding(f"the lists have {len(labels)} classes, but the published number is {official.classes}")
     if official.videos and len(videos) != official.videos:
-        yield Finding(f"the lists have {len(videos):,} videos, published are {official.videos:,}")
+        yield Finding(
+            f"the lists have {len(videos):,} videos, but the published number is {official.videos:,}"
+        )
     for split, published in official.splits.items():
         counted = Counter((video.label, video.splits.get(split)) for video in videos)
         train_count = sum(counted[label, TRAIN] for label in labels)
@@ -200,20 +202,22 @@ def against_official(videos: Sequence[Video], official: Official) -> Iterator[Fi
         if (train_count, test_count) != published:
             yield Finding(
                 f"split {split} has {train_count:,} train and {test_count:,} test videos, "
-                f"published are {published[0]:,} and {published[1]:,}"
+                f"but the published numbers are {published[0]:,} and {published[1]:,}"
             )
         deviating = [
             label for label in labels if (counted[label, TRAIN], counted[label, TEST]) != official.per_class
         ]
         if official.per_class and deviating:
             train, test = official.per_class
-            yield Finding(f"split {split} has not {train} train and {test} test videos of {named(deviating)}")
+            yield Finding(
+                f"split {split} does not have {train} train and {test} test videos of {named(deviating)}"
+            )
 
 
 def _label_faults(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
     """Report the labels that an evaluation lacks. A data set without any is meant for pretraining."""
     if not any(video.label for video in videos):
-        yield Finding("no video has a label: the data set can be pretrained on, not evaluated", serious=False)
+        yield Finding("no video has a label: the dataset can be pretrained on, not evaluated", serious=False)
         return
     try:
         check_labels(settings, videos)
@@ -224,7 +228,7 @@ def _label_faults(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
             yield Finding(reason, serious=False)
         elif untested := untested_classes(videos):
             yield Finding(
-                f"learned but not tested, for lack of test videos: {named(untested)}", serious=False
+                f"trained on but not tested, for lack of test videos: {named(untested)}", serious=False
             )
 
 
@@ -237,12 +241,12 @@ def _spelling_faults(videos: Sequence[Video]) -> Iterator[Finding]:
         with contextlib.suppress(UnicodeError):
             meant = label.encode("cp1252").decode()
             yield Finding(
-                f"the label '{label}' was '{meant}' before its encoding was mistaken", serious=False
+                f"the label '{label}' was '{meant}' before it was read with the wrong encoding", serious=False
             )
         if "\N{REPLACEMENT CHARACTER}" in label:
-            yield Finding(f"the label '{label}' has lost letters by a wrong encoding", serious=False)
+            yield Finding(f"the label '{label}' has lost letters through a wrong encoding", serious=False)
     if several := [" = ".join(map(repr, group)) for group in _groups_with_same_key(labels, look_alike)]:
-        yield Finding(f"classes may be one in several spellings: {named(several)}")
+        yield Finding(f"these classes may be different spellings of one class: {named(several)}")
 
 
 def _table_notes(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:

@@ -108,7 +108,7 @@ def review_numbering(settings: Dataset, paths: Sequence[Path | str], origin: str
         if doubt := _doubt_about_numbering(_pictures(folder, reading), reading.rate or USUAL_FPS, origin):
             if settings.own and _has_timestamps(folder, replace(reading, timestamps=True)):
                 doubt += "; `timestamps: true` places them by their names"
-            _warn_once(folder.absolute(), f"by their names, the pictures of {folder} {doubt}")
+            _warn_once(folder.absolute(), f"by their names, the images of {folder} {doubt}")
             return
 
 
@@ -139,7 +139,7 @@ def _assumptions(folder: Path, settings: Dataset) -> Iterator[str]:
         has_signals = not all(view.is_video for view in settings.observed.values())
         option = "--rate video=30" if has_signals else "--rate 30"
         yield (
-            f"folders of pictures are taken to have {USUAL_FPS:g} frames per second; if that is wrong, so "
+            f"image folders are assumed to have {USUAL_FPS:g} frames per second; if that is wrong, so "
             f"are all times: give the rate, as `{option}` or `frame_rate: 30`"
         )
     series = series_in(folder)
@@ -147,7 +147,7 @@ def _assumptions(folder: Path, settings: Dataset) -> Iterator[str]:
     chosen = chosen_pattern(series, reading.series)
     if reading.series and reading.series != FIRST_SERIES and not has_word(chosen, reading.series):
         raise DatasetError(
-            f"{folder} has no series '{reading.series}', only pictures like {listed(examples.values(), 4)}",
+            f"{folder} has no series '{reading.series}', only images like {listed(examples.values(), 4)}",
             "set `series` to a word in their names",
         )
     used = {chosen, *(pattern for pattern in series for name in settings.observed if has_word(pattern, name))}
@@ -156,11 +156,11 @@ def _assumptions(folder: Path, settings: Dataset) -> Iterator[str]:
     if misses_colour(folder, reading):
         first, *_ = _pictures(folder, Reading())
         yield (
-            f"the view rgb has the pictures like '{examples[chosen]}', as when the project began; "
-            f"`series: null` takes only the series of '{first.name}', and computes again"
+            f"the view rgb has the images like '{examples[chosen]}', as when the project began; "
+            f"`series: null` takes only the series of '{first.name}', and recomputes the results"
         )
     elif unused:
         yield (
-            f"the view rgb has the pictures like '{examples[chosen]}', not {listed(unused, 3)}; with a word "
+            f"the view rgb has the images like '{examples[chosen]}', not {listed(unused, 3)}; with a word "
             "of their names, `--view WORD=FOLDER` adds others, and `series: WORD` takes them instead"
         )

@@ -80,7 +80,7 @@ class GivenViews:
             training_views: the folder of each view that only training uses, by name.
         """
         if not all(isinstance(folders or {}, Mapping) for folders in (views, training_views)):
-            raise ConfigError("views are folders by their names", 'write views={"tracks": "dlc/"}')
+            raise ConfigError("views must map names to folders", 'write views={"tracks": "dlc/"}')
         rates = {}
         if isinstance(rate, Mapping):
             rates = {name: float(hertz) for name, hertz in rate.items()}
@@ -176,7 +176,7 @@ class GivenViews:
         for name, section in sections.items():
             if section.get("content") == "videos" and not has_videos:
                 raise ConfigError(
-                    f"the view '{name}' has videos: {VIDEOS_COME_FIRST}", "exchange the two folders"
+                    f"the view '{name}' has videos: {VIDEOS_COME_FIRST}", "swap the two folders"
                 )
         # A plain rate is meant for what this command names, and not for the views of earlier ones.
         for name, section in sections.items():

@@ -49,6 +49,6 @@ def _check_training_has_views(settings: Dataset, listing: Listing) -> None:
         if not is_trained:
             raise DatasetError(
                 f"no file of {view.files or name} belongs to a training clip such as {training[0].path.name}",
-                f"give each file of the view '{name}' the name and the folders of its clip; pictures in a "
+                f"give each file of the view '{name}' the name and the folders of its clip; images in a "
                 f"clip's own folder need '{name}' in their names",
             )

@@ -51,7 +51,7 @@ def review_precomputed(videos: Sequence[Video], view: str) -> None:
     amount = f"{len(paired):,} of {len(folders):,} videos"
     report(log, printable(f"View {view}: precomputed for {amount}, paired by name, as {paired[0]}"))
     if lacking := [path for path, folder in folders.items() if not folder]:
-        log.warning("the view %s stays empty for %s: no pictures belong", view, printable(listed(lacking, 3)))
+        log.warning("the view %s stays empty for %s: no images match", view, printable(listed(lacking, 3)))
     faults = (
         f"{folder}: {placed.fault}" for folder, placed in sampled_placements(videos, view) if placed.fault
     )
@@ -122,7 +122,7 @@ def _check_root(files: Collection[Path], view: str, root: Path) -> None:
     inside = [file for file in files if os.path.abspath(file).startswith(prefix)]
     if 0 < len(inside) < len(files):
         raise DatasetError(
-            f"{inside[0]} is listed as a video, and lies in the folder of the view '{view}'",
+            f"{inside[0]} is listed as a video, and is in the folder of the view '{view}'",
             f"move {root} out of the folder of the videos, and its rows out of their table",
         )
 

@@ -51,7 +51,7 @@ def preview(videos: Sequence[Video], picture: Path) -> Iterator[str]:
             _write_contact_sheet(picture, tiles)
             yield f"{picture} shows the regions in {counted(len(tiles), 'video')}{of_all}: check them"
         except (OSError, OutputError):
-            yield f"the picture of the regions cannot be written to {picture}"
+            yield f"the image of the regions cannot be written to {picture}"
 
 
 def _tile(file: Path, regions: dict[Region, str]) -> np.ndarray:

@@ -71,7 +71,7 @@ def _checked_clips(settings: Any) -> list[Video]:
     with no_collection():
         videos = source(settings.kind).list_videos(settings)
     if not videos:
-        raise DatasetError("the data set has no videos", "add rows to its table, or files to its folder")
+        raise DatasetError("the dataset has no videos", "add rows to its table, or files to its folder")
     for video_id, count in Counter(map(_ID, videos)).items():
         if count > 1:  # as a.mp4 and a.avi
             paths = ", ".join(str(video.path) for video in videos if video.id == video_id)

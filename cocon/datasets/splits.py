@@ -196,7 +196,7 @@ def _tested_classes(videos: Sequence[Video], split: str, settings: Any) -> set[s
         role = TEST if learned else TRAIN
         hint = "give some videos a label and the split value 'train', and others 'test'"
         if role == TEST and videos_of(videos, split, VALIDATION, labelled=True):
-            hint = "set 'evaluate_on: validation' of this data set, or write 'test' in place of 'validation'"
+            hint = "set 'evaluate_on: validation' of this dataset, or write 'test' in place of 'validation'"
         raise DatasetError(f"split '{split}' has no labelled {role} video", hint)
     for label in sorted(learned.keys() | tested.keys()):
         if has_folds and tested[label] and not learned[label]:
@@ -249,7 +249,8 @@ def folds_of(rows: Sequence[tuple[str, str]], folds: int | str) -> dict[str, str
         )
     if count > MAX_FOLDS:
         raise DatasetError(
-            f"folds: {folds} makes {count:,} folds, each with trainings of its own; {MAX_FOLDS} are the most",
+            f"folds: {folds} makes {count:,} folds, each with its own training runs; the maximum is "
+            f"{MAX_FOLDS}",
             "set folds to 10",
         )
     members: list[list[str]] = [[] for _ in range(count)]

@@ -224,7 +224,7 @@ def value_of(cell: str, column: str, unit: str, where: str, unclear: set[str]) -
     if unit == FRAMES:
         if not (whole := re.fullmatch(r"(\d{1,12})(?:[.,]00?)?", cell, re.ASCII)):
             raise DatasetError(
-                f"{where}: '{cell}' in the column '{column}' is not the number of a frame",
+                f"{where}: '{cell}' in the column '{column}' is not a valid frame number",
                 "write a whole number without separators, counted from 0",
             )
         return float(whole[1])

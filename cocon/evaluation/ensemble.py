@@ -160,7 +160,7 @@ def _common(what: str, values: Mapping[str, ValueT]) -> ValueT:
         if other != value:
             raise DatasetError(
                 f"the {what} of the views {view} and {other_view} differ, so they cannot be fused",
-                "pass files of the same data set, split, pretraining, protocol and seed",
+                "pass files of the same dataset, split, pretraining, protocol and seed",
             )
     return value
 
@@ -196,7 +196,7 @@ def best_views(
         for subset_hits, subset in zip(hits, subsets, strict=True):
             subset_hits += fuse(subset).hits().tolist()
     if not hits[0]:
-        log.warning("the training videos are of too few groups to choose views: all are in the ensemble")
+        log.warning("the training videos come from too few groups to choose views: all are in the ensemble")
         return views
     accuracies_S = np.mean(hits, axis=1)
     best = accuracies_S.max()

@@ -77,7 +77,7 @@ class Sample:
             if not split_values:
                 raise DatasetError(
                     f"no test video of split {split} has scores in all files that are compared",
-                    "give scores of the same data set, all made with its present manifest",
+                    "give scores of the same dataset, all made with its present manifest",
                 )
             weight = 1 / (len(values) * len(split_values))
             means_N = np.mean(list(split_values.values()), axis=1)

@@ -34,7 +34,7 @@ def evaluate(part: Part, task: Task, split: Split, features: Features, settings:
             f"{part} returns the shape {p_MC.shape}, and not (test videos, classes), {expected}"
         )
     if (p_MC < 0).any() or not np.allclose(p_MC.sum(1), 1, atol=1e-3):
-        raise ConfigError(f"{part} returns rows that are no probabilities", "apply a softmax to them")
+        raise ConfigError(f"{part} returns rows that are not probabilities", "apply a softmax to them")
     probabilities = np.zeros((len(test), len(split.classes)), np.float32)
     probabilities[:, classes_C] = p_MC
     return ClassScores.of(task, split, test, probabilities)

@@ -105,7 +105,7 @@ def _training_features(
         mirrored=classifier.mirror,
     )
     x_ND = np.array([x_WD.mean(0) for x_WD in windows])
-    check_finite(f"the features of the view {shards.view}", videos, x_ND, "look at the trainings' losses")
+    check_finite(f"the features of the view {shards.view}", videos, x_ND, "look at the training losses")
     return x_ND
 
 

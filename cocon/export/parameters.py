@@ -57,7 +57,7 @@ def settings_of(view: str, parameters: Mapping[str, Any]) -> str:
     if trained_with < version:
         log.warning(
             "the encoder was trained on %s of version %d of %s; new videos are extracted with version %d, "
-            "which corrects it. Train and export the encoder again for the same in both",
+            "which corrects it. Train and export the encoder again to use the same version for both",
             view,
             trained_with,
             backend or view,

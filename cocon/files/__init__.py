@@ -149,7 +149,7 @@ def check_output(path: Path) -> None:
         except FileNotFoundError:
             return
         if kind != stat.S_IFREG:
-            description = _FILE_TYPES.get(kind, "no regular file")
+            description = _FILE_TYPES.get(kind, "not a regular file")
             raise OutputError(f"{path} cannot be written: it is {description}", "give a file name")
         if is_held_open(final):
             raise OutputError(f"{path} cannot be written: another program has it open", "close it there")

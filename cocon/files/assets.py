@@ -305,7 +305,7 @@ def _install(wheel: Wheel, downloader: Callable[[Wheel, Path], None]) -> None:
             file = Path(scratch, wheel.filename)
             hint = f"the file on the index has changed: {_by_hand(wheel)}"
         if not file.exists():
-            raise AssetError(f"the package index has another file than {wheel.filename}", _by_hand(wheel))
+            raise AssetError(f"the package index has a different file from {wheel.filename}", _by_hand(wheel))
         if (digest := sha256_of(file)) != wheel.sha256:
             raise AssetError(
                 f"{file.name} is not the pinned file: its sha256 is {digest}, expected {wheel.sha256}", hint

@@ -172,5 +172,5 @@ def check_finite(what: str, ids: Sequence[str], values_ND: np.ndarray, hint: str
     """
     bad_N = ~np.isfinite(values_ND).all(axis=tuple(range(1, values_ND.ndim)))
     if bad_N.any():
-        count = f"{int(bad_N.sum())} of {len(ids)} videos, '{ids[int(bad_N.argmax())]}' for one"
+        count = f"{int(bad_N.sum())} of {len(ids)} videos, for example '{ids[int(bad_N.argmax())]}'"
         raise DatasetError(f"{what} are not finite numbers for {count}", hint)

@@ -347,7 +347,9 @@ def _matches_partial(response: HTTPResponse, partial: Path, start: int) -> bool:
 
 
 def _mismatch_error(url: str, partial: Path) -> AssetError:
-    return _OtherFileError(f"{url} sent another file than the one begun in {partial}; delete that to take it")
+    return _OtherFileError(
+        f"{url} sent a different file from the one begun in {partial}; delete that to take it"
+    )
 
 
 def _as_asset_error(error: Exception, url: str, partial: Path) -> AssetError:

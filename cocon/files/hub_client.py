@@ -79,7 +79,7 @@ def _as_asset_error(source: str, error: Exception) -> AssetError:
         variable = "HF_HUB_CACHE" if "HF_HUB_CACHE" in os.environ else "HF_HOME"
         return AssetError(
             f"the model {source} cannot be stored in {constants.HF_HUB_CACHE}: {os.strerror(number)}",
-            f"set {variable} to a writable folder with room",
+            f"set {variable} to a writable folder with free space",
         )
     if (refusal := _http_error(error)) is None:
         problem, way_round = _why_unreachable(error, constants.ENDPOINT)
@@ -134,7 +134,7 @@ def _why_unreachable(error: Exception, endpoint: str) -> Cause:
         return Cause("the offline mode is on", "unset HF_HUB_OFFLINE and TRANSFORMERS_OFFLINE")
     certificates = os.environ.get("SSL_CERT_FILE")
     if certificates and not os.path.exists(certificates):
-        return Cause(f"there is no file of certificates {certificates}", "correct SSL_CERT_FILE")
+        return Cause(f"there is no certificate file {certificates}", "correct SSL_CERT_FILE")
     *_, first = chain(error)
     words = " ".join(str(first).split())[:200]
     return cause_of(error, endpoint) or Cause(f"{type(first).__name__}: {words}", "try again later")

@@ -62,9 +62,9 @@ def hold(path: Path, *, wait: bool) -> Lock | None:
     for folder in _local_folders():
         with contextlib.suppress(OSError):
             lock = _hold(shared(folder / _LOCAL) / name, wait)
-            _warn(path, reason, f"only processes of this machine are kept apart, by {folder / _LOCAL}")
+            _warn(path, reason, f"only processes on this machine are locked out, by {folder / _LOCAL}")
             return lock
-    _warn(path, reason, "runs at the same time are not kept apart: start only one")
+    _warn(path, reason, "concurrent runs are not prevented: start only one")
     return Lock(path, _open(path), works=False)
 
 

@@ -40,7 +40,7 @@ def check_config(source: str, config: Mapping[str, Any]) -> None:
             )
     kind = config.get("model_type")
     if kind == "timm_wrapper" or (kind is None and "architecture" in config):
-        raise AssetError(f"the model {source} has the layout of timm, which is not read", READABLE)
+        raise AssetError(f"the model {source} has the layout of timm, which is not supported", READABLE)
     if kind in ("siglip2", "siglip2_vision_model"):  # the models of one size have the type siglip
         raise AssetError(
             f"the model {source} takes patches of any number (NaFlex), not images",
@@ -55,7 +55,9 @@ def check_config(source: str, config: Mapping[str, Any]) -> None:
     elif "auto_map" in config and not _is_in_transformers(str(kind)):
         raise AssetError(f"transformers cannot load the model {source} without running its code", READABLE)
     elif kind != "xclip" and _OF_VIDEOS & config.keys():
-        raise AssetError(f"the model {source} ({kind}) is a kind of video model that is not read", READABLE)
+        raise AssetError(
+            f"the model {source} ({kind}) is a kind of video model that is not supported", READABLE
+        )
     elif "vocab_size" in config and not _OF_PICTURES & config.keys():
         raise AssetError(f"the model {source} ({kind}) takes neither images nor videos", READABLE)
 

@@ -118,4 +118,4 @@ def left_out_in_words(paths: Sequence[Path]) -> str:
     if len(counts) > 5:
         kinds.append("...")
     files = "1 file is" if len(paths) == 1 else f"{len(paths):,} files are"
-    return f"{files} left out, as no video or a second form of one: {', '.join(kinds)}"
+    return f"{files} left out, as not a video or as another format of the same video: {', '.join(kinds)}"

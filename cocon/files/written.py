@@ -43,7 +43,7 @@ def replacing(path: Path) -> Iterator[None]:
         if copy and sha256_of(copy) == sha256_of(path):
             copy.unlink()
         elif copy:
-            log.warning("%s may have been somebody's work: it is kept as %s", path, copy.name)
+            log.warning("%s may have been edited by hand: it is kept as %s", path, copy.name)
     # Without its line, the file only gets a copy the next time. Lines of parallel runs do not mix.
     with contextlib.suppress(OSError), path.with_name(RECORD).open("a", encoding="ascii") as record:
         record.write(f"{sha256_of(path)} {fingerprint(path.name)}\n")

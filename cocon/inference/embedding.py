@@ -144,7 +144,7 @@ def _similarity(model: Model, observed: bool) -> Similarity:
             return model.observed_similarity
         remedy = "add --view NAME=FOLDER"
     else:
-        remedy = "the model is of an earlier release, and `cocon run --forcerun model` writes it anew"
+        remedy = "the model is from an earlier release, and `cocon run --forcerun model` rewrites it"
     if observed:
         raise ConfigError(f"this model cannot compare by {names}", remedy)
     if names:

@@ -93,9 +93,9 @@ def warn_of_learned(learned: int, videos: int, accuracy_of_others: float | None)
         consequence = "so the accuracy says nothing about new ones"
     else:
         others = f"on the other {videos - learned:,} it is {100 * accuracy_of_others:.1f} %"
-        consequence = f"so the accuracy of all is too high; {others}"
+        consequence = f"so the overall accuracy is too high; {others}"
     log.warning(
-        "the model has learned %s of the %s, %s", f"{learned:,}", counted(videos, "video"), consequence
+        "the model was trained on %s of the %s, %s", f"{learned:,}", counted(videos, "video"), consequence
     )
 
 
@@ -178,7 +178,7 @@ def describe(metrics: dict[str, Any]) -> str:
     """Format the result of :func:`classification_metrics` for the terminal."""
     text = _table_and_accuracy(metrics, "; all are new to the model" if metrics["learned"] == 0 else "")
     if metrics["learned"] and metrics["others"]:
-        heading = f"without the {counted(metrics['learned'], 'video')} that the model has learned:"
+        heading = f"without the {counted(metrics['learned'], 'video')} that the model was trained on:"
         return f"{text}\n\n{heading}\n{_table_and_accuracy(metrics['others'])}"
     return text
 

@@ -127,7 +127,7 @@ def _with_observed_views(
             noun = "video" if are_clips else "recording"
             raise DatasetError(
                 f"no file of {given.views[name]} belongs to a {noun} such as {videos[0].id}",
-                f"give each file the name and the folders of its {noun}, as in the training",
+                f"give each file the name and the folders of its {noun}, as in training",
             )
         if are_clips:  # The timeline of a recording says what it lacks.
             _warn_of_lacking(videos, name, given)
@@ -148,7 +148,7 @@ def _source(name: str, model: Trained, given: GivenViews) -> ViewSource:
         measures = model.observed[name].measures
         if rate and not given.rate_of(name):
             clock = "times" if config.reads_signals else "times or a row per frame"
-            log.info("%s: files without %s are taken to have %g Hz, as in training", name, clock, rate)
+            log.info("%s: files without %s are assumed to have %g Hz, as in training", name, clock, rate)
     return ViewSource(name, folder, False, rate, _options(measures, given), trained.naming)
 
 
@@ -220,7 +220,7 @@ def _as_in_training(files: dict[str, SignalFile], measures: Measures) -> dict[st
         if _fits(legacy[name], measures):
             log.warning(
                 "the model was trained by a release that misread the animals or columns of files such as %s, "
-                "so they are read in that way; `cocon run --new-defaults` trains it again",
+                "so they are read in that way; `cocon run --new-defaults` retrains it",
                 file.path,
             )
             return legacy

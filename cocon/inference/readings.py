@@ -44,5 +44,7 @@ def with_readings(videos: Sequence[Video], config: ModelConfig, given: GivenView
         is_assumed = folder and not rate and not has_timestamps(folder)
     if is_assumed:
         assumed = readings[""].rate or USUAL_FPS
-        log.info("folders of pictures are taken to have %g frames per second, or --rate video=HZ", assumed)
+        log.info(
+            "image folders are assumed to have %g frames per second; --rate video=HZ changes this", assumed
+        )
     return [replace(video, readings=readings) for video in videos]

@@ -73,7 +73,7 @@ class ScoredTimelines(NamedTuple):
         if self.learned == 0:
             return f"all of this time is new to the model:\n{self.whole.describe()}"
         if self.learned and self.others:
-            heading = f"without the {duration(self.learned)} that the model has learned:"
+            heading = f"without the {duration(self.learned)} that the model was trained on:"
             return f"{self.whole.describe()}\n\n{heading}\n{self.others.describe()}"
         return self.whole.describe()
 
@@ -99,9 +99,9 @@ def scored_timelines(
     if others:
         seconds -= others.model.seconds
         accuracy = f"{100 * others.model.frame_accuracy:.1f} %"
-        consequence = f"so the figures of all are too high; the frame accuracy of the rest is {accuracy}"
+        consequence = f"so the overall figures are too high; the frame accuracy of the rest is {accuracy}"
     amount = f"{duration(seconds)} of the annotated {duration(whole.model.seconds)}"
-    log.warning("the model has learned %s, %s", amount, consequence)
+    log.warning("the model was trained on %s, %s", amount, consequence)
     return ScoredTimelines(whole, seconds, others)
 
 

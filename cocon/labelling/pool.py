@@ -20,7 +20,7 @@ from cocon.inference.saved_model.config import read_config
 
 #: candidates, and labelled videos beside them, at most: time and memory grow with the square
 _MAX_VIDEOS = 3000
-_MISSING_FEATURES_HINT = "run `cocon run` again, with 'use_unlabelled: true' in the settings of the data set"
+_MISSING_FEATURES_HINT = "run `cocon run` again, with 'use_unlabelled: true' in the settings of the dataset"
 
 
 @dataclass(frozen=True)
@@ -67,7 +67,7 @@ def pool_of(videos: Sequence[Video], features: Mapping[str, Features]) -> Pool:
     wanted = [video for video in unlabelled_ids(videos, split) if video not in tested]
     if not wanted:
         raise DatasetError(
-            "all that is trained on has a label, so there is nothing to suggest",
+            "all training data is labelled, so there is nothing to suggest",
             "add videos without a label, and run `cocon run` again",
         )
     unlabelled = [video for video in wanted if video in by_id]

@@ -100,7 +100,7 @@ def _suggest_excerpts(results: Path, count: int, output: Path | None, shards: Pa
     excerpts = chooser.choose(recordings.events, count, skipped)
     if not excerpts:
         raise DatasetError(
-            "all that is trained on has a label, so there is nothing to suggest",
+            "all training data is labelled, so there is nothing to suggest",
             "add recordings; or, if unmarked time was not watched, run `cocon run FOLDER --unmarked unknown`",
         )
     if output and _is_table(output):
@@ -265,11 +265,11 @@ def _check(results: Path, count: int, output: Path | None) -> None:
         raise ConfigError(f"{output}: unknown format", "use .html for a page, or .csv for a table")
     if output and _is_table(output) and output.exists():
         raise ConfigError(
-            f"{output} is there already, and may hold labels", "choose another name, or delete it"
+            f"{output} already exists, and may hold labels", "choose another name, or delete it"
         )
     if not (results / "manifest.csv").is_file() and not (results / "instants").is_dir():
         raise ConfigError(
-            f"{results} holds no results of a data set",
+            f"{results} holds no results of a dataset",
             "give results/<name> after `cocon run VIDEOS` has ended",
         )
 

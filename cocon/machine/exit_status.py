@@ -29,8 +29,8 @@ EXIT_STATUS = """exit status:
   1    a bug, with a traceback; finished work is kept
   2    an error that you can fix; the message says how
   3    done, except for some videos, which are listed (`predict`, `embed`)
-  69   one process of a distributed training has lost contact with the others
-  75   a training was stopped by a signal, its state is saved; the same command resumes it
+  69   one process of a distributed training run has lost contact with the others
+  75   training was stopped by a signal, its state is saved; the same command resumes it
   130  stopped by Ctrl-C
   141  the reader of the output has closed the pipe (`| head`)
   143  stopped by SIGTERM
@@ -109,7 +109,7 @@ def explain(error: BaseException) -> CoConError | None:
         return missing_package(error)
     if isinstance(error, UnicodeEncodeError) and error.encoding == "ascii":
         return CoConError(
-            f"'{error.object}' has letters that file names cannot have in this locale",
+            f"'{error.object}' has characters that file names cannot have in this locale",
             "`export LC_ALL=C.UTF-8`, and run it again",
         )
     if gpu_error := explain_gpu(error):

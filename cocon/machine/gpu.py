@@ -85,7 +85,7 @@ class Survey:
     @property
     def warning(self) -> str:
         """The problem and its cure in one line; empty if there is none."""
-        instead = "the other GPUs compute" if self.cards else "the CPU computes"
+        instead = "the other GPUs are used" if self.cards else "the CPU is used"
         return f"{self.problem}; {instead} instead. To use it: {self.cure}" if self.problem else ""
 
     def require(self) -> None:

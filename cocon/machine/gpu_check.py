@@ -84,14 +84,14 @@ class Verdict:
     @property
     def warning(self) -> str:
         """The fault and its consequence; empty if there is none."""
-        return f"{self._failure}; it runs on the CPU. `cocon gpu` repeats the check" if self.fault else ""
+        return f"{self._failure}; it runs on the CPU. `cocon gpu` reruns the check" if self.fault else ""
 
     def require(self) -> None:
         """Raise a ConfigError if the part has failed."""
         if self.fault:
             raise ConfigError(
                 self._failure,
-                f"`cocon gpu` repeats the check, and COCON_GPU_CHECK=0 skips it; or {USE_CPU}",
+                f"`cocon gpu` reruns the check, and COCON_GPU_CHECK=0 skips it; or {USE_CPU}",
             )
 
     @property

@@ -15,7 +15,8 @@ _HINTS = {
     "no kernel image": "this build of torch does not support the card; `cocon gpu` says which one does",
     "driver version is insufficient": "`cocon gpu` says which driver or build of torch to install",
     "unsupported toolchain": "the driver is older than this build of torch; update it",
-    _BUSY: "another program has it for itself, see `nvidia-smi`; run the same command again when it is free",
+    _BUSY: "another program has exclusive use of it, see `nvidia-smi`; run the same command again when it "
+    "is free",
     "uncorrectable ECC error": "its memory is faulty; run the same command again on another GPU",
 }
 

@@ -200,7 +200,7 @@ class Notice:
         speed = f" ({GPU_TFLOPS:g} TFLOP/s a GPU)" if self.gpus else ""
         typical = f"roughly {roughly(3600 * self._hours)} at typical speeds{speed}"
         if self.config.jobs.extract.trial:
-            return f"{typical}; a trial of every stage measures yours first"
+            return f"{typical}; a smoke test of every stage measures yours first"
         measure = f"cocon plan {self.dataset} --cpus {self.cores}"
         if self.gpus:
             measure += f" --gpus {self.gpus}"

@@ -108,7 +108,7 @@ def _usable_videos(shards: dict[str, ShardSet]) -> list[str]:
     by_view = [{name for name, row in frames.videos.items() if row.usable} for frames in shards.values()]
     videos = sorted(set.intersection(*by_view))
     if not videos:
-        raise ShardError("no video of the trial has all views", "`cocon data check` lists broken files")
+        raise ShardError("no video of the smoke test has all views", "`cocon data check` lists broken files")
     return videos
 
 

@@ -33,7 +33,7 @@ def summarise(config: Config, target: str, files: Sequence[Path], cores: int | N
         ConfigError: there are no files.
     """
     if not files:
-        raise ConfigError(f"nothing of {target} was tried, since it needs no long extraction")
+        raise ConfigError(f"no smoke test was run for {target}, since it needs no long extraction")
     machines: dict[str, Any] = {}
     speeds: dict[str, Any] = defaultdict(lambda: {"per_frame": {}, "seconds_per_clip": {}})
     for file in files:
@@ -64,7 +64,7 @@ def summary_lines(summary: Mapping[str, Any], file: Path) -> list[str]:
     """Return the estimate of a summary for a terminal; ``file`` is where the summary is stored."""
     time = f"roughly {roughly(3600 * summary['hours'])}" if summary["hours"] else "this much of the cluster"
     return [
-        f"The trial has passed. At its speeds, all of {summary['target']} takes {time}:",
+        f"The smoke test has passed. At its speeds, all of {summary['target']} takes {time}:",
         *(f"  {line}" for line in table_of(summary["stages"]).splitlines()),
         f"  {file} has the hardware, the versions and the speeds; attach it if you report a problem.",
     ]

@@ -142,8 +142,8 @@ _ALL = (
         f"{_POSE}.mmpose:MmposePose",
         weights=("{model}", "{detector}"),
     ),
-    Backend("flow", FROM_FILES, "your pictures flow_x and flow_y", f"{_FLOW}.files:FlowFiles"),
-    Backend("mask", FROM_FILES, "your pictures of masks", f"{_MASK}.files:MaskFiles"),
+    Backend("flow", FROM_FILES, "your flow_x and flow_y images", f"{_FLOW}.files:FlowFiles"),
+    Backend("mask", FROM_FILES, "your mask images", f"{_MASK}.files:MaskFiles"),
 )
 
 BACKENDS: dict[str, dict[str, Backend]] = {

@@ -37,7 +37,7 @@ COMMANDS = {
         "cocon.commands.run", DAILY_USE, "train on a folder of videos: writes a model and a report"
     ),
     "data": Command(
-        "cocon.commands.data", DATA_AND_HARDWARE, "download a public data set, or check a data set"
+        "cocon.commands.data", DATA_AND_HARDWARE, "download a public dataset, or check a dataset"
     ),
     "download": Command(
         "cocon.commands.download", DATA_AND_HARDWARE, "download a pretrained model and verify it"
@@ -54,7 +54,7 @@ COMMANDS = {
         DATA_AND_HARDWARE,
         "verify, describe or show the HDF5 shards of extracted views",
     ),
-    "index": Command("cocon.commands.index", WORKFLOW_STEPS, "list the videos of a data set in one table"),
+    "index": Command("cocon.commands.index", WORKFLOW_STEPS, "list the videos of a dataset in one table"),
     "init": Command("cocon.commands.init", WORKFLOW_STEPS, "write randomly initialised encoders"),
     "pretrain": Command(
         "cocon.commands.pretrain",

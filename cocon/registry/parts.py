@@ -68,6 +68,6 @@ def missing_part(needed_by: object, kind: Kind, name: object) -> CheckpointError
     """
     return CheckpointError(
         f"{needed_by} needs the {kind} '{str(name)[:40]}', which is not loaded",
-        "name its plugin with `--plugin FILE`, or in Python with `cocon.plugins.load(FILE)`; if it is from "
-        "no plugin, use the version of cocon that wrote it, or a later one",
+        "name its plugin with `--plugin FILE`, or in Python with `cocon.plugins.load(FILE)`; if it is not "
+        "from a plugin, use the version of cocon that wrote it, or a later one",
     )

@@ -96,7 +96,7 @@ def _inherited_files() -> list[str]:
 
 
 def _load_installed(entry: metadata.EntryPoint) -> None:
-    with blamed_on(None, f"the installed plugin {entry.name} cannot be loaded", "mend or uninstall it"):
+    with blamed_on(None, f"the installed plugin {entry.name} cannot be loaded", "fix or uninstall it"):
         entry.load()
 
 
@@ -105,7 +105,7 @@ def _load_file(file: Path) -> None:
     if path in LOADED_FILES:
         return
     if not path.is_file():
-        raise ConfigError(f"there is no plugin {file}", "give a Python file, from the working folder")
+        raise ConfigError(f"there is no plugin {file}", "give a Python file, relative to the working folder")
     if os.pathsep in str(path):
         raise ConfigError(f"the path of the plugin {path} must not contain '{os.pathsep}'")
     # The name cannot hide a package, whatever the file is called.

@@ -108,7 +108,8 @@ TERMS: dict[str, Term] = {
     "measures": Term(
         "cocon.losses.measures:measures_loss",
         "L_measures",
-        "share of the measures of tracks or of a sensor that the features do not predict, per view",
+        "share of the handcrafted features of tracks or of a sensor that the features do not predict, per "
+        "view",
         MEASURES,
         weight=("measures",),
         between_views=False,
@@ -183,9 +184,7 @@ _CMC = "Tian et al. 2020, arXiv 1906.05849"
 _FIXED_SYNC_WEIGHT = {"earned": 0.0}
 
 PRETRAININGS: dict[str, PretrainingMethod] = {
-    RANDOM: PretrainingMethod(
-        "Random weights", "not trained; the weights are as they were drawn, to compare with"
-    ),
+    RANDOM: PretrainingMethod("Random weights", "not trained; randomly initialised weights, as a baseline"),
     STAGE1: PretrainingMethod(
         "Stage 1",
         "every view by itself, dense predictive coding",
@@ -195,7 +194,7 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
     ),
     "cpc": PretrainingMethod(
         "CPC",
-        "every view for itself, in both stages",
+        "every view by itself, in both stages",
         _DPC,
         terms=("cpc",),
     ),
@@ -229,7 +228,7 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
     ),
     "nce": PretrainingMethod(
         "NCE",
-        "instance discrimination: every view for itself must recognise the video in another clip of it",
+        "instance discrimination: every view by itself must recognise the video in another clip of it",
         "Wu et al. 2018, arXiv 1805.01978; Chen et al. 2020, arXiv 2002.05709",
         terms=("nce",),
         start=RANDOM,
@@ -245,7 +244,7 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
     ),
     "cocon_nce": PretrainingMethod(
         "CoCon, InfoNCE",
-        "CoCon with a cross-entropy between views in the place of the hinge, as in HOMAGE",
+        "CoCon with a cross-entropy between views instead of the hinge, as in HOMAGE",
         "Rai et al. 2021, arXiv 2105.05226",
         terms=("cpc", "sync", "sim"),
         fixed={**_FIXED_SYNC_WEIGHT, "sim": "infonce"},
@@ -267,7 +266,7 @@ class Presets(dict[str, PretrainingMethod]):
 
     def __setitem__(self, name: str, method: PretrainingMethod | Sequence[str]) -> None:
         if not isinstance(method, PretrainingMethod):
-            text = f"PRESETS['{name}'] is a PretrainingMethod(title, description, terms=...), no tuple"
+            text = f"PRESETS['{name}'] is a PretrainingMethod(title, description, terms=...), not a tuple"
             warnings.warn(text, FutureWarning, stacklevel=2)
             method = PretrainingMethod(name, "", terms=tuple(method))
         super().__setitem__(name, method)

@@ -80,11 +80,11 @@ def read_log(path: Path) -> TrainingLog:
     is_log = path.name.endswith(".log.jsonl") if name == STAGE1 else path.name == "log.jsonl"
     if not is_log or not name:
         raise ConfigError(
-            f"{path} is not the log of a pretraining by its name",
+            f"cannot tell from the path which pretraining wrote {path}",
             f"give <pretraining>/log.jsonl, or {STAGE1}/<view>.log.jsonl",
         )
     log = TrainingLog(path, name)
-    hint = "give the log of a pretraining that is done"
+    hint = "give the log of a finished pretraining"
     with reading(path, "log of a pretraining", DatasetError, missing=hint, damaged=hint):
         rows = list(read_lines(path))
         if not rows:

@@ -117,12 +117,12 @@ def decode_into(frames: Sequence[bytes], out_THWC: np.ndarray) -> None:
         for data, out_HWC in zip(frames, out_THWC, strict=True):
             picture_HWC = _decode_jpeg(data, out_HWC.shape[2])
             if picture_HWC.shape != out_HWC.shape:
-                raise ValueError(f"a picture of size {picture_HWC.shape}, not {out_HWC.shape}")
+                raise ValueError(f"an image of size {picture_HWC.shape}, not {out_HWC.shape}")
             out_HWC[:] = picture_HWC
         return
     _, channels, quality, height, width = _header(frames[0])
     if (height, width, channels) != out_THWC.shape[1:]:
-        raise ValueError(f"a picture of size {(height, width, channels)}, not {out_THWC.shape[1:]}")
+        raise ValueError(f"an image of size {(height, width, channels)}, not {out_THWC.shape[1:]}")
     if len({data[: _HEADER.size] for data in frames}) > 1:
         raise ValueError("its frames differ in size or quality")
     bodies = (data[_HEADER.size :] for data in frames)
@@ -154,7 +154,7 @@ def _decode_delta(bodies: Iterator[bytes], out_THX: np.ndarray) -> None:
 
 def _header(data: bytes) -> tuple[int, ...]:
     if len(data) < _HEADER.size or not codec_of(data):
-        raise ValueError("not a coded picture")
+        raise ValueError("not an encoded image")
     return _HEADER.unpack_from(data)
 
 
@@ -171,7 +171,7 @@ def _decode_jpeg(data: bytes, channels: int) -> np.ndarray:
     if channels == 3:
         return image
     if image.shape[0] % channels:
-        raise ValueError(f"a picture of {image.shape[0]} rows does not hold {channels} channels")
+        raise ValueError(f"an image of {image.shape[0]} rows does not hold {channels} channels")
     return image.reshape(channels, -1, image.shape[1]).transpose(1, 2, 0)
 
 

@@ -52,7 +52,7 @@ class DamagedShardError(ShardError):
     """A damaged shard, which has to be made again."""
 
     def __init__(
-        self, message: str, hint: str = "delete the file and run the workflow again; it makes the shard again"
+        self, message: str, hint: str = "delete the file and run the workflow again; it rebuilds the shard"
     ) -> None:
         super().__init__(message, hint)
 
@@ -328,7 +328,7 @@ class ShardHeader(NamedTuple):
             )
             raise ShardError(
                 f"{path} is {what}",
-                "give shards only; if this is the place of one, delete the file and run the workflow again",
+                "give shards only; if this file should be one, delete the file and run the workflow again",
             )
         if len(block) < USER_BLOCK:
             raise DamagedShardError(f"{path} is cut off")
@@ -341,7 +341,7 @@ class ShardHeader(NamedTuple):
         if size != header.file_size:
             raise DamagedShardError(f"{path} has {size} bytes instead of {header.file_size}")
         if not USER_BLOCK <= header.position <= header.position + header.size <= size:
-            raise DamagedShardError(f"{path} is damaged: its frames lie outside of the file")
+            raise DamagedShardError(f"{path} is damaged: its frames are outside the file")
         if size - header.size > _MAX_TABLE_BYTES:
             raise DamagedShardError(f"{path} is damaged: {size - header.size} of its bytes are not frames")
         if header.checksum(file) != header.crc32:

@@ -20,7 +20,7 @@ ADVICE = (
 )
 _MOTION_ADVICE = (
     "the camera moves there, or the subject is away or never leaves its place. Crops that follow the mask "
-    "show the whole picture then"
+    "show the whole frame then"
 )
 
 #: A view with this share of empty frames is useless. It is below 1, since detectors have false positives.
@@ -54,7 +54,7 @@ def sentence(view: str, part: float, backend: str | None = None) -> str:
     """
     digits = 0 if part >= 0.1 or not part else 1
     if backend == FROM_FILES:
-        fault = "the pictures are black or missing"
+        fault = "the images are black or missing"
         advice = "look at some with cocon shards show"
     elif looked_for(backend) == "persons":
         fault = "no person detected"

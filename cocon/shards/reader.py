@@ -178,7 +178,7 @@ class Shard:
         info = self._info(video_id)
         if self.codec in _NUMERIC_CODECS:
             content = _NUMERIC_CODECS[self.codec]
-            raise ShardError(f"{self.path} holds the view '{self.view}', which has {content} and no pictures")
+            raise ShardError(f"{self.path} holds the view '{self.view}', which has {content} and no images")
         if self.codec == "keypoints":
             points_NJ3, counts_T = self._points(video_id, indices)
             return render_heatmaps(points_NJ3, counts_T, info.height, info.width, self._sigma())
@@ -346,13 +346,13 @@ class ShardSet:
         mismatches = [
             (absent, "in no shard"),
             (unlisted, "in the shards and not in the list"),
-            (changed, "extracted from another state of the file"),
+            (changed, "extracted from a different version of the file"),
         ]
         counts = [f"{len(ids)} {description} (first: '{ids[0]}')" for ids, description in mismatches if ids]
         if counts:
             folder = self.shards[0].path.parent
             parent = folder.absolute().parent  # the layout is <data set>/shards/<view>
-            dataset = parent.parent.name if parent.name == "shards" and parent.parent.name else "<data set>"
+            dataset = parent.parent.name if parent.name == "shards" and parent.parent.name else "<dataset>"
             raise ShardError(
                 f"the shards in {folder} do not match the list of {len(listed)} videos: {', '.join(counts)}",
                 f"run the extraction again: cocon run extract_{dataset}; "

@@ -38,7 +38,7 @@ def open_column(file: h5py.File, name: str, type_: str, header: ShardHeader) -> 
     creation = column.get_create_plist()
     actual_type = dtype.kind if type_ == "S" else dtype
     if actual_type != type_:
-        raise ValueError(f"{name} has another type than {type_}")
+        raise ValueError(f"{name} has a different type from {type_}")
     in_pieces = creation.get_layout() in (h5py.h5d.CHUNKED, h5py.h5d.VIRTUAL) or creation.get_external_count()
     if in_pieces or column.shape[0] * dtype.itemsize > header.file_size:
         raise ValueError(f"{name} is not stored in one piece in the file itself")
@@ -92,7 +92,7 @@ def read_rows(file: h5py.File, header: ShardHeader) -> list[VideoInfo]:
         if min(row.frames, row.source_height, row.source_width, row.source_bytes) < 0:
             raise ValueError(f"the row of video '{row.id}' has a negative number")
         if row.usable and not (min(row.height, row.width) > 0 and row.height * row.width <= _LARGEST_PICTURE):
-            raise ValueError(f"video '{row.id}' has pictures of {row.height} x {row.width} px")
+            raise ValueError(f"video '{row.id}' has frames of {row.height} x {row.width} px")
         if row.status not in get_args(Status) or not math.isfinite(row.fps):
             raise ValueError(f"the row of video '{row.id}' has an unknown status or rate")
     return rows

@@ -134,7 +134,7 @@ class SignalFile:
                 raise DatasetError(
                     f"{self.path} has no times and {samples:,} rows, but {self.video} has "
                     f"{len(times_F) - 1:,} frames",
-                    "give the file of that very video, or its rows per second: --rate 50",
+                    "give the file of exactly that video, or its rows per second: --rate 50",
                 )
         further_M = times_F[-1] + frame_seconds * np.arange(1, surplus + 1)
         return np.append(times_F, further_M)[: samples + 1]
@@ -190,7 +190,7 @@ class SignalFile:
             raise DatasetError(
                 f"{self.path} has points outside the frame: from ({left:.0f}, {top:.0f}) to "
                 f"({right:.0f}, {bottom:.0f}), where {self.video} has {width} x {height} px",
-                "give the video that was tracked; if they are no pixels, name their unit, as in nose_x (cm)",
+                "give the video that was tracked; if they are not pixels, name their unit, as in nose_x (cm)",
             )
 
 

@@ -68,7 +68,7 @@ class Layout(NamedTuple):
                 f"{verb} {listed(sorted(names), 4)}" for verb, names in differences.items() if names
             )
             what = "channels" if self.dimensions == 1 else "body parts"
-            raise DatasetError(f"{path} has other {what} than {whose}: it {how}", hint)
+            raise DatasetError(f"{path} has different {what} from {whose}: it {how}", hint)
         unassigned = self.individuals
         in_file = other.individuals
         assigned: dict[str, str] = {}
@@ -77,7 +77,7 @@ class Layout(NamedTuple):
             fitting = [owner for owner, names in unassigned.items() if names == in_file[individual]]
             if not fitting:
                 raise DatasetError(
-                    f"{path} has other individuals than {whose}: {listed(in_file, 4)}",
+                    f"{path} has different individuals from {whose}: {listed(in_file, 4)}",
                     "join the tracks of each animal in your tracker, and export them again",
                 )
             assigned[individual] = individual if individual in fitting else fitting[0]

@@ -94,9 +94,9 @@ def _animals_in(region: Region, signal: Signal, path: Path) -> Signal:
             kept += points.values()
         elif share_inside > 0.2:
             whose = f"the points of '{individual}'" if individual else "its points"
-            raise DatasetError(f"{path}: {whose} lie only partly in the arena of {region}", hint)
+            raise DatasetError(f"{path}: {whose} are only partly in the arena of {region}", hint)
     if not kept or not signal.details.in_pixels:
-        raise DatasetError(f"{path} has no animal whose pixels lie in the arena of {region}", hint)
+        raise DatasetError(f"{path} has no animal whose pixels are in the arena of {region}", hint)
     return replace(
         signal,
         values_NPD=signal.values_NPD[:, kept],

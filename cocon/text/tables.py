@@ -201,7 +201,7 @@ class Table:
         self._rows = chain([(self._header_line, self.columns)], self._rows)
         self.first_line = self._header_line
         self.columns = list(names)
-        self.notes.append(f"there are no names of columns, they are read as {','.join(names)}")
+        self.notes.append(f"there are no column names, so the columns are read as {','.join(names)}")
 
     def read_only(self, columns: Collection[str]) -> None:
         """Mark all other columns as :attr:`unread`, so that uncalculated formulas in them are no error."""
@@ -379,7 +379,7 @@ def _detect_encoding(path: Path, start: bytes, error: type[CoConError]) -> str:
     zeros = start[::2].count(0), start[1::2].count(0)
     if start.startswith(_OLD_EXCEL):
         raise error(
-            f"{path} is an Excel workbook of the old kind, or has a password", "save it as CSV in UTF-8"
+            f"{path} is an Excel workbook in the old format, or has a password", "save it as CSV in UTF-8"
         )
     if max(zeros) <= len(start) // 16:
         return "utf-8-sig"
@@ -458,7 +458,7 @@ def _list_rows(path: Path) -> Rows:
             yield line, list(entry.groups())
         elif text:
             raise DatasetError(
-                f"{path}, line {line}: '{text[:100]}' is not a video, a blank and a label",
+                f"{path}, line {line}: '{text[:100]}' is not a video, a space and a label",
                 "write it like the first line",
             )
 
@@ -489,13 +489,15 @@ def _rows(path: Path, reader: Any) -> Rows:
                 yield line, row
             line = reader.line_num + 1
     except UnicodeDecodeError:
-        raise DatasetError(f"{path}, line {line}: a character is cut", "save it as CSV in UTF-8") from None
+        raise DatasetError(
+            f"{path}, line {line}: a character is cut off", "save it as CSV in UTF-8"
+        ) from None
     except csv.Error as error:
         fault = str(error)
         hint = "correct the line"
         if "unexpected end" in fault:
             fault = "a quotation mark is never closed"
-            hint = "close it, or write it twice if it is a letter"
+            hint = "close it, or write it twice if it is part of the text"
         elif "field limit" in fault:
             fault = f"a cell has more than {csv.field_size_limit():,} characters"
             hint = "a quotation mark that is not closed makes such a cell"
@@ -532,7 +534,7 @@ def check_text(text: str, column: str, where: str) -> None:
     """
     if _SPREADSHEET_ERROR.fullmatch(text):
         raise DatasetError(
-            f"{where}: the {column} '{text}' is a spreadsheet's error, no text",
+            f"{where}: the {column} '{text}' is a spreadsheet error, not text",
             "correct the cell, or empty it",
         )
     if (decoded := from_latin_1(text)) != text:

@@ -49,7 +49,9 @@ def read_sheets(path: Path) -> dict[str, list[tuple[int, list[str]]]]:
                 if sheet.sheet_state == "visible"
             }
     except Exception as error:  # of many kinds: the file is no workbook, or damaged
-        raise DatasetError(f"{path} is no Excel workbook: {error}", "save it as CSV in UTF-8") from error
+        raise DatasetError(
+            f"{path} is not a valid Excel workbook: {error}", "save it as CSV in UTF-8"
+        ) from error
 
 
 def _rows(sheet: Any, formulas: Any, stale: bool) -> list[tuple[int, list[str]]]:

@@ -20,7 +20,7 @@ _MISCOUNTED_FRAMES = 3
 _MASK = re.compile("mask|seg|label|silhouette")
 #: What the folder of one video holds, for messages.
 EXPECTED = {
-    "flow": "pictures such as flow_x_00000.jpg and flow_y_00000.jpg, or one in each of u/ and v/",
+    "flow": "images such as flow_x_00000.jpg and flow_y_00000.jpg, or one in each of u/ and v/",
     "mask": "numbered masks",
 }
 

@@ -118,7 +118,7 @@ class Downloads:
         if self._workflow.touch and self.are_pending:
             targets = " ".join(f"get_{name}" for name in self._downloader_by_folder.values())
             raise ConfigError(
-                "--touch has nothing to mark before the videos are there", f"`cocon run {targets}` gets them"
+                "--touch has nothing to mark before the videos exist", f"`cocon run {targets}` gets them"
             )
 
     def check_room(self) -> None:

@@ -197,7 +197,7 @@ class Reruns:
         for dataset, rules in sorted(rules_by_dataset.items()):
             logger.warning(
                 f"results of {dataset} are from other code, since {' and '.join(sorted(folders))} changed\n"
-                f"  hint: `--forcerun {' '.join(sorted(rules))}` repeats them, and `--touch` accepts them"
+                f"  hint: `--forcerun {' '.join(sorted(rules))}` reruns them, and `--touch` accepts them"
             )
 
     def before_jobs(self) -> None:

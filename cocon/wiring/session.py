@@ -129,8 +129,8 @@ class Session:
             logger.warning(f"config: {line}")
         for dataset in self.config.datasets:
             if keys := kept_keys(self.config, dataset):
-                values = ", ".join(f"{key}: {kept} (today {today})" for key, (kept, today) in keys.items())
-                hint = f"`cocon run eval_{dataset} --new-defaults` takes today's"
+                values = ", ".join(f"{key}: {kept} (now {today})" for key, (kept, today) in keys.items())
+                hint = f"`cocon run eval_{dataset} --new-defaults` switches to the current ones"
                 logger.info(f"{dataset} keeps the defaults that it was made with: {values}; {hint}")
             for fault in kept_faults(self.config, dataset):
                 logger.warning(f"{dataset}: {fault}; `cocon run eval_{dataset} --new-defaults` corrects that")

@@ -65,7 +65,7 @@ def test_a_folder_gets_a_table_and_settings_once(clips: Path, capsys: pytest.Cap
     assert described(clips) == (TARGETS, [Path("my_clips.yaml")])
     said = capsys.readouterr().out
     assert "my_clips.csv: new, 8 videos of 2 classes, 6 to train and 2 to test" in said
-    assert "Clips of one recording may stand on both sides" in said
+    assert "Clips of one recording may be on both sides of the split" in said
     section = load_config(CONFIG, Path("my_clips.yaml")).datasets["my_clips"]
     assert (section.recipe, section.shards, section.published_models) == ("small", 1, ("xclip", "dinov2"))
 
@@ -206,7 +206,7 @@ def test_a_dry_run_ends_with_the_sentence_of_its_error(clips: Path) -> None:
     described(clips)
     (clips / WALKING[0]).unlink()
     output = cocon_run(str(clips), "--table", "my_clips.csv", "-n", status=2)
-    assert "cocon run: data set 'my_clips': 1 of 8 videos are missing" in output
+    assert "cocon run: dataset 'my_clips': 1 of 8 videos are missing" in output
     assert not re.search("Traceback|Exception", output)
 
 
@@ -281,7 +281,7 @@ def test_a_warning_about_the_lists_is_shown_once(clips: Path, options: list[str]
     Path("config.yaml").write_text(yaml.safe_dump(shipped_with_few_shards()))
     stand_in_videos(Path.cwd(), ["ucf101"])
     output = cocon_run("results/ucf101/manifest.csv", *options)
-    assert output.count("the lists have 2 classes, published are 101") == 1
+    assert output.count("the lists have 2 classes, but the published number is 101") == 1
 
 
 def test_a_relative_working_folder_is_made_and_entered_once(clips: Path) -> None:

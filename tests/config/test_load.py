@@ -119,8 +119,8 @@ def test_a_configuration_stands_for_its_only_data_set() -> None:
         *((text, "neither JSON nor a file") for text in ("kind", "x" * 5000, "a\0b")),
         ('{"kind": "demo", "shard": 8}', "unknown key 'shard'; did you mean 'shards'"),
         ("{datasets: {a: {kind: demo,\n shards: 0}}}", "line 2: 'shards' must be 1 or more"),
-        ("{datasets: {a: {}, b: {}}}", "--settings has 2 data sets"),
-        *((f"{{datasets: {value}}}", "--settings has 0 data sets") for value in ("a", "[a]", "")),
+        ("{datasets: {a: {}, b: {}}}", "--settings has 2 datasets"),
+        *((f"{{datasets: {value}}}", "--settings has 0 datasets") for value in ("a", "[a]", "")),
     ],
 )
 def test_settings_that_cannot_be_used(text: str, expected: str) -> None:

@@ -17,7 +17,7 @@ from tests.config.written import VALID, problem
         (
             "shards: 3",
             "shards: 3\n    splits: [1, '1']",
-            "line 6: 'datasets.demo.splits': '1' stands there 2",
+            "line 6: 'datasets.demo.splits': '1' is listed 2",
         ),
         ("predicted_blocks: 1", "predicted_blocks: 4", "smaller than blocks"),
         ("recipe: my", "recipe: me", "line 4: datasets.demo.recipe: no recipe 'me' (there are: my)"),
@@ -45,7 +45,7 @@ def test_a_mistake_is_named_with_its_line(old: str, new: str, expected: str) -> 
         ("seed: many", "'seed' must be a whole number (it is 'many')"),
         ("seed: 48:00:00", "'seed' must be a whole number (it is '48:00:00')"),
         ("device: gpu", "'device' must be 'auto', 'cpu' or 'cuda' (it is 'gpu')"),
-        ("views: [rgb, rgb]", "'views': 'rgb' stands there 2 times"),
+        ("views: [rgb, rgb]", "'views': 'rgb' is listed 2 times"),
         ("views: [nose]", "'views.0' must be 'rgb', "),
         ("shard_storage: /data", "'shard_storage' cannot be '/data'; it is: s3://bucket/folder for"),
         ("jobs: 3", "'jobs' needs keys of its own; indent them below it"),

@@ -13,7 +13,7 @@ from cocon.errors import ConfigError
         (({"rgb": "."}, None), "the name of a view of the video"),
         (({"my tracks": "."}, None), "cannot name a view"),
         (({"tracks": "nowhere"}, None), "there is no folder"),
-        (("dlc/", None), "folders by their names"),
+        (("dlc/", None), "must map names to folders"),
         (({"tracks": "."}, None, {"tracks": "."}), "as a view and as a training view"),
         (({"tracks": "."}, float("nan")), "a rate of nan is not possible"),
         (({"tracks": "."}, {"gyro": 50}), "a rate is given for 'gyro', but the views are: tracks"),

@@ -132,7 +132,7 @@ def test_mistakes_get_a_sentence(
 def test_probabilities_that_are_not_finite_name_the_video(shards: ShardSet, classifier: Classifier) -> None:
     with torch.no_grad():
         classifier.linear.bias[0] = torch.nan
-    with pytest.raises(DatasetError, match=r"probabilities of the view mask .* 'run/test0' for one"):
+    with pytest.raises(DatasetError, match=r"probabilities of the view mask .* for example 'run/test0'"):
         class_probabilities(classifier, shards, ["run/test0"], TINY_CLIP, device=CPU, batch_size=5, workers=0)
 
 

@@ -104,4 +104,6 @@ def test_videos_without_frames_are_left_out(striped: Path, capsys: pytest.Captur
     assert read_json(striped / "sizes.json") == {"split": "1", "sizes": 1, "top1": 0.4, "n": 5}, (
         "no run/test1"
     )
-    assert capsys.readouterr().out == "1 sizes; 40.0 % of 5 test videos follow from them\n"
+    assert (
+        capsys.readouterr().out == "1 sizes; 40.0 % of 5 test videos are classified correctly by size alone\n"
+    )

@@ -55,6 +55,8 @@ def test_scores_of_another_kind_are_refused(tmp_path: Path) -> None:
 def test_scores_that_are_not_finite_are_not_written(tmp_path: Path) -> None:
     values = VALUES * [[1], [np.nan], [1]]
     for scores in (replace(SCORES, probabilities=values), replace(NEIGHBOURS, similarity=values)):
-        with pytest.raises(DatasetError, match="cocon, rgb, are not finite numbers for 1 of 3 videos, 'b'"):
+        with pytest.raises(
+            DatasetError, match="cocon, rgb, are not finite numbers for 1 of 3 videos, for example 'b'"
+        ):
             saved(scores, tmp_path)
     assert list(tmp_path.iterdir()) == []

@@ -66,7 +66,7 @@ def test_only_what_the_embedding_needs_is_exported(
         ("cmc", "CMC: contrastive multiview coding: views are compared, nothing is predicted; L_cmc (Tian"),
         ("cocon", "CoCon: the method of the paper; each view with L_cpc, then L_cpc, L_sync, L_sim (Rai"),
         ("stage1", "Stage 1: every view by itself, dense predictive coding; L_cpc (Han"),
-        ("random", "Random weights: not trained; the weights are as they were drawn, to compare with\n"),
+        ("random", "Random weights: not trained; randomly initialised weights, as a baseline\n"),
         ("mine", "not known to this version\n"),
     ],
 )

@@ -97,5 +97,7 @@ def test_the_first_video_that_is_not_finite_is_named() -> None:
     x = np.ones((3, 2))
     check_finite("the features", ["a", "b", "c"], x, "")
     x[1, 1] = np.inf
-    with pytest.raises(DatasetError, match="the features are not finite numbers for 1 of 3 videos, 'b'"):
+    with pytest.raises(
+        DatasetError, match="the features are not finite numbers for 1 of 3 videos, for example 'b'"
+    ):
         check_finite("the features", ["a", "b", "c"], x, "look")

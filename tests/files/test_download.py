@@ -90,8 +90,8 @@ def test_a_full_disk_is_not_the_fault_of_the_server(server: FileServer, tmp_path
         (CONTENT + b"more", PIN, "has 300,004 bytes, not 300,000"),
         (CONTENT + b"more", Pin(0, PIN.sha256), "is not the pinned file"),
         (CONTENT[::-1], PIN, "is not the pinned file"),
-        (CONTENT[::-1], Pin(), "sent another file"),
-        (b"quota exceeded", Pin(), "sent another file"),
+        (CONTENT[::-1], Pin(), "sent a different file"),
+        (b"quota exceeded", Pin(), "sent a different file"),
     ],
     ids=["page", "longer", "longer, size unknown", "other", "other, no hash", "short, no hash"],
 )

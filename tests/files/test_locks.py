@@ -69,7 +69,7 @@ def test_without_flock_the_machine_keeps_its_processes_apart(
     lines = capsys.readouterr().err.splitlines()
     assert len(lines) == 1, "it is said once"
     assert lines[0].startswith(f"warning: the file system of {lustre} has no locks (")
-    assert "only processes of this machine are kept apart" in lines[0]
+    assert "only processes on this machine are locked out" in lines[0]
 
 
 def test_without_flock_a_workflow_runs(lustre: Path) -> None:
@@ -97,7 +97,7 @@ def test_where_nothing_has_locks_runs_go_on_and_gpus_are_not_shared(
     with file_lock(lustre / "x.lock"), file_lock(lustre / "x.lock", blocking=False):
         pass
     assert not (lustre / "x.lock").exists()
-    assert "are not kept apart" in capsys.readouterr().err
+    assert "concurrent runs are not prevented" in capsys.readouterr().err
     with pytest.raises(CoConError, match="no folder of this machine supports locks"):
         gpu_lease.acquire(1, ["0"], lustre / "gpus")
 

@@ -250,7 +250,9 @@ def test_copies_of_training_videos_are_counted_and_left_out(
     assert cocon("predict", "t.csv", "--model", "model", "--evaluate", "--output", "x.csv") == 0
     out, err = capfd.readouterr()
     assert re.findall(r"accuracy (\S+) % of (\d)", out) == [("75.0", "4"), ("50.0", "2")]
-    warning = "has learned 2 of the 4 videos, so the accuracy of all is too high; on the other 2 it is 50.0 %"
+    warning = (
+        "was trained on 2 of the 4 videos, so the overall accuracy is too high; on the other 2 it is 50.0 %"
+    )
     assert warning in err
     assert not re.search(r"\d_\d|videos|mp4", Path("model/learned.json").read_text())
 
@@ -306,7 +308,7 @@ def test_names_of_published_models_may_be_separated_by_spaces() -> None:
         ("new --model model --evaluate", "no video has one of the classes"),
         ("new --model model --evaluate --timeline", "one folder and its table of events"),
         ("new --model model --table t.csv", "one folder and its table of events"),
-        ("new/a.mp4 --model model --timeline --evaluate --table t.csv", "new/a.mp4 is no folder"),
+        ("new/a.mp4 --model model --timeline --evaluate --table t.csv", "new/a.mp4 is not a folder"),
         ("x.npz --timeline", "there is no file of scores"),
         ("new --model model --summary x.csv", "add --timeline"),
         ("new --model model --output x.vtt", "unknown format"),

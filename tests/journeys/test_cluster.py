@@ -29,7 +29,7 @@ def test_from_a_fresh_clone_to_the_table(user: User, cluster: Cluster) -> None:
 
     user.assert_table_of(VIEWS)
     assert "masks from detectron2" in terminal
-    assert terminal.index("The trial has passed") < terminal.index("Extracting")
+    assert terminal.index("The smoke test has passed") < terminal.index("Extracting")
     assert len(user.tried_on_gpu()) == 5, "the masks of two data sets, and three trainings"
     assert (
         "agree with MoveNet on 4 of 4" in (user.results / "hmdb51/logs/check_mask_detectron2.log").read_text()

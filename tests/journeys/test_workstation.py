@@ -62,7 +62,7 @@ def test_it_chooses_detectron2_and_mmpose_and_creates_their_environments(user: U
 
 
 def test_every_stage_is_tried_on_the_gpu_before_any_extraction(user: User, terminal: str) -> None:
-    assert terminal.index("The trial has passed") < terminal.index("Extracting")
+    assert terminal.index("The smoke test has passed") < terminal.index("Extracting")
     assert user.tried_on_gpu() == {
         *(f"{dataset} extract {view}" for dataset in ("hmdb51", "ucf101") for view in VIEWS[1:]),
         "ucf101 pretrain_stage1 stage1",

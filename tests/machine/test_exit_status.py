@@ -38,7 +38,7 @@ def fails_with(error: BaseException) -> int:
         (OSError(errno.EMFILE, "Too many open files"), "a file: Too many open files"),
         (
             UnicodeEncodeError("ascii", "v/é.mp4", 2, 3, "x"),
-            "'v/é.mp4' has letters that file names",
+            "'v/é.mp4' has characters that file names",
         ),
         (MemoryError(), "not enough memory"),
         (torch.OutOfMemoryError("CUDA out of memory"), "the GPU is out of memory\n  hint: end other"),

@@ -136,7 +136,7 @@ def test_an_old_driver_is_one_warning_or_an_error(
     assert [choose_device("auto", part) for part in ("flow", "training")] == ["cpu", "cpu"]
     (line,) = caplog.messages
     assert line.startswith("the GPU Tesla T4 cannot be used: its driver is 535.183.01")
-    assert f"the CPU computes instead. To use it: `{sys.executable} -m pip install" in line
+    assert f"the CPU is used instead. To use it: `{sys.executable} -m pip install" in line
     with pytest.raises(ConfigError, match="Tesla T4 cannot be used: its driver"):
         choose_device("cuda", "flow")
 
@@ -160,7 +160,7 @@ def test_a_card_without_kernels_is_passed_over_and_a_full_one_is_not(monkeypatch
     monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "4,GPU-a,7")
     assert [choose_device("auto", "training", rank) for rank in range(3)] == ["cuda:1", "cuda:2", "cuda:1"]
     assert str(ask_torch()) == "GPU 2 x RTX (8.0 GiB, compute capability 8.6)"
-    assert "no kernels for compute capability 8.6; the other GPUs compute" in ask_torch().warning
+    assert "no kernels for compute capability 8.6; the other GPUs are used" in ask_torch().warning
     assert ask_torch().environment()["CUDA_VISIBLE_DEVICES"] == "GPU-a,7"
 
 

@@ -157,7 +157,7 @@ def test_a_protocol_classifies_features(load: Load) -> None:
     videos = make_videos(6, 4)
     arguments = TASK, labelled_split(videos, "1"), make_features(videos, 5 * np.eye(3, 8), 0.3)
     assert PROTOCOLS["knn"].load()(*arguments, Evaluation().section("knn")).hits().tolist() == [True] * 12
-    with pytest.raises(ConfigError, match="no probabilities"):
+    with pytest.raises(ConfigError, match="not probabilities"):
         PROTOCOLS["logits"].load()(*arguments, Evaluation().section("logits"))
 
 

@@ -58,7 +58,7 @@ def test_an_edit_is_noticed_and_repeats_nothing_unasked(project: Workflow) -> No
     said = project.run("--dry-run", "eval_mine")
     assert "Nothing to be done" in said
     assert "the term 'of_views' of more_parts.py changed" in said
-    assert "`--forcerun pretrain_stage2` repeats them" in said
+    assert "`--forcerun pretrain_stage2` reruns them" in said
 
 
 def test_a_sweep_shares_what_a_setting_does_not_change(project: Workflow) -> None:
@@ -97,4 +97,4 @@ def test_pretraining_continues_from_given_encoders(project: Workflow) -> None:
     shutil.copy(project.folder / "theirs/stage1/rgb.safetensors", given)
     assert "other encoders" in project.run("--dry-run", "pretrain_mine")
     project.configure(with_keys(DOCUMENT, keys | {"recipes.r.network.features": 4}))
-    assert "is another network: network.features 8 (here 4)" in project.fail("--dry-run", "pretrain_mine")
+    assert "is a different network: network.features 8 (here 4)" in project.fail("--dry-run", "pretrain_mine")

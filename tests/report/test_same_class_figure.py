@@ -82,8 +82,8 @@ def test_what_goes_on_from_stage_1_begins_after_its_steps(write: Write) -> None:
 @pytest.mark.parametrize(
     ("name", "text", "error", "message"),
     [
-        ("nce/rgb.log.jsonl", "{}", ConfigError, "is not the log of a pretraining by its name"),
-        ("stage1/log.jsonl", "{}", ConfigError, "is not the log of a pretraining by its name"),
+        ("nce/rgb.log.jsonl", "{}", ConfigError, "cannot tell from the path which pretraining wrote"),
+        ("stage1/log.jsonl", "{}", ConfigError, "cannot tell from the path which pretraining wrote"),
         ("nce/log.jsonl", "", DatasetError, "it has no row"),
         ("nce/log.jsonl", "what\n", DatasetError, "it has no row"),
         ("nce/log.jsonl", '{"epoch": 1}\n', DatasetError, "no entry 'step'"),

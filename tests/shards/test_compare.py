@@ -45,7 +45,7 @@ def test_which_states_are_of_one_file(tmp_path: Path, one: FileState, other: Fil
     if fit:
         check(tmp_path, {"a": one}, {"a": other})
     else:
-        with pytest.raises(ShardError, match=r"(?s)1 extracted from another state .*extract_<data set>"):
+        with pytest.raises(ShardError, match=r"(?s)1 extracted from a different version .*extract_<dataset>"):
             check(tmp_path, {"a": one}, {"a": other})
 
 
@@ -56,7 +56,7 @@ def test_other_videos(tmp_path: Path) -> None:
     assert error.value.message == (
         f"the shards in {folder} do not match the list of 2 videos: 1 in no shard (first: 'b'), "
         "2 in the shards and not in the list (first: 'x'), "
-        "1 extracted from another state of the file (first: 'a')"
+        "1 extracted from a different version of the file (first: 'a')"
     )
     assert error.value.hint == (
         "run the extraction again: cocon run extract_mine; add --forceall if it finds nothing to do"

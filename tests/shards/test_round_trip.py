@@ -98,7 +98,7 @@ def test_what_could_not_be_read_back_is_refused(
 
 def test_embeddings_are_listed_and_not_drawn(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     write(tmp_path / "0.h5", "embedding", {"a": ([np.ones(3)], None)})
-    with pytest.raises(ShardError, match="has embeddings and no pictures"):
+    with pytest.raises(ShardError, match="has embeddings and no images"):
         Shard(tmp_path / "0.h5").read("a", [0])
     assert main(["shards", "show", str(tmp_path), "--status"]) == 0
     assert "some_model" in capsys.readouterr().out

@@ -75,7 +75,7 @@ def test_a_foreign_a_huge_and_a_cut_file_get_a_sentence(tmp_path: Path) -> None:
     path = tmp_path / "a.h5"
     with h5py.File(path, "w") as file:
         file["node_names"] = ["nose"]
-    with pytest.raises(DatasetError, match="is no file of DeepLabCut"):
+    with pytest.raises(DatasetError, match="is neither a DeepLabCut file"):
         read_signal(path)
     with h5py.File(path, "a") as file:
         file.create_dataset("tracks", (1, 2, 1, 10**11), "f8", chunks=True)

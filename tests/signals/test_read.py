@@ -224,15 +224,15 @@ def test_a_row_per_time_and_sensor(read) -> None:
         ("video,start,end,label\na,1,2,groom\n", "is a table of events"),
         ("time_ms,a\n0,1\n\n3300,1\n50,1\n", "line 5: the times jump back by 3.25 s"),
         ("frame,a\n0,1\n5,1\n2,1\n", "line 4: the frames jump back by 3"),
-        ("frame,a\n0,1\n0.5,1\n", "line 3: 0.5 is no number of a frame"),
+        ("frame,a\n0,1\n0.5,1\n", "line 3: 0.5 is not a valid frame number"),
         ("frame,a\n0,1\n9000000000,1\n", "at most 200,000,000 are read"),
-        ("a,b\n1,2\n1,2o\n1,2\n1,2\n1,2\n", "line 3: '2o' in column 2 is no number"),
-        ("a,b\n1,2\n1,2o\n1,\n1,\n1,\n1,\n", "line 3: '2o' in column 2 is no number"),
-        ("a,b\n1,2o\n1,2\n1,2\n1,2\n1,2\n", "line 2: '2o' in column 2 is no number"),
+        ("a,b\n1,2\n1,2o\n1,2\n1,2\n1,2\n", "line 3: '2o' in column 2 is not a number"),
+        ("a,b\n1,2\n1,2o\n1,\n1,\n1,\n1,\n", "line 3: '2o' in column 2 is not a number"),
+        ("a,b\n1,2o\n1,2\n1,2\n1,2\n1,2\n", "line 2: '2o' in column 2 is not a number"),
         ("a,b\n1,2\n1,2,5\n1,2\n1,2\n1,2\n", "line 3: 3 cells, but the table has 2 columns"),
         ("nose_x,nose_y,nose_x,nose_y\n1,2,3,4\n", "has two columns 'nose_x'"),
         (SLEAP + ",0,1,1,2,1\n,0,1,3,4,1\n", "line 3: a second row of the same frame"),
-        (DEEPLABCUT + "labeled-data/a/img1.png,1,2,1,3,4,1\n", "single pictures"),
+        (DEEPLABCUT + "labeled-data/a/img1.png,1,2,1,3,4,1\n", "single images"),
     ],
 )
 def test_a_wrong_table_gets_a_sentence(read, text: str, sentence: str) -> None:
@@ -271,5 +271,5 @@ def test_the_case_of_a_name_does_not_matter_but_its_unit_does(read) -> None:
     layout = Layout.of(read("acc_x,acc_y\n1.5,2.5\n3.5,4.5\n"))
     signal = layout.arranged(read("Acc Y,ACC_X\n2.5,1.5\n4.5,3.5\n"), Path("new"), "the model")
     assert signal.values_NPD[0, :, 0].tolist() == [1.5, 2.5]
-    with pytest.raises(DatasetError, match="other channels"):
+    with pytest.raises(DatasetError, match="different channels"):
         layout.arranged(read("acc_x (g),acc_y\n1.5,2.5\n3.5,4.5\n"), Path("new"), "the model")

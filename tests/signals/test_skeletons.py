@@ -94,7 +94,7 @@ def test_a_skeleton_file_without_a_body_is_blank(tmp_path, frames):
 def test_a_skeleton_file_that_is_cut_short_is_refused(tmp_path):
     path = write_ntu(tmp_path / "a.skeleton", [{1: 0}] * 2)
     path.write_bytes(path.read_bytes()[:-200])
-    with pytest.raises(DatasetError, match="no complete skeleton file"):
+    with pytest.raises(DatasetError, match="not a complete NTU RGB\\+D skeleton file"):
         read_signal(path)
 
 

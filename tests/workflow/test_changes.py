@@ -465,7 +465,10 @@ def test_the_plan_names_the_files_that_changed(copied: Finished) -> None:
     write_video(copied.folder, "a0", content=b"another video")
     for name in ("a1", "b1", "b2", "b3"):
         write_video(copied.folder, name, time=LONG_AGO + 5)
-    named = "videos/a0.mp4 has another size, videos/a1.mp4 has another time, videos/b1.mp4 has another time"
+    named = (
+        "videos/a0.mp4 has a different size, videos/a1.mp4 has a different modification time, videos/b1.mp4 "
+        "has a different modification time"
+    )
     assert copied.run("-n", TARGET).count(f"files of mine: {named}, and 2 more") == 1
     command = [sys.executable, "-m", "cocon", "run", "results/mine/manifest.csv"]
     said = subprocess.run(command, cwd=copied.folder, capture_output=True, text=True, check=True).stderr

@@ -290,7 +290,7 @@ def test_labels_to_choose_by_are_looked_for_before_anything_runs(folder: Path) -
     keys = {"result": "best", "best_by": "probe", "validation_fraction": 0}
     keys |= {"stage1": {"batch_size": 2}, "stage2": {"batch_size": 2}}
     settings = config_with({"pretraining": keys})
-    with pytest.raises(CoConError, match="data set 'mine': best_by: probe needs labelled training videos"):
+    with pytest.raises(CoConError, match="dataset 'mine': best_by: probe needs labelled training videos"):
         VideoLists(settings).check_batches("mine")
     write_table(folder, ["a,x,train,a", "b,y,train,b", "c,x,train,c", "d,y,train,d"], "label,split,group")
     VideoLists(settings).check_batches("mine")

@@ -105,7 +105,7 @@ def test_new_files_need_neither_torch_nor_the_order_of_columns_and_animals() -> 
     )
     assert done.returncode == 3, done.stderr
     assert "1 of 2 recordings cannot be read" in done.stderr
-    assert re.search("b.csv: it has other body parts than the model: it lacks .*nose.*snout", done.stderr)
+    assert re.search("b.csv: it has different body parts from the model: it lacks .*nose.*snout", done.stderr)
     shakes = [
         line.split(",")[1:3] for line in Path("found.csv").read_text().splitlines() if ",shake," in line
     ]
@@ -246,8 +246,7 @@ def test_sensors_and_a_camera_beside_videos_of_which_one_lacks_them(
     assert not list(results.glob("model/emg*"))
     assert [path.stem for path in results.glob("instants/*.sway.npz")] == ["acc.sway"]
     assert (
-        "flattered: the encoders have seen emg of the held-out groups"
-        in (results / "report.html").read_text()
+        "inflated: the encoders have seen emg of the held-out groups" in (results / "report.html").read_text()
     )
 
 

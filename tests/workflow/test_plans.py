@@ -108,7 +108,7 @@ def test_what_is_odd_about_lists_and_tables_is_said_once(public) -> None:
     datasets = {"ucf101": common | {"kind": "ucf101", "lists": "ucf101"}, "mine": common | {"kind": "folder"}}
     public.configure({"datasets": datasets, "recipes": {"r": {}}})
     output = public.run("--dry-run", "extract_mine", "extract_ucf101")
-    assert output.count("data set 'ucf101': the lists have 2 classes, published are 101") == 1
+    assert output.count("dataset 'ucf101': the lists have 2 classes, but the published number is 101") == 1
     assert output.count("videos/ucf101: 4 videos; 2 folders are classes") == 1
 
 
@@ -150,13 +150,13 @@ def test_only_evaluations_need_labels(workflow, tmp_path: Path) -> None:
     workflow.configure(document_with(FEW_VIDEOS, views=["rgb", "flow"], datasets=datasets))
     assert workflow.plan("pretrain_my-own.2") == TRAINED | {"pretrain_my-own.2": 1}
     output = workflow.fail("--dry-run", "eval_my-own.2")
-    assert "data set 'my-own.2': split '1' has no labelled train video" in output
+    assert "dataset 'my-own.2': split '1' has no labelled train video" in output
 
 
 def test_a_batch_that_no_data_set_fills_ends_the_run_before_it_begins(two_videos) -> None:
     two_videos.configure(document_with({"pretraining": {"validation_fraction": 0}}))
     output = two_videos.fail("-n", "eval_mine")
-    assert "data set 'mine': 1 training videos do not fill one batch of 16" in output
+    assert "dataset 'mine': 1 training videos do not fill one batch of 16" in output
     assert two_videos.plan("extract_mine")["extract"] == 2, "which needs no batch"
 
 

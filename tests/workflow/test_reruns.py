@@ -192,7 +192,7 @@ def test_results_of_edited_code_are_named_and_repeated_on_request(project: Train
     record["code"]["cocon/losses"] = "former"
     path.write_text(json.dumps(record))
     said = project.run(TARGET, "--dry-run", "--workflow-profile", "none")
-    assert "from other code, since cocon/losses changed\n  hint: `--forcerun pretrain_stage2` repeats" in said
+    assert "from other code, since cocon/losses changed\n  hint: `--forcerun pretrain_stage2` reruns" in said
     assert "Nothing to be done" in said
     assert project.plan(TARGET, "--rerun-triggers", "code") == {"pretrain_stage2": 1, **AFTER_STAGE2}
     assert {Path(file).name for file in project.listed_changes("code")} == {"together", "log.jsonl"}
@@ -217,7 +217,7 @@ def test_jobs_without_an_executor_is_a_local_run(project: Trained, monkeypatch: 
 def test_a_run_keeps_others_from_its_own_data_set_only(project: Trained) -> None:
     project.configure(with_keys(DOCUMENT, {"datasets.other": MINE}))
     lock = hold(project.folder / ".snakemake/cocon.mine.lock", wait=False)
-    assert "another run is using the data set mine" in project.fail(TARGET, "--force")
+    assert "another run is using the dataset mine" in project.fail(TARGET, "--force")
     assert jobs_in(project.run("results/other/manifest.csv")) == {"index": 1}
     lock.release()
 

@@ -200,7 +200,7 @@ def _unsupported_variant(operator: _Operator, tensors: Sequence[Any]) -> str:
         case "DEQUANTIZE" if tensors[operator.inputs[0]].type != _FLOAT16:
             return " with quantised weights"
         case "RESIZE_BILINEAR" if options.alignCorners == options.halfPixelCenters:
-            return " with pixels that lie on their upper left corner"
+            return " with pixels that are aligned to their upper left corner"
         case "STRIDED_SLICE" if any(getattr(options, mask) for mask in _SLICE_MASKS):
             return " with masks"
     return "" if operator.activation in _ACTIVATIONS else f" with the activation {operator.activation}"

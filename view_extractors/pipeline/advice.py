@@ -29,7 +29,7 @@ class Advice:
             repeats: its repeated frames, which are only counted if flow leads to the next frame.
         """
         for kind in [] if as_displayed else sorted(video.unlike_display):
-            remedy = "for pictures as a player shows them, give --as-displayed (extraction.as_displayed)"
+            remedy = "for frames as a player shows them, give --as-displayed (extraction.as_displayed)"
             self._videos_by_finding[f"{kind}, stored as coded", remedy].append(video_id)
         if repeats and video.fps:
             self._rates.add(video.fps)

@@ -1,7 +1,7 @@
 """Estimate the time of an extraction and the size of its output.
 
 Some frames are decoded, inferred and encoded with the backends that the extraction would use; the rest is
-multiplication by the frames of a published data set, of a manifest, or by numbers of yours.
+multiplication by the frames of a published dataset, of a manifest, or by numbers of yours.
 """
 
 import argparse
@@ -113,11 +113,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     add("--json", action="store_true", help="print JSON instead of a table")
     what = parser.add_argument_group("videos").add_argument
-    what("--dataset", choices=sorted(published()), help="a published data set")
+    what("--dataset", choices=sorted(published()), help="a published dataset")
     what("--manifest", type=Path, help="CSV table with the columns id and path; its videos are measured")
     what("--videos", type=int, metavar="N", help="number of videos, together with --frames")
     what("--frames", type=int, metavar="F", help="number of frames that are stored, of all videos")
-    what("--size", metavar="WxH", help="size of the frames (default: the data set's, or 340x256)")
+    what("--size", metavar="WxH", help="size of the frames (default: the dataset's, or 340x256)")
     what(
         "--sample",
         type=Path,

@@ -104,7 +104,7 @@ def require_agreement(
     )
     # A transposed mask may still cover a person in the middle, so the threshold alone could miss it.
     if agreeing_if_exchanged > max(agreeing, needed):
-        raise CoConError(f"{fault}: x and y seem to be exchanged", _HINT)
+        raise CoConError(f"{fault}: x and y seem to be swapped", _HINT)
     if agreeing < needed:
         raise CoConError(fault, _HINT_IF_MISSED)
     return agreeing

@@ -1,8 +1,8 @@
 """``view-extractors compare``: every installed backend on the same videos, against their ground truth.
 
-The demo data set comes with the true flow, masks and poses of its videos. Each backend extracts the same few
+The demo dataset comes with the true flow, masks and poses of its videos. Each backend extracts the same few
 of them with its default settings; the table shows its errors and its cost. A second
-table is of videos with two persons in a frame, where there are such (``cocon render --persons 2``).
+table covers videos with two persons in a frame, if there are any (``cocon render --persons 2``).
 """
 
 import argparse

@@ -39,7 +39,7 @@ rule summary:
             f"{RESULTS}/{{dataset}}/summary.csv",
             caption="../report/summary.rst",
             category="Accuracy",
-            labels={"data set": "{dataset}"},
+            labels={"dataset": "{dataset}"},
         ),
     log:
         f"{RESULTS}/{{dataset}}/logs/summary.log",
@@ -116,7 +116,7 @@ rule page:
             f"{RESULTS}/{{dataset}}/report.html",
             caption="../report/page.rst",
             category="Report",
-            labels={"data set": "{dataset}"},
+            labels={"dataset": "{dataset}"},
         ),
     log:
         f"{RESULTS}/{{dataset}}/logs/report.log",

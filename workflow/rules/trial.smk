@@ -117,7 +117,7 @@ rule trial:
     params:
         options=bind_wildcards(trial_inputs.estimate_options),
     message:
-        "Estimating the time for {wildcards.dataset} from the speeds of the trial"
+        "Estimating the time for {wildcards.dataset} from the speeds of the smoke test"
     shell:
         "cocon trial estimate {input.speeds:q} {params.options:q} --output {output:q} > {log:q} 2>&1"
         " && cat {log:q}"

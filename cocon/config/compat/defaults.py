@@ -176,8 +176,8 @@ def kept_faults(config: Config, dataset: str) -> Iterator[str]:
     section = config.datasets[dataset]
     if section.legacy_skeletons and any(map(_has_skeletons, section.observed.values())):
         yield (
-            "its skeletons are read as in release 0.13.0, which takes furniture for an actor of NTU RGB+D, "
-            "and does not join the depths of MediaPipe's pose and hands"
+            "its skeletons are read as in release 0.13.0, which mistakes furniture for an actor in NTU "
+            "RGB+D, and does not join the depths of MediaPipe's pose and hands"
         )
 
 

@@ -66,7 +66,7 @@ def release_of(folder: Path) -> str:
         except (yaml.YAMLError, UnicodeDecodeError, TypeError, KeyError, ValueError, AttributeError):
             raise CoConError(
                 f"{file} does not name a release",
-                "write `release: 0.2.0`, or delete it to take the defaults of today",
+                "write `release: 0.2.0`, or delete it to use the current defaults",
             ) from None
         return str(release)
     if (folder / "made").is_dir():  # records came after 0.2.0

@@ -141,7 +141,7 @@ class Section(BaseModel):
         if isinstance(value, tuple):
             for name, count in Counter(item for item in value if isinstance(item, str)).items():
                 if count > 1:
-                    raise ValueError(f"'{name}' stands there {count} times; once is enough")
+                    raise ValueError(f"'{name}' is listed {count} times; once is enough")
         return value
 
 

@@ -53,7 +53,7 @@ class Extraction(Extensible):
     )
     as_displayed: bool = Field(
         False,
-        description="pictures as a player shows them: HDR is tone-mapped, pixels that are not square are "
+        description="store frames as a player shows them: HDR is tone-mapped, pixels that are not square are "
         "stretched, and grey of more than 8 bit is scaled to the range that it uses",
     )
     skip_unchanged: bool = Field(

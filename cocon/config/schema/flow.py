@@ -96,7 +96,9 @@ class RaftParameters(Section):
 class FlowFilesParameters(Section):
     """Precomputed flow."""
 
-    bound: PositiveFloat = Field(20.0, description="the flow of white, px; denseflow's `-b`")
+    bound: PositiveFloat = Field(
+        20.0, description="the flow value that white represents, px; denseflow's `-b`"
+    )
 
 
 class FlowExtraction(ViewExtraction):

@@ -69,7 +69,9 @@ class ExtractionJob(GpuJob):
         "disagree with MoveNet",
     )
     trial: bool = Field(
-        True, description="try every stage on a few videos, before the long extraction of a public data set"
+        True,
+        description="run a smoke test of every stage on a few videos, before the long extraction of a "
+        "public dataset",
     )
 
 

@@ -26,13 +26,15 @@ class _WithEncoders(Extensible):
 
 
 class NetworkOfView(_WithEncoders):
-    """What the network of one view has instead; D is common to all views, since L_sim compares them."""
+    """Overrides for the network of one view; D is common to all views, since L_sim compares them."""
 
-    encoder: EncoderName | None = Field(None, description="null: that of all views")
+    encoder: EncoderName | None = Field(None, description="null: the value shared by all views")
     layers: Layers | None = Field(
-        None, description="residual blocks per stage, of resnet2d3d only; null: that of all views"
+        None, description="residual blocks per stage, of resnet2d3d only; null: the value shared by all views"
     )
-    width: PositiveInt | None = Field(None, description="channels of the stem; null: that of all views")
+    width: PositiveInt | None = Field(
+        None, description="channels of the stem; null: the value shared by all views"
+    )
 
 
 class Network(_WithEncoders):
@@ -102,7 +104,7 @@ class Network(_WithEncoders):
                 for name, entry in ENCODERS.items()
                 if entry.published_features
             ]
-            raise ValueError(f"weights of {self.weights} are of rgb with {'; or '.join(sizes)}")
+            raise ValueError(f"weights of {self.weights} are for rgb with {'; or '.join(sizes)}")
         return self
 
     @model_serializer(mode="wrap")

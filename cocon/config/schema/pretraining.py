@@ -68,7 +68,7 @@ class Loss(Extensible):
         0.0,
         ge=0,
         description="cmc and cmc_sync: weight of L_measures, by which each encoder of tracks or of a sensor "
-        "predicts their measures",
+        "predicts their handcrafted features",
     )
     queue: PositiveInt = Field(
         2048,
@@ -77,7 +77,8 @@ class Loss(Extensible):
     )
     nearest: PositiveInt = Field(
         5,
-        description="with coclr: so many clips of the queue, the nearest in another view, count as positives",
+        description="with coclr: this many clips of the queue, the nearest in another view, count as "
+        "positives",
     )
 
     @classmethod
@@ -153,10 +154,13 @@ class Augmentation(_Flips):
     time_shift: int = Field(
         0,
         ge=0,
-        description="each block of tracks or of a sensor is taken up to so many time steps off its time",
+        description="each block of tracks or of a sensor is shifted by up to this many time steps",
     )
     dropped_measures: float = Field(
-        0.2, ge=0, lt=1, description="probability that a block of tracks or of a sensor loses a measure"
+        0.2,
+        ge=0,
+        lt=1,
+        description="probability that a block of tracks or of a sensor loses a handcrafted feature",
     )
 
     @classmethod

@@ -11,7 +11,7 @@ class VideoEncoding(Section):
     """What V-JEPA 2, VideoMAE, TimeSformer, ViViT and VideoPrism see, and which of their layers is read."""
 
     frames: int = Field(
-        0, ge=0, description="frames of every 2.4 s; 0: 16 for V-JEPA 2, and for others as they were trained"
+        0, ge=0, description="frames per 2.4 s; 0: 16 for V-JEPA 2, and for others as they were trained"
     )
     size: int = Field(
         0,
@@ -31,9 +31,7 @@ class PublishedExtraction(ViewExtraction):
 
     deprecated: ClassVar[frozenset[str]] = frozenset({"legacy_networks", "own_processor"})
 
-    frames: PositiveInt = Field(
-        2, description="frames that an image encoder sees of every 2.4 s; X-CLIP sees 8"
-    )
+    frames: PositiveInt = Field(2, description="frames that an image encoder sees per 2.4 s; X-CLIP sees 8")
     precision: Literal["auto", "int8", "float16", "float32"] = Field(
         "auto",
         description="int8: on the CPU; float32: on a GPU if there is one; float16: half precision on a GPU; "

@@ -14,7 +14,7 @@ Workers = Annotated[int, Field(ge=0)] | Literal["auto"]
 
 
 class Running(Section):
-    """How a training loop runs; nothing is trained again because of it. Belongs under ``jobs``.
+    """How a training loop runs; nothing is retrained because of it. Belongs under ``jobs``.
 
     On a CPU none of it changes the networks that come out; on a GPU ``tf32`` and ``fused_optimiser`` change
     how numbers are rounded, as another GPU does.
@@ -42,7 +42,8 @@ class Running(Section):
         (), description="where the curves go in addition to log.jsonl and tensorboard/"
     )
     tf32: bool = Field(
-        True, description="a GPU rounds the factors of products in float32 to 10 bits (TF32), and is faster"
+        True,
+        description="a GPU rounds the inputs of float32 multiplications to 10 bits (TF32), and is faster",
     )
     fused_optimiser: bool = Field(True, description="on a GPU a step of the optimiser is one kernel")
     pin_memory: bool = Field(
@@ -77,13 +78,13 @@ WeightDecay = Annotated[
 
 
 class Length(Section):
-    """How long a training is: ``epochs``, or ``steps`` in their place."""
+    """How long a training run is: ``epochs``, or ``steps`` in their place."""
 
     epochs: Epochs = None
     steps: PositiveInt | None = Field(
         None,
-        description="steps of the optimiser, in place of epochs and rounded up to whole ones; a small data "
-        "set then trains as long as a large one",
+        description="steps of the optimiser, in place of epochs and rounded up to whole ones; a small "
+        "dataset then trains as long as a large one",
     )
 
     min_epochs: int = Field(

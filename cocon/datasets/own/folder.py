@@ -64,7 +64,7 @@ def list_videos(settings: FolderDataset) -> list[Video]:
             one class is written in two ways, or a range is wrong.
     """
     if not settings.videos.is_dir():
-        raise DatasetError(f"there is no folder {settings.videos}", "correct 'videos:' of this data set")
+        raise DatasetError(f"there is no folder {settings.videos}", "correct 'videos:' of this dataset")
     columns, rows, ranges = (
         in_table(settings, settings.table) if settings.table else _rows_from_folders(settings)
     )
@@ -159,8 +159,8 @@ def unread_columns(settings: FolderDataset) -> str:
     with contextlib.suppress(DatasetError):
         if not settings.ranges and range_columns(table):
             sentence += (
-                "; whole files are used: 'ranges: true' in the settings of the data set "
-                "cuts the ranges, and computes its results again"
+                "; whole files are used: 'ranges: true' in the settings of the dataset "
+                "cuts the ranges, and recomputes its results"
             )
     return sentence
 
@@ -213,7 +213,7 @@ def _require_columns(settings: FolderDataset, table: Table) -> None:
             "label",
             "split",
             hint="it needs video,label,split; or split_1, split_2, ... for several splits; or no split, "
-            "and 'folds: 5' or 'auto_split: true' in the settings of the data set",
+            "and 'folds: 5' or 'auto_split: true' in the settings of the dataset",
         )
 
 
@@ -265,7 +265,7 @@ def _guess_header(cells: Sequence[str]) -> list[str]:
             names.append("label" if cell else "")
     if sorted(filter(None, names)) not in (["label", "video"], ["label", "split", "video"]):
         raise DatasetError(
-            f"the first line of the table is a row: {','.join(cells)}",
+            f"the first line of the table is a data row: {','.join(cells)}",
             "write the names of the columns above it: video,label,split",
         )
     return names
@@ -278,8 +278,7 @@ def _rows_from_folders(settings: FolderDataset) -> tuple[list[str], list[Row], N
     )
     if settings.folds and table.split_by_folders:
         raise DatasetError(
-            f"folders in {settings.videos} say what is tested, and the data set has "
-            f"'folds: {settings.folds}'",
+            f"folders in {settings.videos} say what is tested, and the dataset has 'folds: {settings.folds}'",
             "leave out the folds, or write a table",
         )
     log.info("; ".join(filter(None, [table.understood(settings.videos), left_out_in_words(table.left_out)])))
@@ -303,8 +302,8 @@ def columns_of_splits(settings: FolderDataset, columns: Sequence[str]) -> dict[s
     first = min(by_split.values())
     if settings.folds:
         raise DatasetError(
-            f"{table} has the column '{first}', and the data set has 'folds: {settings.folds}'",
-            "leave out the one or the other",
+            f"{table} has the column '{first}', and the dataset has 'folds: {settings.folds}'",
+            "leave out one or the other",
         )
     if "split" in columns:
         raise DatasetError(
@@ -395,7 +394,7 @@ def video_of(
             )
     if TEST in roles.values() and settings.folds:
         raise DatasetError(
-            f"{where}: the column 'split' says 'test', and the data set has 'folds: {settings.folds}', "
+            f"{where}: the column 'split' says 'test', and the dataset has 'folds: {settings.folds}', "
             "which test every video once",
             "empty or delete the column, or leave out the folds; 'train' keeps a video in the training of "
             "every fold, 'none' out of all",
@@ -469,7 +468,7 @@ def _with_folds(settings: FolderDataset, videos: Sequence[Video], grouped: bool)
     source = settings.table or f"the table of {settings.videos}"
     if settings.folds == LEAVE_ONE_GROUP_OUT and not grouped:
         raise DatasetError(
-            f"{source} has no column 'group', and the data set has 'folds: {LEAVE_ONE_GROUP_OUT}'",
+            f"{source} has no column 'group', and the dataset has 'folds: {LEAVE_ONE_GROUP_OUT}'",
             "add the column, or give a number of folds: without it every video is a group of its own",
         )
     tested = [video for video in videos if video.label and video.splits["1"] == _UNASSIGNED]

@@ -84,7 +84,7 @@ class FolderTable:
         if self.left_out:
             lines.append(left_out_in_words(self.left_out))
         if learned := [label for label in self.without_test if label in self.labels]:
-            lines.append(f"learned but not tested, since no video can be held out: {', '.join(learned)}")
+            lines.append(f"trained on but not tested, since no video can be held out: {', '.join(learned)}")
         if dropped := [label for label in self.without_test if label not in self.labels]:
             lines.append(f"without a label, since none of their videos is trained on: {', '.join(dropped)}")
         if self.by_content and not self.every_video_alone:
@@ -93,7 +93,9 @@ class FolderTable:
                 "content. If you know persons or recordings, correct the columns 'group' and 'split'."
             )
         elif self.labels and self.every_video_alone and not self.split_by_folders:
-            lines.append("Clips of one recording may stand on both sides: correct the column 'split' if so.")
+            lines.append(
+                "Clips of one recording may be on both sides of the split: correct the column 'split' if so."
+            )
         return "\n  ".join(lines)
 
     def write(self, path: Path) -> None:
@@ -158,7 +160,7 @@ def table_from_folder(
     if not videos:
         raise DatasetError(
             f"{folder} has no videos" + (f": {left_out_in_words(left_out)}" if left_out else ""),
-            "put them into a folder per class: walking/a.mp4, or numbered pictures as walking/a/001.jpg",
+            "put them into a folder per class: walking/a.mp4, or numbered images as walking/a/001.jpg",
         )
     places = FolderLevels.of(videos, legacy=legacy).places(videos)
     if by_content:  # the reader of the written table would take these for empty cells
@@ -286,7 +288,7 @@ def unlisted(settings: FolderDataset, listed: Sequence[Video]) -> str:
     if not count:
         return ""
     if not settings.table:
-        return f"{count:,} videos of {settings.videos} are left out: 'all_formats: true' takes them"
+        return f"{count:,} videos of {settings.videos} are left out: 'all_formats: true' includes them"
     return f"{settings.table} lacks {count:,} videos of {settings.videos}: add rows to use them"
 
 

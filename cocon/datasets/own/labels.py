@@ -68,7 +68,7 @@ def check_one_label(videos: Sequence[Video], *, literal: bool) -> None:
             raise DatasetError(
                 message,
                 "a video has one class: keep one label, or cut it with the columns 'start' and 'end'; with "
-                "'literal_labels: true' in the settings of the data set, each combination is a class",
+                "'literal_labels: true' in the settings of the dataset, each combination is a class",
             )
         other = first_by_id.setdefault(video.id, video)
         if other.label != video.label and other.location == video.location:

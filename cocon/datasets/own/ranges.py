@@ -118,7 +118,7 @@ def _hint_on_rate(path: Path) -> str:
 
     file = signal_at(path)
     if not file:
-        return "give the rate of its pictures, as --rate video=10, or " if path.is_dir() else ""
+        return "give the frame rate of its images, as --rate video=10, or " if path.is_dir() else ""
     column = file.outline.details.time_column
     if not column:
         return f"check --rate {file.rate:g}, or "

@@ -111,7 +111,7 @@ def _found_in(videos: Sequence[Video], config: Config, download: bool) -> tuple[
     try:
         counts = _look_at(videos, config, download)
     except CoConError as error:
-        return "persons", f"The videos are taken to show persons, unchecked: {error.message}"
+        return "persons", f"The videos are assumed to show persons, unchecked: {error.message}"
     frames = f"{counts['frames']} sampled frames"
     counted = f"in {counts['convincing']} of {frames}"
     if counts["persons"]:

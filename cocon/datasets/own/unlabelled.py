@@ -153,7 +153,7 @@ def why_no_accuracy(settings: Dataset, videos: Sequence[Video]) -> str:
     elif mostly_unlabelled and tested < FEWEST_TESTED:
         reason = f"it needs {FEWEST_TESTED} test videos, not {tested}"
     elif len({video.label for video in videos if TEST in video.splits.values()} - {""}) < 2:
-        reason = "all test videos are of one class"
+        reason = "all test videos belong to one class"
     else:
         return ""
     return (

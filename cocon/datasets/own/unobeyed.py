@@ -16,14 +16,16 @@ def refuse_unobeyed(settings: FolderDataset) -> None:
     layout = read_layout(settings.videos)
     if layout and not settings.untrimmed:
         raise DatasetError(
-            f"{layout[0].origin}: a layout is for uncut recordings, and these videos are taken for clips",
+            f"{layout[0].origin}: a layout is for untrimmed recordings, and these videos are treated as "
+            "clips",
             "give a table of events with start and end, or rename the layout",
         )
     if not (table := _table_of_videos(settings)):
         return
     if not layout and (regions := region_columns(table)):
         raise DatasetError(
-            f"{table.path} has regions in {listed(regions.names)}, but whole pictures would be learned from",
+            f"{table.path} has regions in {listed(regions.names)}, but whole frames would be used for "
+            "training",
             f"list them in {settings.videos / 'layout.csv'} as video,id,x,y,width,height; "
             "if the columns mean something else, rename them",
         )
@@ -32,7 +34,7 @@ def refuse_unobeyed(settings: FolderDataset) -> None:
     times = open_range_columns(table, settings.columns)
     if times and not (times.start and times.end) and not times.is_duration:
         raise DatasetError(
-            f"{table.path} has '{times.start or times.end}', but whole files would be learned from",
+            f"{table.path} has '{times.start or times.end}', but whole files would be used for training",
             "a range needs both start and end; if the column means something else, rename it",
         )
 

@@ -139,8 +139,8 @@ def with_offset(file: Path, offset: float | None, recording: Path, rate: float |
     whole = extent_of(recording)
     if shown and whole and (shown.start >= whole.end or shown.end <= whole.start):
         raise DatasetError(
-            f"with an offset of {offset:g} s, {file} has no time in common with {recording}",
-            "correct its offset, which counts seconds",
+            f"with an offset of {offset:g} s, {file} does not overlap in time with {recording}",
+            "correct its offset, which is in seconds",
         )
     return moved
 
@@ -212,7 +212,7 @@ def doubt_about_second_video(
     is_placed = offset is not None or Footage.of(file).offset
     if not is_placed and whole and abs(shown.end - whole.end) > _SAME_END:
         return (
-            f"{file} lasts {shown.end:.1f} s and its recording {whole.end:.1f} s; they are taken to begin "
+            f"{file} lasts {shown.end:.1f} s and its recording {whole.end:.1f} s; they are assumed to begin "
             f"together, unless layout.csv beside the recordings has video,{view}_offset"
         )
     return ""

@@ -32,7 +32,7 @@ def _misread_pictures(settings: Dataset, kept: Listing) -> Iterator[str]:
         for folder in filter(None, [example_folder(first_videos), *map(example_folder, second_videos)]):
             names = [picture.name for picture in numbered_pictures(folder)]
             if names != sorted(names, key=numbers_in):
-                yield f"the pictures of {folder} were not stored in the order of their times"
+                yield f"the images of {folder} were not stored in the order of their times"
         file = Footage.of(first_videos[0]).files[0]
         if track_of(file, Reading(series=FIRST_SERIES)) != track_of(file, Reading()):
             yield f"the view rgb has a track of {file} that is not the one in colour"
@@ -40,7 +40,7 @@ def _misread_pictures(settings: Dataset, kept: Listing) -> Iterator[str]:
     for view in settings.precomputed:
         for folder, placement in sampled_placements(videos, view):
             if placement.is_by_number:
-                yield f"the pictures of {folder} were not put on the frames of their numbers"
+                yield f"the images of {folder} were not matched to the frames with the same numbers"
 
 
 def _misread_partners(settings: Dataset, kept: Listing) -> Iterator[str]:
@@ -48,7 +48,7 @@ def _misread_partners(settings: Dataset, kept: Listing) -> Iterator[str]:
         return
     for name, view in settings.observed.items():
         if view.files and not view.is_video and holds_videos(view.files):
-            yield f"the view {name} has the logs in {view.files}, and not its pictures"
+            yield f"the view {name} has the logs in {view.files}, and not its images"
     settings = settings.model_copy(update={"legacy_pairing": False})
     current = listing_of(settings)
     for name in settings.observed:
@@ -60,4 +60,4 @@ def _misread_partners(settings: Dataset, kept: Listing) -> Iterator[str]:
             elif former_files[video] != files.get(video):
                 yield f"{video} was paired with {former_files[video]}, which does not show it"
         for video in unstretched_clips(name, settings, current) if settings.form == CLIPS else ():
-            yield f"{files[video]} was not placed on its clip by its time"
+            yield f"{files[video]} was not aligned with its clip by time"

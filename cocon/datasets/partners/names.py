@@ -54,9 +54,9 @@ class Naming(BaseModel, frozen=True):
     def guesses(self) -> Iterator[str]:
         """Yield what the names cannot prove. If that is wrong, videos get the files of other takes."""
         if unknown := [word for word in (*self.video_words, *self.file_words) if not is_medium(word)]:
-            yield f"taken for devices, and not for persons or days: {listed(unknown)}"
+            yield f"read as devices, and not as persons or days: {listed(unknown)}"
         if self.own_folders:
-            yield "the folders differ from those of the videos, and are taken to name no persons or days"
+            yield "the folders differ from those of the videos, and are assumed not to name persons or days"
 
 
 def words_in(text: str, phrases: Words = ()) -> Words:

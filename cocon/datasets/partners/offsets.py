@@ -91,7 +91,7 @@ def offset_in(cells: Mapping[str, str], view: str, where: str) -> float | None:
             seconds = parse_time(unsigned, 0.001 if match[1] == "ms" else 1.0)
         except ValueError:
             raise DatasetError(
-                f"{where}: '{cell}' in the column '{column}' is no time",
+                f"{where}: '{cell}' in the column '{column}' is not a valid time",
                 "write seconds, as -2.5 for a sensor that begins before its video",
             ) from None
         return seconds if unsigned == cell else -seconds

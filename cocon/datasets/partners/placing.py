@@ -305,7 +305,10 @@ def _aligned(
 
 def offset_hint(view: str) -> str:
     """Return the advice on how to say when the files of a view begin."""
-    return f"give the second of its first row in layout.csv beside the recordings, as video,{view}_offset"
+    return (
+        "give the time of its first row, in seconds, in layout.csv beside the recordings, as "
+        f"video,{view}_offset"
+    )
 
 
 def _placed_by_clock(file: SignalFile, anchors: list[SignalFile], view: str, end: float) -> SignalFile:
@@ -318,8 +321,8 @@ def _placed_by_clock(file: SignalFile, anchors: list[SignalFile], view: str, end
             placed = _placed_by_date(file, anchor.origin, end)
             if placed is None:
                 raise DatasetError(
-                    f"{file.path} begins at {file.origin} and {anchor.path} at {anchor.origin}, so they have "
-                    "no time in common",
+                    f"{file.path} begins at {file.origin} and {anchor.path} at {anchor.origin}, so they do "
+                    "not overlap in time",
                     f"if their clocks or time zones differ, {offset_hint(view)}",
                 )
             return placed
@@ -341,10 +344,11 @@ def _check_may_end_apart(file: SignalFile, view: str, recording: Path, end: floa
         if file.offset >= end:
             raise DatasetError(
                 f"{file.path} begins after {file.offset:g} s, but {recording} ends after {end:.1f} s",
-                "correct its offset, which counts seconds",
+                "correct its offset, which is in seconds",
             )
     elif not (file.outline.details.omits_empty_frames and file.extent.end < end):
         raise DatasetError(
             f"{file.path} ends after {file.extent.end:.1f} s, but {recording} after {end:.1f} s",
-            f"check its rate or the unit of its times; if it does begin or end apart, {offset_hint(view)}",
+            "check its rate or the unit of its times; if it does begin or end at a different time, "
+            f"{offset_hint(view)}",
         )

@@ -47,7 +47,7 @@ def describe_pairing(name: str, settings: Dataset, listing: Listing) -> Iterator
         if columns := {column for file in signals.files.values() for column in file.outline.details.left_out}:
             yield f"  columns left out: {listed(sorted(columns))} (--read-as changes this)"
     if lacking := [video.id for video in listing.videos if video.id not in files]:
-        fate = "count with their other views" if folder else "are left out"
+        fate = "are used with their other views" if folder else "are left out"
         yield f"  clips without a file, which {fate}: {listed(lacking, _EXAMPLES)}"
     if not folder:
         return
@@ -113,7 +113,7 @@ def _doubts_about_sharing(name: str, listing: Listing) -> Iterator[str]:
     }:
         yield (
             f"training and test clips share {counted(len(shared), 'file')} of the view {name}, such as "
-            f"{min(shared)}, which flatters the accuracy; give the cameras of one take the same split"
+            f"{min(shared)}, which inflates the accuracy; give the cameras of one take the same split"
         )
 
 
@@ -175,7 +175,10 @@ def _alignment(name: str, settings: Dataset, listing: Listing) -> str:
         return "by time: a range has the same seconds of both files"
     text = "by stretching each file to the length of its clip"
     if by_time := unstretched_clips(name, settings, listing):
-        text = f"by time where a file begins or ends apart from its clip, as for {listed(by_time, _EXAMPLES)}"
+        text = (
+            "by time where a file begins or ends at a different time from its clip, as for "
+            f"{listed(by_time, _EXAMPLES)}"
+        )
     elif name in listing.observed:
         files = listing.observed[name].files.values()
         if not any(file.rate or file.outline.clock for file in files):

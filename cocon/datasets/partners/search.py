@@ -124,7 +124,7 @@ class PartnerSearch:
         if self.strict and unpaired:
             names = listed((video.id for video in self.videos), 3)
             raise DatasetError(
-                f"{min(unpaired)} belongs to no recording: these are {names}",
+                f"{min(unpaired)} belongs to no recording: the recordings are {names}",
                 "give it the name and the folders of its recording, or move it out of the folder",
             )
         return pairs

@@ -55,7 +55,7 @@ def get(settings: Any, *, own: Sequence[Path] = (), keep: bool = False) -> dict[
     dataset_source = source(settings.kind)
     if dataset_source.download is None:
         raise DatasetError(
-            f"a data set of the kind '{settings.kind}' cannot be downloaded",
+            f"a dataset of the kind '{settings.kind}' cannot be downloaded",
             "public kinds: " + ", ".join(name for name in SOURCES if source(name).download),
         )
     user_paths = own or settings.from_archives
@@ -128,7 +128,7 @@ def _download_and_unpack(settings: Any, published: Download, store: Path, keep: 
     if begun or not _has_all_videos(settings):  # A user who has all videos may only have lacked the lists.
         receipts += _unpack_parts(parts, store, settings.videos, video_placer, keep)
     for pair in video_placer.conflicts.values():
-        log.warning("two files with the same name differ, the first is taken: %s", pair)
+        log.warning("two files with the same name differ, the first is used: %s", pair)
     return receipts
 
 
@@ -271,7 +271,7 @@ def _need_room(folder: Path, size: int, what: str) -> None:
     if size > free:
         raise DatasetError(
             f"{what} needs {size / 1e9:.1f} GB in {folder}, where {free / 1e9:.1f} GB are free",
-            "free some space, or set 'archives:' and 'videos:' of this data set to another disk",
+            "free some space, or set 'archives:' and 'videos:' of this dataset to another disk",
         )
 
 

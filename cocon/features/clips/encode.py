@@ -101,7 +101,9 @@ def encode_videos(
         what = f"the {pretraining} features ({name}) of the view {shards.view}"
         hint = "look at these videos, or at the loss of the pretraining"
         if half:
-            hint = f"half precision may be too small a range: use --amp off (jobs.features.amp); else {hint}"
+            hint = (
+                f"half precision may have too small a range: use --amp off (jobs.features.amp); else {hint}"
+            )
         check_finite(what, ids, getattr(features, name), hint)
     settings = {"clip": clip.model_dump(mode="json"), "network": network.settings.model_dump(mode="json")}
     return replace(features, windows=windows_N, settings=settings, unmirrored=unmirrored_NE)

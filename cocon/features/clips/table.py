@@ -257,7 +257,7 @@ def _check_sum(handle: IO[bytes]) -> None:
         if block != _user_block(digest):
             raise ValueError("its checksum is wrong")
     elif not block.startswith(_HDF5):
-        raise ValueError("it has another header")
+        raise ValueError("it has a different header")
 
 
 def in_all(features: Mapping[str, Features], ids: Iterable[str]) -> list[str]:

@@ -120,7 +120,7 @@ def _check(args: argparse.Namespace) -> None:
             "no videos are named", "name files, folders or tables first: cocon predict new/ ..."
         )
     if args.top_k is not None and (args.top_k < 1 or args.timeline):
-        raise ConfigError("--top-k must be at least 1, and is no option of a timeline")
+        raise ConfigError("--top-k must be at least 1, and does not apply to a timeline")
     if not args.timeline and {args.threshold, args.min_duration, args.summary, args.bin_duration} != {None}:
         raise ConfigError(
             "--threshold, --min-duration, --summary and --bin-duration are options of a timeline",
@@ -138,14 +138,14 @@ def _check(args: argparse.Namespace) -> None:
     if args.output and all(path.suffix.lower() != ".csv" for path in args.output):
         warn_if_given(args, "--top-k", "a file of scores has all classes")
     if not args.table:
-        warn_if_given(args, "--unmarked", "it is about --table")
+        warn_if_given(args, "--unmarked", "it applies only to --table")
     if not args.classifiers:
         warn_if_given(args, "--workers --settings --shard-count", "it is an option of --classifiers")
     elif args.model or args.labels:
         raise ConfigError("--classifiers takes the place of --model and --labels", "give one of them")
     else:
-        warn_if_given(args, "--workers --shard-count", "it is about --shards")
-        warn_if_given(args, "--fast --view --rate --read-as", "it is no option of --classifiers")
+        warn_if_given(args, "--workers --shard-count", "it applies only to --shards")
+        warn_if_given(args, "--fast --view --rate --read-as", "it does not apply to --classifiers")
     if args.summary and args.summary.suffix.lower() != ".csv":
         raise ConfigError(f"--summary {args.summary}: unknown format", "use .csv")
     if args.summary and args.summary.resolve() in {path.resolve() for path in args.output}:
@@ -355,7 +355,7 @@ def _from_shards(args: argparse.Namespace) -> None:
     warn_if_given(
         args,
         f"{unread} --unmarked --bin-duration --view --rate --read-as",
-        "it is no option of --classifiers with --shards",
+        "it does not apply to --classifiers with --shards",
     )
     from cocon.evaluation.classifier import predict
     from cocon.files.written import replacing

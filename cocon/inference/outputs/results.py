@@ -83,7 +83,7 @@ class Results(Sequence[Result]):
         A video that cannot be read has one row, with its reason and None for the rest.
         """
         if top_k < 1 or (self.timeline and top_k > 1):
-            raise ConfigError("top_k must be at least 1, and is no option of a timeline")
+            raise ConfigError("top_k must be at least 1, and does not apply to a timeline")
         time_columns = ["start", "end"] if self.timeline else []
         columns = ["video", *time_columns, "label", "score", "reason"]
         rows = []

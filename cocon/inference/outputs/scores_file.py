@@ -75,7 +75,7 @@ def from_arrays(arrays: Mapping[str, np.ndarray]) -> tuple[list[Result], bool]:
     """
     document = parse_object(str(arrays["results"]))
     if (document["format"], document["version"]) != (FORMAT, VERSION):
-        raise ValueError("it is of another kind, or of a later release")
+        raise ValueError("it is a different kind of file, or from a later release")
     results = []
     for number, video in enumerate(document["videos"]):
         over_time = None

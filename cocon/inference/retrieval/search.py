@@ -66,7 +66,9 @@ def search(
     with Model(model_folder(project), machine) as project_model:
         given = Model(model, machine) if isinstance(model, Path) else model
         if given and given.config.checksum != project_model.config.checksum:
-            raise ConfigError(f"{project} has another model than {given.folder}", "search it with its own")
+            raise ConfigError(
+                f"{project} has a different model from {given.folder}", "search it with its own"
+            )
         used = model if isinstance(model, Model) else project_model
         with reading_for(used.config, views).applied():
             return Hits(rank_project(parsed, views, project, used, k, rank, shards, shard_count), query)
@@ -81,5 +83,5 @@ def _project_of(place: Path) -> Path:
     nearby_models = [*place.glob(f"results/*/model/{NAME}"), *place.glob(f"*/model/{NAME}")]
     folders = " or ".join(str(path.parents[1]) for path in nearby_models)
     hint = "give results/<name> of a finished `cocon run`, or a file of `cocon embed`"
-    fault = "is no project with a model" if place.exists() else "does not exist"
+    fault = "is not a project with a model" if place.exists() else "does not exist"
     raise ConfigError(f"{place} {fault}", f"use --in {folders}" if folders else hint)

@@ -57,9 +57,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
                 "cosines say nothing. Either the videos are copies of each other, or the encoder collapsed."
             )
     if any(view["separation"] is None for view in views.values()):
-        missing.append(
-            "No two of these videos are of one class, or all of them are, so there is no separation."
-        )
+        missing.append("No two of these videos share a class, or all of them do, so there is no separation.")
     return {"views": views, "styles": styles, "shown": len(ids), "total": total}
 
 

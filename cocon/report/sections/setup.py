@@ -92,7 +92,7 @@ def _sizes(shards: ShardSet) -> Counter[str]:
 
 def _data(inputs: Inputs) -> Facts:
     videos = inputs.videos.values()
-    facts = {"Data set": inputs.title}
+    facts = {"Dataset": inputs.title}
     if videos:
         labels = {video.label for video in videos} - {""}
         groups = {video.group for video in videos}

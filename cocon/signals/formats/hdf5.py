@@ -38,7 +38,7 @@ def read_hdf5(path: Path, options: ReadOptions = DEFAULT_OPTIONS) -> Signal:
             groups = [file[name] for name in file if isinstance(file.get(name, getlink=True), h5py.HardLink)]
             tables = [group for group in groups if "pandas_type" in group.attrs]
             if not tables:
-                raise DatasetError(f"{path} is no file of DeepLabCut, nor an analysis file of SLEAP", _HINT)
+                raise DatasetError(f"{path} is neither a DeepLabCut file nor a SLEAP analysis file", _HINT)
             if len(tables) > 1:
                 raise DatasetError(f"{path} has several tables", _HINT)
             columns = _pandas(path, tables[0])
@@ -69,7 +69,7 @@ def _array(group: h5py.Group, name: str) -> NDArray[Any]:
 
 def _text(value: object) -> str:
     if not isinstance(value, str | bytes | int | np.number):
-        raise TypeError("a name is no text")
+        raise TypeError("a name is not a string")
     return value.decode(errors="replace") if isinstance(value, bytes) else str(value)
 
 
@@ -110,7 +110,7 @@ def _pandas(path: Path, group: h5py.Group) -> Columns:
         index_kind = group["axis1"].attrs.get("kind", "")
         blocks = _fixed_blocks(group)
     else:
-        raise ValueError("its rows are single pictures, not a video's frames")
+        raise ValueError("its rows are single images, not a video's frames")
     if not len(index_N):
         raise ValueError("it has no rows")
     headers = []

@@ -53,7 +53,7 @@ def read_skeleton(path: Path, *, with_furniture: bool = False) -> Signal:
     try:
         frames = [_read_frame(lines) for _ in range(int(next(lines, "0")))]
     except (ValueError, StopIteration):
-        raise DatasetError(f"{path} is no complete skeleton file of NTU RGB+D", "unpack it again") from None
+        raise DatasetError(f"{path} is not a complete NTU RGB+D skeleton file", "unpack it again") from None
     if not with_furniture:
         frames = _without_furniture(frames)
     # A body that the Kinect has lost comes back under another id.

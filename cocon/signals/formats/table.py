@@ -95,7 +95,7 @@ def _frames(columns: Columns) -> tuple[NDArray[np.float64], list[int]]:
     """Return the frame of each row, from 0 and NaN where it has none, and the column that gives it."""
     if columns.individuals and 0 in columns.texts:
         raise DatasetError(
-            f"{columns.path} has the points of single pictures, not of a video's frames",
+            f"{columns.path} has the points of single images, not of a video's frames",
             "give the file that the tracker writes when it analyses a video",
         )
     for column in sorted(columns.of_role("frame"), key=lambda column: not columns.declared(column)):
@@ -106,7 +106,7 @@ def _frames(columns: Columns) -> tuple[NDArray[np.float64], list[int]]:
         wrong = known[(frames_N[known] < 0) | (frames_N[known] % 1 != 0)]
         if len(wrong):
             raise DatasetError(
-                f"{columns.place(wrong[0])}: {frames_N[wrong[0]]:g} is no number of a frame",
+                f"{columns.place(wrong[0])}: {frames_N[wrong[0]]:g} is not a valid frame number",
                 "call the column 'time' if it has seconds",
             )
         counts_from_zero = columns.individuals or columns.names[column] == "frame_idx"  # DeepLabCut, SLEAP

@@ -137,7 +137,7 @@ def _fill(columns: Columns, lines: Lines, rows: range, dialect: Dialect) -> Colu
         if not np.isnan(numbers_NC[:, column]).all():
             line, cell = min(cell_by_line.items())
             raise DatasetError(
-                f"{columns.path}, line {line}: '{cell[:40]}' in column {column + 1} is no number",
+                f"{columns.path}, line {line}: '{cell[:40]}' in column {column + 1} is not a number",
                 "correct the cell, or empty it",
             )
         if columns.options.legacy:

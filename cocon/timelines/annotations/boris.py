@@ -159,7 +159,7 @@ def _read_observation(
         export.notes.append("the time offset is subtracted")
     elif "timeoffsets" not in first_row and observation.offset is None:
         export.notes.append(
-            "it does not say the time offset, which is taken for 0 (if there is one, export with BORIS "
+            "it does not state the time offset, which is assumed to be 0 (if there is one, export with BORIS "
             "8.22.17 or later)"
         )
     videos, begins = _files(observation, first_row, names, export)

@@ -43,7 +43,7 @@ def read_elan(path: Path, context: Context) -> Tiers:
     """
     root = read_xml(path)
     if root.tag != "ANNOTATION_DOCUMENT":
-        raise DatasetError(f"{path} is no file of ELAN: it begins with <{root.tag}>", "save it in ELAN")
+        raise DatasetError(f"{path} is not an ELAN file: it begins with <{root.tag}>", "save it in ELAN")
     score_tiers = [tier for tier in root.below("TIER") if _has_our_scores(tier)]
     our_tiers = {tier.get("PARENT_REF") for tier in score_tiers}
     export = Tiers("ELAN", str(path), ours=root.get("AUTHOR") == AUTHOR or bool(our_tiers), own=our_tiers)
@@ -116,7 +116,8 @@ def _seconds(path: Path, element: Element, name: str) -> float:
     text = element.get(name).strip()
     if not (text.removeprefix("-").isdecimal() and len(text) < 16):
         raise DatasetError(
-            f"{path}, line {element.line}: {name} '{text}' is no whole number of milliseconds", "correct it"
+            f"{path}, line {element.line}: {name} '{text}' is not a whole number of milliseconds",
+            "correct it",
         )
     return int(text) / 1000
 

@@ -9,21 +9,21 @@ from cocon.text.tables import cell_text
 from cocon.timelines.annotations.annotation import NoAnnotationsError
 
 _TABLE = "export its events, and give them as a table with the columns video, start, end and label"
-_BORIS = "a project of BORIS", "in BORIS, export the aggregated events of its observations"
-_OBSERVER = "a file of Observer XT", "keep a row per event, in the columns video, start, duration and label"
+_BORIS = "a BORIS project", "in BORIS, export the aggregated events of its observations"
+_OBSERVER = "an Observer XT file", "keep a row per event, in the columns video, start, duration and label"
 _VIA = "a file of the VGG Image Annotator (VIA)", _TABLE
 _LABEL_STUDIO = "Label Studio's export as a table", "export the project as JSON"
-_SUBTITLES = "a file of subtitles that is neither WebVTT nor SRT", "save it as one of these"
+_SUBTITLES = "a subtitle file that is neither WebVTT nor SRT", "save it as one of these"
 #: By suffix, what such a file is and the advice for it.
 SUFFIXES = {
     ".boris": _BORIS,
     **dict.fromkeys((".odx", ".vop"), _OBSERVER),
     **dict.fromkeys((".ass", ".ssa", ".sbv"), _SUBTITLES),
-    ".anvil": ("a file of ANVIL", _TABLE),
-    ".annot": ("a file of Bento", _TABLE),
-    ".opf": ("a file of Datavyu", _TABLE),
-    ".textgrid": ("a TextGrid of Praat", "import it into ELAN, and save it there"),
-    ".ods": ("a workbook of LibreOffice", "save it as .xlsx, or as CSV in UTF-8"),
+    ".anvil": ("an ANVIL file", _TABLE),
+    ".annot": ("a Bento file", _TABLE),
+    ".opf": ("a Datavyu file", _TABLE),
+    ".textgrid": ("a Praat TextGrid", "import it into ELAN, and save it there"),
+    ".ods": ("a LibreOffice workbook", "save it as .xlsx, or as CSV in UTF-8"),
 }
 _REGIONS = re.compile(r'\[?\{.*"(timelinelabels|labels|choices|sequence|taxonomy)": ?\[')
 _CVAT = re.compile(rb"<annotations>\s*<version>")
@@ -36,7 +36,7 @@ def check_file(path: Path) -> None:
     if suffix == ".xml":
         with path.open("rb") as handle:
             if _CVAT.search(handle.read(200)):
-                raise _refusal(path, "an export of CVAT", _TABLE)
+                raise _refusal(path, "a CVAT export", _TABLE)
 
 
 def check_json(path: Path, content: Any) -> None:

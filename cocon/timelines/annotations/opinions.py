@@ -87,7 +87,7 @@ def _way_out(one: Annotation, other: Annotation, form: str, *, same_file: bool) 
         return f"keep one of the two: both are by '{one.observer}'"
     if one.observer and other.observer:
         return f"remove the overlap, or use only one of them there: {to_type('reference', one.observer)}"
-    keep = "keep one of the two; if they are of two observers, "
+    keep = "keep one of the two; if they are from two observers, "
     if not same_file:
         return keep + "put them into the folders observer_1 and observer_2"
     if form.startswith("BORIS"):

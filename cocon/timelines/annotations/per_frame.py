@@ -265,7 +265,7 @@ def _positions(counter_cells: Iterable[tuple[int, str]], unit: str, place: str) 
         previous = positions[-1] if positions else -1
         if not previous < position < math.inf:
             raise DatasetError(
-                f"{place}, line {line}: '{cell}' is not a frame or time behind that of the row above",
+                f"{place}, line {line}: '{cell}' is not a frame or time after that of the row above",
                 "correct the line",
             )
         positions.append(position)
@@ -308,7 +308,7 @@ def _last_columns(columns: Sequence[_Column], export: Export) -> list[_Column]:
     regions = [column.name for column in trailing if _REGION.fullmatch(column.name.lower())]
     if len(regions) == len(trailing):
         raise NoAnnotationsError(_no_state(export.place, last), _to_choose(columns, order_hint))
-    export.notes.append(f"the columns up to '{last.name}' are taken for measurements")
+    export.notes.append(f"the columns up to '{last.name}' are treated as measurements")
     if regions:
         export.notes.append(f"so are SimBA's regions, {listed(regions)}")
     return [column for column in trailing if column.name not in regions]

@@ -86,7 +86,7 @@ def convert_clock_times(
     if any(row.file.origin and row.start.may_differ_in_zone(row.file.origin) for row in dated):
         export.doubts.append(
             f"{export.place}: of its times and those of the recordings, only one kind is known to be in UTC, "
-            "and the other is taken to be so too; if it is local time, add its zone, as in 10:03:00+02:00"
+            "and the other is assumed to be so too; if it is local time, add its zone, as in 10:03:00+02:00"
         )
 
 
@@ -210,6 +210,6 @@ def _unplaced(row: _DatedRow, times: RangeColumns) -> DatasetError:
     assert origin
     end = origin.plus(row.file.extent.end)
     return DatasetError(
-        f"{event} lies outside {row.file.path}, which runs from {origin} to {end}",
+        f"{event} is outside {row.file.path}, which runs from {origin} to {end}",
         "correct or delete the line; if the time zones differ, add them, as in 10:03:00+02:00",
     )

@@ -36,7 +36,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add(
         "--view",
         required=True,
-        help="as of `cocon features`; or silhouette, motion, differences, rgb_whole, flow_whole",
+        help="as for `cocon features`; or silhouette, motion, differences, rgb_whole, flow_whole",
     )
     add("--checkpoint", type=Path, help="the encoder of a trained view, <view>.safetensors")
     add("--settings", default="{}", help="JSON or a file: clip, mirror, time_step")

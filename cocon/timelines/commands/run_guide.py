@@ -96,7 +96,7 @@ class RecordingsGuide(Guide):
         former = former_motifs(self.results / MOTIFS)
         read_motif_names(table, former.last_number if former else None)
         if not former:
-            log.warning("the motifs are numbered anew: check in the report that the names in %s fit", table)
+            log.warning("the motifs are renumbered: check in the report that the names in %s fit", table)
 
     def describe_table(self, section: FolderDataset, listing: Listing) -> None:
         """Say what the table marks, how tracks and sensors were read, and how long the extraction takes."""
@@ -159,7 +159,7 @@ def _agreement(section: FolderDataset, listed: Untrimmed) -> str:
     from cocon.timelines.evaluation.summary import format_agreement
 
     agreement = agreement_of(section, frame_of(listed))
-    return format_agreement(agreement) if agreement else "The observers have watched no time in common"
+    return format_agreement(agreement) if agreement else "The times that the observers watched do not overlap"
 
 
 def _time_step(config: Config, name: str, section: FolderDataset, listed: Untrimmed) -> str:

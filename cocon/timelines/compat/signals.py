@@ -51,7 +51,7 @@ def misreading_notice(name: str, settings: FolderDataset, listing: Untrimmed) ->
         return ""
     return (
         f"{name} was misread by the release that made it: {fault}. Its results stay as they are; "
-        "`cocon run` with --new-defaults reads the files anew, and trains again"
+        "`cocon run` with --new-defaults rereads the files and retrains"
     )
 
 
@@ -72,10 +72,10 @@ def _file_differences(kept: SignalFile, current: SignalFile) -> Iterator[str]:
     if len(old.layout.individuals) != len(new.layout.individuals):
         yield f"{kept.path} has {len(new.layout.individuals)} individuals, not {len(old.layout.individuals)}"
     if old.layout.dimensions != new.layout.dimensions:
-        yield f"the keypoints of {kept.path} were taken for channels"
+        yield f"the keypoints of {kept.path} were mistaken for channels"
     if len(old.layout.columns) > len(new.layout.columns):
         columns = [column for column in new.details.left_out if column not in old.details.left_out]
-        yield f"{listed(columns)} of {kept.path} was learned from, and is not a measurement"
+        yield f"{listed(columns)} of {kept.path} was used for training, and is not a measurement"
     if not all(
         math.isclose(*times, abs_tol=_SAME_TIME) for times in zip(kept.extent, current.extent, strict=True)
     ):

@@ -52,7 +52,7 @@ class HeldOut(NamedTuple):
         if not classes_in(training_rows):
             raise DatasetError("the training rows have no event", "mark some, or give them the split 'train'")
         if {*features} == {SPARSE_SILHOUETTE}:
-            raise DatasetError(f"{SPARSE_SILHOUETTE} serves only beside other views", "add silhouette")
+            raise DatasetError(f"{SPARSE_SILHOUETTE} can only be used with other views", "add silhouette")
         tracks = recordings_in(features)
         step = next(iter(features.values())).step
         shared = {row.recording for row in training_rows} & {row.recording for row in test_rows if has_test}

@@ -38,13 +38,13 @@ def caveat(evaluation: Evaluation) -> str:
     reasons = []
     if evaluation.held_out != "test" and evaluation.excerpts:
         reasons.append(
-            "These metrics are no estimate for whole recordings: they are of chosen excerpts, which may "
-            "have been filled with a prediction. Mark more of those that `cocon suggest` draws at random for "
-            "the split 'test', until they have events."
+            "These metrics are not an estimate for whole recordings: they come from selected excerpts, "
+            "which may have been prefilled with a prediction. Mark more of those that `cocon suggest` draws "
+            "at random for the split 'test', until they have events."
         )
     elif evaluation.excerpts:
         reasons.append(
-            "These metrics are of test excerpts alone. Those of `cocon suggest` are drawn at random and "
+            "These metrics come from test excerpts alone. Those of `cocon suggest` are drawn at random and "
             "start empty, so no model has influenced them. But excerpts give rough figures and cut events "
             "short: to publish a figure, annotate whole recordings with the split 'test'."
         )
@@ -56,12 +56,12 @@ def caveat(evaluation: Evaluation) -> str:
         )
     if evaluation.from_motifs:
         reasons.append(
-            "These metrics are no accuracy: the table's events are the model's own motifs, so they are "
-            "model-labelled. --motif-names FILE names motifs without a table of events."
+            "These metrics do not measure accuracy: the table's events are the model's own motifs, so they "
+            "are model-labelled. --motif-names FILE names motifs without a table of events."
         )
     if evaluation.seen_views:
         reasons.append(
-            f"These metrics are flattered: the encoders have seen {' and '.join(evaluation.seen_views)} of "
+            f"These metrics are inflated: the encoders have seen {' and '.join(evaluation.seen_views)} of "
             "the held-out groups, which new recordings will not have. Give whole groups the split 'test'."
         )
     if shared := evaluation.shared_recordings:
@@ -111,8 +111,8 @@ def agreement_in_words(agreement: Agreement) -> str:
     first = listed(agreement.references, 3)
     second = listed(agreement.observers, 3)
     return printable(
-        f"The second observer ({second}) is scored as a model is, against the rows that are learned from "
-        f"({first}), on the {duration(agreement.figures.seconds)} of "
+        f"The second observer ({second}) is scored as a model is, against the rows that are used for "
+        f"training ({first}), on the {duration(agreement.figures.seconds)} of "
         f"{counted(agreement.recordings, 'recording')} that both have watched."
     )
 

@@ -92,7 +92,7 @@ def warn_of_unused_marks(results: Path, settings: FolderDataset, *, dry_run: boo
         advice = "without -n, it writes a table that has all marks"
         if complete or not dry_run:
             name = printable(shlex.quote(str(complete or _write_joined(joined))))
-            advice = f"--table {name} has all marks. To give them up, move away the tables that have them"
+            advice = f"--table {name} has all marks. To discard them, move away the tables that have them"
         log.warning("this run does not use %s that were marked and saved; %s", _duration(unused), advice)
     if not dry_run:
         with contextlib.suppress(OSError, CoConError):

@@ -130,7 +130,7 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
         DatasetError: the folder or the table is missing or has a fault, with its line.
     """
     if not settings.videos.is_dir():
-        raise DatasetError(f"there is no folder {settings.videos}", "correct 'videos:' of this data set")
+        raise DatasetError(f"there is no folder {settings.videos}", "correct 'videos:' of this dataset")
     with with_own_files(settings):
         table = read_table(settings, needs_event=True)
         recordings = recordings_of(settings, table.rows)
@@ -219,7 +219,7 @@ def annotated_time(
     """
     if not folder.is_dir():
         raise DatasetError(
-            f"{folder} is no folder", "a table of events goes with the folder of its recordings"
+            f"{folder} is not a folder", "a table of events goes with the folder of its recordings"
         )
     settings = FolderDataset(kind="folder", recipe="", shards=1, videos=folder, table=table, untrimmed=True)
     settings = settings.model_copy(update={"columns": columns or Columns(), "unmarked": unmarked})

@@ -185,7 +185,7 @@ def _files_left_out(view: str, settings: FolderDataset, listing: Untrimmed) -> l
 
 def _doubts_about_alignment(view: str, file: SignalFile, siblings: list[SignalFile]) -> Iterator[str]:
     if file.until and file.offset is None and file.extent.end < 0.9 * file.until:
-        yield "its tracks end long before its video; check that they are of this very video"
+        yield "its tracks end long before its video; check that they belong to this video"
     if not (file.origin and file.offset):
         return
     for origin in filter(None, (sibling.origin for sibling in siblings)):
@@ -222,7 +222,7 @@ def _events_before_samples(view: str, settings: FolderDataset) -> list[str]:
         return []
     event, file = early[0]
     return [
-        f"{event.origin}: this event lies before the first sample of {file.path}, at "
+        f"{event.origin}: this event is before the first sample of {file.path}, at "
         f"{file.extent.start:g} s, and is lost ({len(early):,} in all); if events count from that sample, "
         f"give each recording a 0 in {settings.videos / 'layout.csv'}, under video,{view}_offset"
     ]

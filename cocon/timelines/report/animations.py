@@ -49,7 +49,7 @@ def animate(inputs: Inputs, recording: str, spans: list[Span]) -> list[Animation
         if recording in shard.videos:
             sketch = Sketch(shard.signal(recording))
             return [_animate_signal(sketch, span) for span in spans]
-    raise LookupError("no stored view is a picture, a track or a sensor")
+    raise LookupError("no stored view is an image, a track or a sensor")
 
 
 def _animate_signal(sketch: Sketch, span: Span) -> Animation:

@@ -173,6 +173,8 @@ def _choose_extra_views(new: NewSettings, listed: Untrimmed) -> None:
     ]
     if sensors:
         views += [name + SWAY for name in sensors]
-        reasons.append("What a sensor shows at rest is too faint beside its other measures.")
+        reasons.append(
+            "What a sensor shows at rest is too faint compared with its other handcrafted features."
+        )
     if views:
         new.choose_for_dataset(" ".join(reasons), extra_views=views)

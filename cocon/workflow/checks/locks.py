@@ -26,7 +26,7 @@ class RunLocks:
         """
         if dataset not in self._locked_datasets and hold(self._file(dataset), wait=False) is None:
             raise ConfigError(
-                f"another run is using the data set {dataset} in {self._folder}",
+                f"another run is using the dataset {dataset} in {self._folder}",
                 "wait until it is done, or stop it",
             )
         self._locked_datasets.add(dataset)

@@ -55,7 +55,7 @@ def fetch_weights(config: Config, views: Sequence[tuple[str, str]]) -> None:
             else:
                 way_out = "add `--config 'views=[rgb,flow]'` to run without these views"
             raise AssetError(
-                f"the weights for {subject} are not in the cache and out of reach ({error.message})",
+                f"the weights for {subject} are not in the cache and cannot be downloaded ({error.message})",
                 f"{way_out}; or {error.hint}",
             ) from error
 

@@ -277,7 +277,7 @@ def _job(project: Project, dataset: str, rule: str, name: str, inputs: Inputs, o
     videos = project.lists.shards(owner)[int(_sampled_shard(project, owner))]
     depends = {"settings": fingerprint([options, [video.id for video in videos]])[:8]}
     path = _speeds_file(project, dataset, rule, name)
-    return project.job(path, f"trial of {name} on {dataset}", inputs, depends, **options)
+    return project.job(path, f"smoke test of {name} on {dataset}", inputs, depends, **options)
 
 
 def settings_for_estimate(config: Config, dataset: str) -> Document:

@@ -52,7 +52,7 @@ def settle(records: Records, dataset: str) -> list[Path]:
             _remove(backup / _INDEX)
             _remove(backup)
         except OSError as error:
-            log.warning(f"former results stay in {backup} until the next run: {error.strerror}")
+            log.warning(f"previous results are kept in {backup} until the next run: {error.strerror}")
     with suppress(OSError):
         folder.rmdir()
     return restored

@@ -89,12 +89,12 @@ def _of_cells(pairs: Sequence[Pair], renamed: dict[str, str]) -> Iterator[str]:
     relabelled = [now for then, now in pairs if renamed.get(then.label, then.label) != now.label]
     if relabelled:
         examples = named(f"{video.id} ({video.label or 'none'})" for video in relabelled)
-        yield f"{counted(len(relabelled), 'clip')} with another label: {examples}"
+        yield f"{counted(len(relabelled), 'clip')} with a different label: {examples}"
     if resplit := [now for then, now in pairs if then.splits != now.splits]:
         examples = named(f"{video.id} ({_role(video) or 'unused'})" for video in resplit)
-        yield f"{counted(len(resplit), 'clip')} with another split: {examples}"
+        yield f"{counted(len(resplit), 'clip')} with a different split: {examples}"
     if regrouped := [now.id for then, now in pairs if now.group not in (then.group, now.id)]:
-        yield f"{counted(len(regrouped), 'clip')} with another group: {named(regrouped)}"
+        yield f"{counted(len(regrouped), 'clip')} with a different group: {named(regrouped)}"
 
 
 def _role(video: Video) -> str:

@@ -60,7 +60,7 @@ class Drift(NamedTuple):
         if not kept_rule:  # another reason has been given
             return ""
         return (
-            f"The encoders stay: {amount if self.changed else 'no training clip is new or gone'}.\n"
+            f"The encoders are kept: {amount if self.changed else 'no training clip is new or gone'}.\n"
             f"  They are pretrained again at {100 * LIMIT:.0f} %, or with `--forcerun {kept_rule}`."
         )
 

@@ -353,7 +353,7 @@ def _warn_of_misreading(results: Path, settings: Dataset, listing: Listing) -> N
     if fault := first_misreading(settings, listing):
         notice = (
             f"{results.name} was misread by the release that made it: {fault}. Its results stay as they are; "
-            f"move {results} away to read the files anew, and train again"
+            f"move {results} away to reread the files and retrain"
         )
         log.warning("%s", printable(notice))
 
@@ -365,13 +365,13 @@ def _named(dataset: str) -> Iterator[None]:
         yield
     except CoConError as error:
         hint = error.hint.replace("get_NAME", f"get_{dataset}")
-        raise CoConError(f"data set '{dataset}': {error.message}", hint) from error
+        raise CoConError(f"dataset '{dataset}': {error.message}", hint) from error
 
 
 def _difference(then: FileState, now: FileState) -> str:
     if not now.known:
         return "is missing"
-    return "has another time" if now.size == then.size else "has another size"
+    return "has a different modification time" if now.size == then.size else "has a different size"
 
 
 def said_by_shard(path: Path | str) -> dict[str, Any]:

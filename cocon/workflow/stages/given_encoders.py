@@ -53,9 +53,13 @@ def check_start(project: Project, dataset: str) -> None:
         path = folder / f"{view}.safetensors"
         metadata = read_metadata(path, _START_HINT)
         if [metadata.get(key) for key in ("kind", "view")] != ["encoder", view]:
-            raise CheckpointError(f"{path} is no encoder of {view} that can be trained further", _START_HINT)
+            raise CheckpointError(
+                f"{path} is not an encoder of {view} that can be trained further", _START_HINT
+            )
         if differing := _differences(metadata, network_settings(network, [view])):
-            raise CheckpointError(f"{path} is another network: {differing}", "give your recipe its values")
+            raise CheckpointError(
+                f"{path} is a different network: {differing}", "give your recipe its values"
+            )
         _warn_of_other_settings(project, dataset, path, metadata)
 
 
@@ -64,7 +68,9 @@ def _check_file(project: Project, dataset: str, pretraining: str, view: str) -> 
     path = Path(project.paths.encoder(project.config.trained_on(dataset), "", pretraining, view))
     metadata = read_metadata(path, _HINT, "`views` and `evaluation.pretrainings`")
     if [metadata.get(key) for key in ("kind", "pretraining", "view")] != ["encoder", pretraining, view]:
-        raise CheckpointError(f"{path} is no encoder of {view} that was pretrained by {pretraining}", _HINT)
+        raise CheckpointError(
+            f"{path} is not an encoder of {view} that was pretrained by {pretraining}", _HINT
+        )
     _warn_of_other_settings(project, dataset, path, metadata)
 
 
@@ -107,8 +113,8 @@ def _differences(metadata: Document, expected: Document) -> str:
 def refuse_ablation(ablation: str) -> None:
     """Raise the ``ConfigError`` for an ablation whose data set has given encoders."""
     raise ConfigError(
-        f"the ablation {ablation} compares trainings, and the encoders of its data set are given",
-        "choose a data set without the key `encoders`",
+        f"the ablation {ablation} compares training runs, and the encoders of its dataset are given",
+        "choose a dataset without the key `encoders`",
     )
 
 
@@ -123,6 +129,6 @@ def refuse_to_overwrite(project: Project, training: Job) -> None:
     if any((folder / f"{view}.safetensors").exists() for view in training.depends["views"]):
         raise ConfigError(
             f"the run would replace the encoders in {folder}, which were not trained in this project",
-            f"to evaluate them, move them to FOLDER/{folder.name}/ and set `encoders: FOLDER` for the data "
-            f"set {training.dataset}; to replace them, add `--forcerun {rule}`",
+            f"to evaluate them, move them to FOLDER/{folder.name}/ and set `encoders: FOLDER` for the "
+            f"dataset {training.dataset}; to replace them, add `--forcerun {rule}`",
         )

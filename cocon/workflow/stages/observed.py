@@ -79,14 +79,14 @@ def _check_scale(project: Project, dataset: str, view: str, encoder: TrainedEnco
     name = view.removesuffix(SIGNAL)
     trained = Measures.model_validate(encoder.extraction)
     if not trained.layout.holds(project.lists.listing(dataset).observed[name].layout):
-        log.warning(f"{name} has other points or channels than {encoder.path}, so it gets its own scale")
+        log.warning(f"{name} has different points or channels from {encoder.path}, so it gets its own scale")
         return
     with contextlib.suppress(ShardError):  # it is in a storage, or is reported by the jobs that read it
         shards = Path(project.paths.among_results(dataset, view, SHARD)).parents[1]
         if is_kept and SignalShard(shards, view).measures.subject != trained.subject:
             log.warning(
-                f"{name} is stored on another scale than {encoder.path} was trained on; "
-                "`--forcerun extract_signals` corrects that, and computes again"
+                f"{name} is stored on a different scale from the one {encoder.path} was trained on; "
+                "`--forcerun extract_signals` corrects that, and recomputes the results"
             )
 
 

@@ -69,7 +69,7 @@ def _reading(project: Project, dataset: str, origin: str) -> Reading:
     with reading.applied():
         if levels == "each":
             if not is_chosen("grey_levels", project.config.results / dataset) and are_deep_grey(paths):
-                remedy = "`grey_levels: null` measures one, and computes again"
+                remedy = "`grey_levels: null` measures one, and recomputes the results"
                 log.warning("%s has no common scale for all videos, which depth needs; %s", subject, remedy)
             return reading
         levels = levels or _levels(project, dataset, origin, paths)
@@ -93,7 +93,7 @@ def _levels(project: Project, dataset: str, origin: str, paths: list[Path]) -> _
             return measured
         log.warning(
             f"{stored}, which does not fit its files: check their unit; "
-            f"`grey_levels: {list(measured)}` fits them, and computes again"
+            f"`grey_levels: {list(measured)}` fits them, and recomputes the results"
         )
     return levels
 

@@ -113,10 +113,10 @@ def test_an_event_in_doubt_is_refused(row: str, sentence: str) -> None:
 
 
 def test_training_refuses_what_it_would_pass_over() -> None:
-    with pytest.raises(DatasetError, match="a layout is for uncut recordings"):
+    with pytest.raises(DatasetError, match="a layout is for untrimmed recordings"):
         refuse_unobeyed(section("video,label\n", untrimmed=False))
     Path("rec/layout.csv").unlink()
-    with pytest.raises(DatasetError, match="whole pictures would be learned from"):
+    with pytest.raises(DatasetError, match="whole frames would be used for training"):
         refuse_unobeyed(section("video,start,end,label,x,y,w,h\n"))
     with pytest.raises(DatasetError, match="'Onset', but whole files"):
         refuse_unobeyed(section("video,label,Onset\n", untrimmed=False))

@@ -37,7 +37,7 @@ def test_a_prediction_reads_such_a_list(tmp_path):
 
 
 def test_a_line_without_a_label_is_named(tmp_path):
-    with pytest.raises(DatasetError, match=r"line 3: 'c\.mp4' is not a video, a blank and a label"):
+    with pytest.raises(DatasetError, match=r"line 3: 'c\.mp4' is not a video, a space and a label"):
         labels_in(tmp_path, "a.mp4 0\nb.mp4 1\nc.mp4\n")
 
 

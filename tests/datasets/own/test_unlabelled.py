@@ -65,7 +65,7 @@ def test_nobody_is_told_to_delete_a_table(tmp_path: Path, table: str, keys: dict
     ("tested", "count", "reason"),
     [
         (0, 4, "there are no test videos"),
-        (1, 4, "all test videos are of one class"),
+        (1, 4, "all test videos belong to one class"),
         (2, 4, ""),
         (FEWEST_TESTED - 1, 50, "it needs 20 test videos, not 19"),
         (FEWEST_TESTED, 50, ""),

@@ -221,7 +221,7 @@ def test_an_earlier_project_finds_no_further_partners_and_keeps_all_its_videos()
     ("second_file", "end", "fault"),
     [
         ("ann/day1/2.csv", 2, ""),
-        ("ann/day1/2.csv", 1, "imu/ann/day1/1.csv was not placed on its clip by its time"),
+        ("ann/day1/2.csv", 1, "imu/ann/day1/1.csv was not aligned with its clip by time"),
         ("ben/day1/2.csv", 2, "ann/day1/2 was paired with imu/ben/day1/2.csv, which does not show it"),
     ],
 )
@@ -241,4 +241,4 @@ def test_an_earlier_project_that_took_logs_for_a_sensor_keeps_them_and_is_told()
         update={"datasets": {"old": dataset(observed=IMU)}}
     )
     settings = with_kept_defaults(config).datasets["old"]
-    assert "has the logs in imu, and not its pictures" in first_misreading(settings, listing_of(settings))
+    assert "has the logs in imu, and not its images" in first_misreading(settings, listing_of(settings))

@@ -80,7 +80,7 @@ def test_a_prediction_follows_the_naming_of_its_training_however_many_files_it_h
     [
         ("1_color.avi 2_color.avi 3_color.avi", "1_depth.avi 2_depth.avi 3_depth.avi", ""),
         ("ann_1.mp4 ann_2.mp4 ann_3.mp4", "ben_1.csv ben_2.csv ben_3.csv", "persons or days: 'ann', 'ben'"),
-        ("ann/1.mp4", "ben/1.csv", "taken to name no persons"),
+        ("ann/1.mp4", "ben/1.csv", "assumed not to name persons"),
     ],
 )
 def test_what_the_names_cannot_prove_is_said(clips: str, files: str, guess: str) -> None:

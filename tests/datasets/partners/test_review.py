@@ -51,7 +51,7 @@ def test_the_plan_names_a_word_that_may_be_a_person(folder: Path) -> None:
         file.rename(file.with_name(file.name.replace("depth", "ben")))
     settings = dataset(folder, side={"files": folder / "camera2"})
     plan = describe_pairing("side", settings, listing_of(settings))
-    assert "  taken for devices, and not for persons or days: 'ben'" in plan
+    assert "  read as devices, and not as persons or days: 'ben'" in plan
 
 
 @pytest.mark.parametrize(("rate", "is_doubted"), [(50, False), (500, True), (5, True)])

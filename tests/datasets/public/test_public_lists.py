@@ -45,7 +45,7 @@ def test_official_figures(shared_data: Path, kind: str, count: int, classes: int
     assert only.serious
     assert "no file" in only.sentence
     sentences = " ".join(finding.sentence for finding in find(settings, videos[1:], facts, 40))
-    assert f"published are {count:,}" in sentences
+    assert f"the published number is {count:,}" in sentences
     assert "split 1 has" in sentences
 
 
@@ -183,8 +183,8 @@ def test_a_list_may_be_saved_again(ucf: Ucf101Dataset) -> None:
 def test_a_list_that_was_cut_is_named(ucf: Ucf101Dataset, caplog: pytest.LogCaptureFixture) -> None:
     check_videos("ucf", ucf, list_videos(ucf), 1)
     assert caplog.messages[:2] == [
-        "data set 'ucf': the lists have 2 classes, published are 101",
-        "data set 'ucf': the lists have 6 videos, published are 13,320",
+        "dataset 'ucf': the lists have 2 classes, but the published number is 101",
+        "dataset 'ucf': the lists have 6 videos, but the published number is 13,320",
     ]
     path = ucf.lists / "trainlist02.txt"
     path.write_text(path.read_text().rstrip()[:-3])

@@ -212,7 +212,7 @@ def test_ranges_of_a_manifest_are_embedded_with_their_times(project: Project, tm
         (["gone.mp4", "--in", "."], "there is no video gone.mp4"),
         (["manifest.csv", "--in", "."], "manifest.csv cannot be read"),
         ([" ", "--in", "."], "a text is empty"),
-        (["red", "--in", "shards"], "shards is no project with a model"),
+        (["red", "--in", "shards"], "shards is not a project with a model"),
         (["red"], "there is nothing to search"),
         (["https://example.org/a.mp4", "--in", "."], "is a URL, not a file"),
         (["red", "--in", "gone"], "gone does not exist"),

@@ -72,6 +72,6 @@ def test_timelines_are_also_scored_without_the_learned_time(caplog: pytest.LogCa
     figures = scored_timelines(annotated, results, "ab", learned_of("a.mp4", Span(0, 5.9))).as_dict()
     assert (figures["frame_accuracy"], figures["learned"]) == pytest.approx((0.7, 6))
     assert (figures["others"]["frame_accuracy"], figures["others"]["seconds"]) == pytest.approx((0.25, 4))
-    assert "has learned 6.0 s of the annotated 10 s" in caplog.text
+    assert "was trained on 6.0 s of the annotated 10 s" in caplog.text
     assert scored_timelines(annotated, results, "ab", learned_of("a.mp4"))[1:] == (pytest.approx(10), None)
     assert scored_timelines(annotated, results, "ab", learned_of("b.mp4")).learned == 0

@@ -137,4 +137,4 @@ def test_a_missing_offset_is_said_and_another_column_may_be_the_label(read, capl
     assert read("events.csv", tabular_8("m1,rear,wall,POINT,1"), label="Modifier #1") == [
         ("a.mp4", 1, 1, "wall")
     ]
-    assert "it does not say the time offset" in caplog.text
+    assert "it does not state the time offset" in caplog.text

@@ -81,7 +81,7 @@ def test_rows_are_counted_in_several_ways(read, text):
         (frames("groom", lambda n: [0], range(120)), "line 121: this is frame 120, but a.mp4 has 100"),
         (frames("groom,rear", lambda n: (11 * (n == 70), 0)), "line 72: '11' in the column 'groom'"),
         (frames("groom,rear", lambda n: (0, n / 100)), "line 3: '0.01' in the column 'rear'"),
-        (frames("frame,rear", lambda n: (n % 50, 0)), "line 52: '0' is not a frame or time behind"),
+        (frames("frame,rear", lambda n: (n % 50, 0)), "line 52: '0' is not a frame or time after"),
         (frames("frame,sit,peck,run", lambda n: (n, n % 2, n % 3, 0)), "'2' in the column 'peck'"),
         (frames("frame,peck,run", lambda n: (n, n % 3, 0)), "'2' in the column 'peck'"),
         (frames("Zeit,run", lambda n: (n / 2, 0), range(12)), "--column start=Zeit"),
@@ -184,7 +184,7 @@ def test_all_tiers_of_elan_are_read_from_the_time_origin_on(read):
         (eaf({})[:-5], "line 1: not well-formed XML"),
         ('<!DOCTYPE a [<!ENTITY b "c">]>' + eaf({}), "entities are not expanded"),
         ("<a>" * 65 + "</a>" * 65, "nested more than 64 levels"),
-        ("<html/>", "is no file of ELAN"),
+        ("<html/>", "is not an ELAN file"),
     ],
     ids=range(6),
 )

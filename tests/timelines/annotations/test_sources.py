@@ -73,8 +73,8 @@ def test_what_other_programs_left_among_the_videos_is_named(read, videos, caplog
 @pytest.mark.parametrize(
     ("name", "text", "message"),
     [
-        ("p.boris", "", "a project of BORIS"),
-        ("p.json", '{"behaviors_conf": {}}', "a project of BORIS"),
+        ("p.boris", "", "a BORIS project"),
+        ("p.json", '{"behaviors_conf": {}}', "a BORIS project"),
         ("p.json", '{"_via_img_metadata": {}}', "VIA"),
         ("p.csv", "# Exported using VGG Image Annotator\n1,2", "VIA"),
         ("p.txt", "Time_Relative_hms;Duration_sf;Behavior;Event_Type\n0:01;2;rear;State start", "Observer"),

@@ -192,8 +192,8 @@ def test_there_is_no_fast_classifier_that_loses_much() -> None:
 @pytest.mark.parametrize(
     ("tested", "heading", "note"),
     [
-        ("", "of training excerpts of 3 recordings, cross-validated", "they are of chosen excerpts"),
-        ("c", "of excerpts of 1 recording that the table keeps for the test", "of test excerpts alone"),
+        ("", "of training excerpts of 3 recordings, cross-validated", "they come from selected excerpts"),
+        ("c", "of excerpts of 1 recording that the table keeps for the test", "from test excerpts alone"),
     ],
 )
 def test_figures_say_which_kind_of_excerpts_they_are_of(tested: str, heading: str, note: str) -> None:

@@ -84,7 +84,7 @@ def test_dates_align_a_second_sensor_which_is_absent_where_it_is_off(clock, seco
 def test_sensors_without_common_time_need_an_offset() -> None:
     write_sensor("acc", range(60))
     write_sensor("gyro", range(7200, 7260))
-    with pytest.raises(DatasetError, match=r"no time in common\n.*gyro_offset"):
+    with pytest.raises(DatasetError, match=r"do not overlap in time\n.*gyro_offset"):
         events(dataset("gyro"))
     write("acc/layout.csv", "video,gyro_offset", "a,1.5")
     assert list_untrimmed(dataset("gyro")).observed["gyro"].read("a").times_N[0] == 1.5
@@ -145,7 +145,7 @@ def test_times_that_fit_in_two_ways_get_a_warning_and_can_be_overruled(caplog) -
 @pytest.mark.parametrize(
     ("cells", "sentence"),
     [
-        ("2024-05-09 22:10,2024-05-09 22:11", "lies outside acc/a.csv, which runs from 2024-05-06 22:00:00"),
+        ("2024-05-09 22:10,2024-05-09 22:11", "is outside acc/a.csv, which runs from 2024-05-06 22:00:00"),
         ("10:10 PM,10:11 PM", "occurs on 2 days"),
         ("2024-05-06 22:10,2024-05-06 22:09", "is not after"),
     ],
@@ -172,7 +172,7 @@ def test_the_roles_of_the_command_line_are_merged_into_the_settings() -> None:
 
 def test_events_before_the_first_sample_get_a_warning_whose_advice_works() -> None:
     write_sensor("acc", range(25, 85), str)
-    assert "line 2: this event lies before the first sample of acc/a.csv, at 25 s" in review(dataset())
+    assert "line 2: this event is before the first sample of acc/a.csv, at 25 s" in review(dataset())
     write("acc/layout.csv", "video,offset", "a,0")
     assert "column 'offset' is not read" in review(dataset())
     write("acc/layout.csv", "video,acc_offset", "a,0")
@@ -272,7 +272,7 @@ def test_a_later_h5_of_a_tracker_is_preferred_and_forms_that_differ_are_named() 
             lambda s: date(60 * s, "%Y-%m-%d,%H:%M"),
             "runs from 0 to 3600 s, not from 1320 to 1380 s",
         ),
-        ("time,frame_cam1", lambda s: f"{s},{s}", "'frame_cam1' of acc/a.csv was learned from"),
+        ("time,frame_cam1", lambda s: f"{s},{s}", "'frame_cam1' of acc/a.csv was used for training"),
     ],
 )
 def test_a_project_of_the_last_release_keeps_its_reading_and_is_told_of_a_fault(header, clock, fault) -> None:

@@ -67,14 +67,14 @@ def test_the_plan_says_how_the_files_lie(settings: FolderDataset) -> None:
     Path("rec/layout.csv").unlink()
     Path("rec/side/b_cam2.mp4").write_text("damaged")
     apart, damaged = doubts_about_view("side", settings, list_untrimmed(settings))
-    assert "taken to begin together" in apart
+    assert "assumed to begin together" in apart
     assert damaged == "rec/side/b_cam2.mp4 cannot be read, so b.mp4 lacks the view side"
 
 
 @pytest.mark.parametrize("offset", [300, -30])
 def test_an_offset_beyond_the_recording_is_refused(settings: FolderDataset, offset: int) -> None:
     Path("rec/layout.csv").write_text(f"video,side_offset\na,{offset}")
-    with pytest.raises(DatasetError, match=r"a_cam2\.mp4 has no time in common with rec/a\.mp4"):
+    with pytest.raises(DatasetError, match=r"a_cam2\.mp4 does not overlap in time with rec/a\.mp4"):
         list_untrimmed(settings)
 
 

@@ -170,7 +170,7 @@ def test_a_tensor_by_name_from_bytes_and_half_precision_needs_no_later_operator(
         ("CAST", 0, {"dtype": "int32"}, " with the type 2"),
         ("Convolution2DTransposeBias", 0, {"custom": [2, 2, 2]}, " with padding VALID"),
         ("DEQUANTIZE", np.int8([2]), {}, " with quantised weights"),
-        ("RESIZE_BILINEAR", 0, {}, " with pixels that lie on their upper left corner"),
+        ("RESIZE_BILINEAR", 0, {}, " with pixels that are aligned to their upper left corner"),
         ("STRIDED_SLICE", 0, {"endMask": 1}, " with masks"),
     ],
 )

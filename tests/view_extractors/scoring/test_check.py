@@ -47,11 +47,11 @@ def test_a_backend_may_be_a_little_off_and_miss_some_persons() -> None:
         ("pose", NOISE.random((10, 17, 3)), "a person"),
         ("pose", POSE_PJ3[:0], "a person"),
         ("pose", POSE_PJ3 * np.nan, "a person"),
-        ("pose", POSE_PJ3[..., [1, 0, 2]], "exchanged"),
+        ("pose", POSE_PJ3[..., [1, 0, 2]], "swapped"),
         ("mask", NOISE.random((30, 40)), "a person"),
         ("mask", np.zeros((30, 40)), "a person"),
         ("mask", np.ones((30, 40)), "a person"),
-        ("mask", MASK_HW.T, "exchanged"),
+        ("mask", MASK_HW.T, "swapped"),
     ],
 )
 def test_wrong_results_are_refused(view: str, result: np.ndarray, ending: str) -> None:

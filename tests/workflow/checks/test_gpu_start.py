@@ -54,7 +54,7 @@ def test_jobs_lease_a_gpu_that_has_no_device_file(caplog: pytest.LogCaptureFixtu
 
 def test_a_gpu_that_cannot_be_used_is_named_and_hidden(caplog: pytest.LogCaptureFixture) -> None:
     start(BROKEN)
-    assert caplog.messages == [f"{BROKEN.problem}; the CPU computes instead. To use it: update it"]
+    assert caplog.messages == [f"{BROKEN.problem}; the CPU is used instead. To use it: update it"]
     assert os.environ["CUDA_VISIBLE_DEVICES"] == ""
     start(BROKEN, device="cuda")  # no job needs it
     with pytest.raises(ConfigError, match="its driver is old"):

@@ -60,7 +60,7 @@ def test_a_folder_that_grows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
     shutil.rmtree(RESULTS / "logs/extract")
     said = run()
     assert said.startswith("Since the last run of videos: 1 new clip")
-    assert "The encoders stay" in said
+    assert "The encoders are kept" in said
     assert "the previous run had" in said
     assert "Pretraining included test videos" in said, "the encoder has seen the clip that is tested now"
     assert (classes(), extracted(), encoder.stat().st_mtime_ns) == (["a", "c"], ["a/x16y"], trained_at)
@@ -123,7 +123,7 @@ def test_an_earlier_project_follows_its_folders_when_asked(
     assert Path("clips.csv").read_bytes() == table
 
     said = cocon_run(*command, "--follow-folders", "-n")
-    assert "The encoders stay" in said
+    assert "The encoders are kept" in said
     assert not {"pretrain_stage2", "initialise"} & jobs_in(said).keys()
     cocon_run(*command, "--follow-folders", "--until", "index")
     after = {video.id: video.splits for video in read_manifest(Path("results/clips/manifest.csv"))}

@@ -51,7 +51,7 @@ def test_a_class_of_one_group_is_learned_and_named(
         put(path, b"x")
     given = [Video(str(path), path, path.parts[-3], path.parts[-2], {}) for path in paths]
     rows, said = started(tmp_path / "videos" if as_folder else given, tmp_path / "work")
-    assert "learned but not tested, since no video can be held out: fall" in said
+    assert "trained on but not tested, since no video can be held out: fall" in said
     assert {(row["label"], row["split"]) for row in rows if row["group"] == "p3"} == {
         (label, "train") for label in ("walk", "jump", "fall")
     }, "a person stays on one side"

@@ -87,7 +87,7 @@ def test_a_shard_that_has_parted_from_its_encoder_is_kept_and_named_until_it_is_
     train(subject={"means": [0], "deviations": [7]})
     project = project_with()
     assert not project.records.reasons(extract_signals(project, "ours", "imu.signal"))
-    assert "imu is stored on another scale" in caplog.text
+    assert "imu is stored on a different scale" in caplog.text
     record("c", unit=10)
     assert deviation(project_with()) == 7
 
