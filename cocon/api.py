@@ -52,7 +52,7 @@ from cocon.workflow.setup.fit import origin_of, trained
 
 log = logging.getLogger(__name__)
 
-_TABLE = "a table goes with a folder, and without y"
+_TABLE = "a table must be given with a folder, and without y"
 
 
 class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
@@ -160,7 +160,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         """
         if columns and table is None:
             raise ConfigError(
-                "columns are those of a table", 'call fit("videos/", table="events.csv", columns=...)'
+                "columns can only be given with a table",
+                'call fit("videos/", table="events.csv", columns=...)',
             )
         require_training()
         training_videos, labels = _training_data(videos, y, groups, table)
@@ -353,7 +354,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         with self._given(video, views, rate) as (model, listed):
             if len(listed) > 1:
                 hint = "use annotate(videos, timeline=True)"
-                raise ConfigError(f"a timeline is of one video, not of {len(listed)}", hint)
+                raise ConfigError(f"a timeline covers one video, not {len(listed)}", hint)
             (result,) = _results(model, listed, self._labels, True, threshold, min_duration)
         if not result.usable:
             raise DatasetError(f"{result.video} cannot be read: {result.reason}")
@@ -492,7 +493,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             return
         self._open(folder, self._labels.values())
         if self._model.config.checksum != state["_checksum"]:
-            raise CheckpointError(f"{folder} holds another model than the pickled one", "fit it again")
+            raise CheckpointError(f"{folder} holds a different model from the pickled one", "fit it again")
 
     @property
     def _model(self) -> Model:
@@ -610,7 +611,9 @@ def zero_shot(
         ['jumping', 'walking']
     """
     if isinstance(labels, str):
-        raise ConfigError("the labels are one text", 'give a list, for instance ["waving", "sitting down"]')
+        raise ConfigError(
+            "the labels are a single string", 'give a list, for instance ["waving", "sitting down"]'
+        )
     source = os.path.abspath(published_model) if os.path.isdir(published_model) else published_model
     with (
         as_files(videos) as (listed, _),

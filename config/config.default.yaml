@@ -4,8 +4,8 @@
 # docs/configuration.md. Keys that must be given have an example; what occurs again is not explained again,
 # and "as in" names the keys that a section has as well, with the same defaults.
 
-# files whose keys apply unless this one sets them; their paths start from the folder of this file, the working folder,
-# or the program's [list, each text]
+# files whose keys apply unless this one sets them; their paths are relative to the folder of this file, the working
+# folder, or the program's [list, each text]
 include: []
 plugins: []  # Python files that add your own parts, such as an encoder; they are run [list, each path]
 results: results  # folder for everything that is computed [path]
@@ -20,7 +20,7 @@ container: ''  # image that jobs run in with --sdm apptainer: a file, or a place
 # in config.yaml and its copies, the release whose recipes the file came with: a value that differs from them is yours,
 # and applies to existing projects too
 release: ''
-paper: []  # data sets that fill the paper's table of results [list, each text]
+paper: []  # datasets that fill the paper's table of results [list, each text]
 
 jobs:  # How the stages run: threads, memory and time. Only the number of GPUs can change a result.
   render:  # Resources for rendering the demo.
@@ -38,7 +38,7 @@ jobs:  # How the stages run: threads, memory and time. Only the number of GPUs c
     max_failed_fraction: 0.05  # a shard fails if more than this fraction of its videos cannot be read [number 0 to 1]
     # stop before the extraction if masks or poses of Detectron2, MMPose or torchvision disagree with MoveNet
     check_backends: true
-    trial: true  # try every stage on a few videos, before the long extraction of a public data set
+    trial: true  # run a smoke test of every stage on a few videos, before the long extraction of a public dataset
   pretrain_stage1:  # Resources for pretraining; threads and memory are those of a node, for all its processes.
     # epochs between two measurements for the training curves, which are a linear probe, k-NN and neighbours on training
     # videos; the first comes before the training, and 0 turns them off [integer ≥ 0]
@@ -55,7 +55,7 @@ jobs:  # How the stages run: threads, memory and time. Only the number of GPUs c
     # memory for decoded frames, MB, of all workers together; 0: decode every time [integer ≥ 0]
     cache_megabytes: 1000
     loggers: []  # where the curves go in addition to log.jsonl and tensorboard/ [list, each wandb or mlflow]
-    tf32: true  # a GPU rounds the factors of products in float32 to 10 bits (TF32), and is faster
+    tf32: true  # a GPU rounds the inputs of float32 multiplications to 10 bits (TF32), and is faster
     fused_optimiser: true  # on a GPU a step of the optimiser is one kernel
     pin_memory: true  # batches are in page-locked memory, so that copies to the GPU are asynchronous
     runtime_minutes: 2880
@@ -84,24 +84,24 @@ jobs:  # How the stages run: threads, memory and time. Only the number of GPUs c
 
 datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and eval_<name>
   demo:  # Synthetic human actions, rendered on this machine.
-    recipe: r18_128  # name of the recipe, under recipes, that this data set is processed with
+    recipe: r18_128  # name of the recipe, under recipes, that this dataset is processed with
     shards: 1  # HDF5 files per view; aim at 100-300 videos each, 600 beyond 100,000 [integer 1 to 100000]
     splits: ['1']  # official splits to evaluate on [list, each text]
-    # the views of this data set, a subset of the top-level key views; empty: all of them [list, each rgb, flow, mask or
+    # the views of this dataset, a subset of the top-level key views; empty: all of them [list, each rgb, flow, mask or
     # pose]
     views: []
     # the views, modalities and pretrained models that the table, the model and the export may use, such as [rgb]; other
     # views only take part in pretraining; empty: all [list, each text]
     model_views: []
-    # frozen models that are further views: xclip, dinov2, vjepa2, or another encoder of transformers by its name on the
+    # frozen models used as extra views: xclip, dinov2, vjepa2, or another encoder of transformers by its name on the
     # model hub or its folder [list, each text]
     published_models: []
     # second videos, keypoint tracks or sensors, as --view sets them: {gyro: {files: gyro, rate: 50, training_only:
     # false}} [for any name: files, rate, training_only, read_as, content, grey_levels]
     observed: {}
-    precomputed: {}  # folders of pictures that replace inference: {flow: rawframes} [for flow or mask: path]
-    shards_of: ''  # data set of the same videos whose shards are used; empty: its own
-    pretrain_on: ''  # data set whose encoders are evaluated; empty: this one
+    precomputed: {}  # folders of images that replace inference: {flow: rawframes} [for flow or mask: path]
+    shards_of: ''  # dataset of the same videos whose shards are used; empty: its own
+    pretrain_on: ''  # dataset whose encoders are evaluated; empty: this one
     encoders: null  # the folder pretrain of another project, whose encoders replace the pretraining [path or null]
     start_from: null  # a folder of encoders, <view>.safetensors, from which stage 2 continues [path or null]
     # which videos are evaluated; choose validation while you compare settings, so that the test videos stay unseen
@@ -110,7 +110,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # name of the split whose training videos are pretrained on; with each, every split gets its own encoders; common
     # takes the videos that train in every split, and all takes all videos
     pretrain_split: '1'
-    # extract again when the size or the time of a video file changes; false plans faster beyond 20,000 videos
+    # extract again when the size or the modification time of a video file changes; false plans faster beyond 20,000
+    # videos
     track_videos: true
     card_accuracies: false  # export_<name> evaluates the encoders first, and the model card has the accuracies
     kind: demo  # rendered people doing ten actions
@@ -158,13 +159,13 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # which videos are pretrained on; with each, every split gets encoders from its own training videos; all splits
     # share one pretraining with common (the videos that train in every split), with all, or with the name of a split
     pretrain_split: each
-    frame_rate: null  # frames per second of folders of pictures; null: 25 [number > 0, ≤ 1e+06 or null]
-    timestamps: false  # Unix times in the names of pictures overrule frame_rate
-    series: null  # a word in the names of the pictures to read; null: the colour frames [text or null]
+    frame_rate: null  # frames per second of image folders; null: 25 [number > 0, ≤ 1e+06 or null]
+    timestamps: false  # Unix timestamps in image names override frame_rate
+    series: null  # a word in the names of the images to read; null: the colour frames [text or null]
     # [black, white] in 16-bit levels; null: measured once; each: per video [list of 2, each integer or each or null]
     grey_levels: null
     kind: folder  # your own videos and their table
-    videos: /path/to/videos  # folder that the paths of the table start from [path]
+    videos: /path/to/videos  # folder that the paths of the table are relative to [path]
     # CSV or Excel with the columns video, label, split (or split_1, ...), group; null: the folders are the classes
     # [path or null]
     table: null
@@ -172,9 +173,9 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # leave_one_group_out or null]
     folds: null
     auto_split: false  # without a column split and without folds, a quarter of the groups is tested
-    # videos that the table does not list are trained on without a label, and a changed label or split repeats neither
-    # pretraining nor features; the encoders also stay until a quarter of their clips is new or gone; cocon run FOLDER
-    # sets it
+    # videos that the table does not list are trained on without a label, and a changed label or split reruns neither
+    # pretraining nor features; the encoders are also kept until a quarter of their clips is new or gone; cocon run
+    # FOLDER sets it
     use_unlabelled: false
     # each run updates the table that cocon run FOLDER has written with the clips that were added, moved or deleted, and
     # keeps your edits; --follow-folders sets it for an earlier project
@@ -183,10 +184,10 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # FOLDER sets it for a table with times, and for long unlabelled videos
     untrimmed: false
     # what the unmarked time of annotated recordings is; auto: background, but unknown where the events of a recording
-    # plainly begin late or stop early [auto, background or unknown]
+    # clearly begin late or stop early [auto, background or unknown]
     unmarked: auto
-    # further views for timelines, which need no training: rgb_whole and flow_whole (the whole picture beside a crop),
-    # and NAME.sway (faint, slow deviations of a sensor at rest) [list, each text]
+    # further views for timelines, which need no training: rgb_whole and flow_whole (the whole frame in addition to a
+    # crop), and NAME.sway (faint, slow deviations of a sensor at rest) [list, each text]
     extra_views: []
     # number of recurring behaviours that are found while the table has no event; null: none [integer 2 to 99 or null]
     motifs: null
@@ -204,15 +205,16 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
       # min or frames]
       unit: auto
       observer: ''  # the column that says who has scored a row
-      # the observer who is learned from where several have scored a recording; empty: the one with the most recordings
+      # the observer whose labels are used for training if several have scored a recording; empty: the one with the most
+      # recordings
       reference: ''
 
-recipes:  # by name; how the videos of a data set become views, encoders and accuracies
+recipes:  # by name; how the videos of a dataset become views, encoders and accuracies
   r18_128:  # The settings of extraction, pretraining and evaluation, by default those of the paper's text.
     extraction:  # How the views are made from videos; one sub-section per view.
       brighten: false  # amplify dark frames, up to 16 times, before any view is extracted
-      # pictures as a player shows them: HDR is tone-mapped, pixels that are not square are stretched, and grey of more
-      # than 8 bit is scaled to the range that it uses
+      # store frames as a player shows them: HDR is tone-mapped, pixels that are not square are stretched, and grey of
+      # more than 8 bit is scaled to the range that it uses
       as_displayed: false
       # a frame that shows nothing new but noise, flicker or a clock gets the results of the one before, and no flow
       skip_unchanged: false
@@ -272,7 +274,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
           model: large  # small: four times faster on a CPU, errors on Sintel a third larger [large or small]
           updates: 12  # updates (iterations) of the recurrent network [integer ≥ 1]
         files:  # Precomputed flow.
-          bound: 20.0  # the flow of white, px; denseflow's -b [number > 0]
+          bound: 20.0  # the flow value that white represents, px; denseflow's -b [number > 0]
       mask:  # Confidence that a pixel shows a person or, with the backend motion, any subject; 1 channel.
         # the method; each with options has a section of its name [selfie, blazepose, torchvision, detectron2, motion or
         # files]
@@ -331,14 +333,14 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
           beta: 20.0  # Hz that the cutoff rises by at a speed of one person's size per second [number ≥ 0]
           speed_cutoff: 1.0  # cutoff of the speed itself, Hz [number > 0]
       published:  # Embeddings of a pretrained model: an image or video encoder of transformers.
-        frames: 2  # frames that an image encoder sees of every 2.4 s; X-CLIP sees 8 [integer ≥ 1]
+        frames: 2  # frames that an image encoder sees per 2.4 s; X-CLIP sees 8 [integer ≥ 1]
         # int8: on the CPU; float32: on a GPU if there is one; float16: half precision on a GPU; auto: int8 for xclip
         # and dinov2, float32 for other image encoders, and for video encoders the fastest of their device [auto, int8,
         # float16 or float32]
         precision: auto
         halve_short: false  # the model sees half as many frames if a video lasts 1.6 s or less
         video:  # What V-JEPA 2, VideoMAE, TimeSformer, ViViT and VideoPrism see, and which of their layers is read.
-          frames: 0  # frames of every 2.4 s; 0: 16 for V-JEPA 2, and for others as they were trained [integer ≥ 0]
+          frames: 0  # frames per 2.4 s; 0: 16 for V-JEPA 2, and for others as they were trained [integer ≥ 0]
           size: 0  # side of the frames, px; 0: 192 for V-JEPA 2, and for others as they were trained [integer ≥ 0]
           # number of layers that are computed, of which the last is read; 0: five sixths of V-JEPA 2's layers (20 of
           # 24), and the last of others [integer ≥ 0]
@@ -353,8 +355,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       # rgb, flow, mask or pose: integer ≥ 1]
       crop: {rgb: 128, flow: 128, mask: 64, pose: 64}
       # the part of the frames that is scaled to the crop; centre: none is scaled, the crop is cut out (Rai et al.
-      # 2021); whole: the whole picture; persons: a box around the persons of the clip, and the whole picture if there
-      # is nobody or no view pose; mask: the same around what the view mask shows, for subjects that are no persons
+      # 2021); whole: the whole frame; persons: a box around the persons of the clip, and the whole frame if there is
+      # nobody or no pose view; mask: the same around what the mask view shows, for subjects that are not persons
       # [centre, whole, persons or mask]
       framing: centre
       # how an encoder's blocks become the features of a clip; plain: mean, maximum and the aggregator's state;
@@ -379,13 +381,14 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       keypoint_encoder: false  # pose has the encoder keypoint_mlp, unless views.pose names an encoder or layers
       signal_encoder: tcn  # the encoder of the tracks and sensors of clips: tcn, or a plugin's
       views:  # encoder, layers and width of single views, where they differ
-        rgb:  # What the network of one view has instead; D is common to all views, since L_sim compares them.
-          # null: that of all views [resnet2d3d, r2plus1d_18, s3d, keypoint_mlp, convnet, stacked_convnet or tcn or
-          # null]
+        rgb:  # Overrides for the network of one view; D is common to all views, since L_sim compares them.
+          # null: the value shared by all views [resnet2d3d, r2plus1d_18, s3d, keypoint_mlp, convnet, stacked_convnet or
+          # tcn or null]
           encoder: null
-          # residual blocks per stage, of resnet2d3d only; null: that of all views [list of 4, each integer ≥ 1 or null]
+          # residual blocks per stage, of resnet2d3d only; null: the value shared by all views [list of 4, each integer
+          # ≥ 1 or null]
           layers: null
-          width: null  # channels of the stem; null: that of all views [integer ≥ 1 or null]
+          width: null  # channels of the stem; null: the value shared by all views [integer ≥ 1 or null]
     pretraining:  # Two stages: every view alone with L_cpc, then all views together.
       weight_decay: 1.0e-05  # strength of the L2 penalty on the weights; 1e-5: Rai et al. 2021 [number ≥ 0]
       warmup_epochs: 0.0  # epochs in which the learning rate rises linearly, step by step; 0: off [number ≥ 0]
@@ -421,7 +424,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       sync_batch_norm: false  # batch norm over the batches of all processes of a distributed run
       stage1:  # Every view alone, with L_cpc; 100 epochs on UCF101, 80 on Kinetics-400 (Rai et al. 2021).
         epochs: 100  # passes over the training videos, one clip of each; null: steps are given [integer ≥ 1 or null]
-        # steps of the optimiser, in place of epochs and rounded up to whole ones; a small data set then trains as long
+        # steps of the optimiser, in place of epochs and rounded up to whole ones; a small dataset then trains as long
         # as a large one [integer ≥ 1 or null]
         steps: null
         # with steps: at least this many epochs, so that many videos are trained on longer [integer ≥ 0]
@@ -455,13 +458,13 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         # cmc and cmc_sync: a batch comes from about this many recordings, and negatives from a clip's own recording; 0:
         # from all clips [integer ≥ 0]
         recordings_per_batch: 0
-        # cmc and cmc_sync: weight of L_measures, by which each encoder of tracks or of a sensor predicts their measures
-        # [number ≥ 0]
+        # cmc and cmc_sync: weight of L_measures, by which each encoder of tracks or of a sensor predicts their
+        # handcrafted features [number ≥ 0]
         measures: 0.0
         # with coclr: number of clips from past batches that are kept as further candidates (Han, Xie and Zisserman
         # 2020) [integer ≥ 1]
         queue: 2048
-        # with coclr: so many clips of the queue, the nearest in another view, count as positives [integer ≥ 1]
+        # with coclr: this many clips of the queue, the nearest in another view, count as positives [integer ≥ 1]
         nearest: 5
       augmentation:  # Augmentation in pretraining; the crop is random in any case.
         rgb_flip: 0.5  # probability of a horizontal flip of rgb [number 0 to 1]
@@ -487,9 +490,9 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         # [integer ≥ 1]
         crop_candidates: 3
         shared_crop: false  # one crop for all views of a clip, drawn once
-        # each block of tracks or of a sensor is taken up to so many time steps off its time [integer ≥ 0]
-        time_shift: 0
-        dropped_measures: 0.2  # probability that a block of tracks or of a sensor loses a measure [number ≥ 0, < 1]
+        time_shift: 0  # each block of tracks or of a sensor is shifted by up to this many time steps [integer ≥ 0]
+        # probability that a block of tracks or of a sensor loses a handcrafted feature [number ≥ 0, < 1]
+        dropped_measures: 0.2
     evaluation:  # Which encoders are evaluated, how, and with what weights the views are fused.
       # encoders that are evaluated [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync,
       # cocon_nce or coclr]
@@ -526,7 +529,7 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
       learn_direction: false
       skeleton: false  # statistics of the keypoints of the view pose are a further view, skeleton
       # adds two views for timelines that need no network: motion (statistics of the flow) and differences (where the
-      # picture changes)
+      # frame changes)
       motion: false
       # seconds between the steps of a timeline; cocon run chooses a finer one for quick events, together with
       # extraction.fps [number 0.001 to 0.2]
@@ -622,8 +625,8 @@ recipes:  # by name; how the videos of a data set become views, encoders and acc
         shared: 4
 
 ablations:  # by name; each gives the target ablation_<name>
-  example:  # What the terms of the loss are worth: several pretrainings by one budget, over several seeds.
-    dataset: demo  # name of the data set, under datasets
+  example:  # What each loss term contributes: several pretrainings with the same budget, over several seeds.
+    dataset: demo  # name of the dataset, under datasets
     # encoders that are compared [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync,
     # cocon_nce or coclr]
     pretrainings: [random, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync, cocon_nce, coclr]
@@ -631,5 +634,6 @@ ablations:  # by name; each gives the target ablation_<name>
     # ways to evaluate them [list, each linear, linear_sgd, retrieval, finetune, finetune_probe, finetune_dpc,
     # finetune_memdpc, finetune_coclr or segmentation]
     protocols: [linear, retrieval]
-    splits: []  # splits of the data set; empty: all that it is evaluated on [list, each text]
-    sweep: {}  # values to compare, by dotted key of the recipe; of several keys, all combinations [for any key: list]
+    splits: []  # splits of the dataset; empty: all that it is evaluated on [list, each text]
+    # values to compare, by dotted key of the recipe; with several keys, all combinations [for any key: list]
+    sweep: {}

@@ -243,7 +243,7 @@ def test_mistakes_get_a_sentence() -> None:
         model.fit("new", np.eye(2))
     with pytest.raises(ConfigError, match="the labels 1 and '1' are equal as strings"):
         model.fit("new", [1, "1"])
-    with pytest.raises(ConfigError, match="a table goes with a folder"):
+    with pytest.raises(ConfigError, match="a table must be given with a folder"):
         model.fit("new", ["a", "b"], table="events.csv")
     with pytest.raises(CoConError, match="colour"):
         clone(model).set_params(settings={"colour": 1}).fit("videos")

@@ -35,7 +35,7 @@ def add_columns(parser: argparse.ArgumentParser) -> None:
         "--column",
         action="append",
         metavar="KEY=NAME",
-        help="where the names of a table are unusual: the column or tier with the video, label, start, end, "
+        help="for a table with unusual column names: the column or tier with the video, label, start, end, "
         "duration or observer, as label=Verhalten; unit=s, ms, min or frames; or reference=NAME, the "
         "observer to learn from. May be repeated",
     )
@@ -105,8 +105,8 @@ def add_inference(parser: argparse.ArgumentParser) -> None:
         type=_workers,
         default="auto",
         metavar="N",
-        help="processes that decode; 0: this process; auto (the default): on a GPU one per thread but one, "
-        "else 0",
+        help="processes that decode; 0: this process; auto (the default): on a GPU one fewer than the "
+        "threads, else 0",
     )
     add_device(parser)
 
@@ -140,7 +140,7 @@ def warn_if_given(args: argparse.Namespace, options: str, reason: str) -> None:
 
 def add_dataset(parser: argparse.ArgumentParser) -> None:
     """Declare the name of a data set, ``--config`` and ``--configfile``."""
-    parser.add_argument("dataset", metavar="NAME", help="of a data set of the configuration")
+    parser.add_argument("dataset", metavar="NAME", help="a dataset in the configuration")
     parser.add_argument("--config", type=Path, default=CONFIG, metavar="FILE", help="default: %(default)s")
     parser.add_argument(
         "--configfile",
@@ -167,7 +167,7 @@ def configuration(args: argparse.Namespace) -> Config:
     config.check(f"datasets.{args.dataset}")
     if args.dataset not in config.datasets:
         known = ", ".join(sorted(config.datasets))
-        raise ConfigError(f"there is no data set '{args.dataset}'", f"there are: {known}")
+        raise ConfigError(f"there is no dataset '{args.dataset}'", f"there are: {known}")
     return config
 
 
@@ -270,20 +270,20 @@ class EncodedViews(tuple[str, ...]):
 
 def add_views(parser: argparse.ArgumentParser, *, training: bool = False) -> None:
     """Declare the options for observed views, which :func:`views_of` reads."""
-    add = partial(parser.add_argument_group("observed views").add_argument, action="append")
+    add = partial(parser.add_argument_group("other modalities").add_argument, action="append")
     about = "a second video, tracks or a sensor's file for each video, as side=camera2/; may be repeated; "
-    about += "flow and mask name folders of precomputed pictures"
+    about += "flow and mask name folders of precomputed images"
     add("--view", metavar="NAME=FOLDER", help=about)
     if training:
         about = "the same, but it only helps to pretrain the other views: no prediction needs it"
         add("--training-view", metavar="NAME=FOLDER", help=about)
-    about = "pictures per second of folders of frames, or rows of files without times; default: "
+    about = "frames per second of image folders, or rows per second of files without timestamps; default: "
     add(
         "--rate",
         metavar="[NAME=]HZ",
         help=about + ("25, or the video's frames" if training else "as in training"),
     )
-    about = "overrules what a column of these files is taken for: ignore, channel, keypoint, individual, "
+    about = "overrides how a column of these files is read: ignore, channel, keypoint, individual, "
     about += "sensor, frame, or times in h, min, s, ms, us or ns; may be repeated"
     add("--read-as", metavar="COLUMN=ROLE", help=about)
 

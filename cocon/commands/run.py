@@ -2,7 +2,7 @@
 
 A folder of videos needs no table: its folders are the classes (walking/a.mp4), or the splits and then the
 classes (train/walking/a.mp4). Without folders the videos have no labels; --table adds them later, in seconds.
-The table and the settings that are written for a folder are yours to change. Add, move, rename or delete
+The table and the settings that are written for a folder are yours to edit. Add, move, rename or delete
 clips and run again: the table follows the folders, and only what has changed is computed.
 """
 
@@ -54,13 +54,13 @@ from cocon.workflow.setup.recipe_choice import PUBLISHED_MODELS
 
 log = logging.getLogger(__name__)
 
-_EPILOG = """targets, for a data set NAME of the settings:
+_EPILOG = """targets, for a dataset NAME of the settings:
   eval_NAME          accuracies and the report
   model_NAME         the model, for `cocon predict` and `cocon search`
   extract_NAME       only the views
   pretrain_NAME      only the encoders
   export_NAME        the encoders as a folder for other programs
-  get_NAME           download a public data set
+  get_NAME           download a public dataset
 
 options of Snakemake (`snakemake --help` lists all):
   -n                 dry run: list what would be computed, and why
@@ -118,7 +118,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--unmarked",
         choices=("auto", "background", "unknown"),
         help="with a table of events: what the unmarked time of annotated recordings is (default: auto, "
-        "background unless a recording is plainly annotated in part)",
+        "background unless a recording is clearly only partly annotated)",
     )
     parser.add_argument(
         "--motifs",
@@ -136,7 +136,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--recipe",
         metavar="NAME",
-        help="for a new folder of videos: small, for up to some hundred clips on a laptop (the default); "
+        help="for a new folder of videos: small, for up to a few hundred clips on a laptop (the default); "
         "observed, for clips with --view (their default); "
         "recordings, for long ones (their default), or recordings_cropped; large, for a "
         "thousand or more on a GPU; r18_128, the paper's",
@@ -145,13 +145,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--subjects",
         choices=("persons", "other"),
         help="for a new folder of videos: what they show; with other, such as animals, mask and crops follow "
-        "what moves (default: a few frames tell)",
+        "what moves (default: detected from a few frames)",
     )
     parser.add_argument(
         "--published-models",
         type=model_names,
         metavar="NAMES",
-        help="frozen models that are further views, separated by commas: xclip, dinov2, vjepa2, a name "
+        help="frozen models used as extra views, separated by commas: xclip, dinov2, vjepa2, a name "
         "on the Hugging Face Hub or a folder; none: run without them. A new folder of videos gets "
         + f"{','.join(PUBLISHED_MODELS)}, and with a GPU vjepa2; for recordings, none",
     )
@@ -172,7 +172,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--new-defaults",
         action="store_true",
         help="take the current defaults for results that were made with those of an earlier release, and "
-        "the time step that the first labels after motifs need; what depends on them is computed again",
+        "the time step that the first labels after motifs need; what depends on them is recomputed",
     )
     parser.set_defaults(others=[])
 
@@ -327,7 +327,7 @@ def new_defaults(config: Config, targets: Sequence[str], *, keep: bool) -> Itera
     """
     names = _data_sets_of(config, targets)
     if not names:
-        raise ConfigError("--new-defaults needs a data set", "name its folder, or a target such as eval_demo")
+        raise ConfigError("--new-defaults needs a dataset", "name its folder, or a target such as eval_demo")
     files = [config.results / name / FILE for name in names]
     former = {file: (file.read_bytes(), file.stat()) for file in files if file.exists()}
     for file in files:
@@ -415,7 +415,7 @@ def _differing_choices(config: Config, targets: Sequence[str], choices: Choices)
     overrides: dict[str, Any] = defaultdict(dict)
     names = _data_sets_of(config, targets) if targets else list(config.datasets)[:1]
     if not names and (choices.recipe or choices.table or choices.published_models is not None):
-        log.warning("--table, --recipe and --published-models are ignored: no target names a data set")
+        log.warning("--table, --recipe and --published-models are ignored: no target names a dataset")
     if not names and choices.model_views is not None:
         log.warning("--model-views is ignored: no target names a dataset; set its key model_views instead")
     for name in names:
@@ -470,7 +470,7 @@ def _error(fault: str, targets: Sequence[str]) -> CoConError:
         if f"No rule to produce {target.rstrip('/')} " in fault:
             return ConfigError(
                 f"there is no folder and no target '{target}'",
-                "give a table as `cocon run FOLDER --table FILE`; a data set of your own needs its settings: "
+                "give a table as `cocon run FOLDER --table FILE`; a dataset of your own needs its settings: "
                 "--configfile FILE",
             )
     return CoConError(fault)

@@ -75,7 +75,7 @@ def describe_folder(
     config = load_config(files[0], settings, *files[1:], lenient=True)
     if _data_set_of(folder, config) != name:
         raise ConfigError(
-            f"{settings} has no data set for the folder {folder}",
+            f"{settings} has no dataset for the folder {folder}",
             "rename it, or work in another folder: it is never overwritten",
         )
     if choices.new_defaults and not choices.dry_run:

@@ -92,11 +92,11 @@ class Guide:
     def keys_of_options(self, section: Dataset, choices: Choices) -> dict[str, Any]:
         """Return the keys that the options of this form change. Those of other forms raise ConfigError."""
         if choices.unmarked:
-            raise ConfigError(f"--unmarked is for a table with times, and {self.name} is a data set of clips")
+            raise ConfigError(f"--unmarked is for a table with times, and {self.name} is a dataset of clips")
         if choices.motifs:
             refuse_motifs(self.name)
         if choices.motif_names:
-            raise ConfigError(f"--motif-names is for recordings, and {self.name} is a data set of clips")
+            raise ConfigError(f"--motif-names is for recordings, and {self.name} is a dataset of clips")
         return choices.views.keys_on_top_of(section)
 
     def renew_settings(self, settings: Path, section: FolderDataset) -> None:
@@ -159,8 +159,8 @@ def _check_new_rows(videos: Sequence[Video], manifest: Path) -> None:
     if manifest.is_file() and (missing := without_file(videos)):
         known = {video.path for video in read_manifest(manifest)}
         if wrong := [video for video in missing if video.path not in known]:
-            more = f", nor of {len(wrong) - 1:,} more rows" if len(wrong) > 1 else ""
+            more = f", nor for {len(wrong) - 1:,} more rows" if len(wrong) > 1 else ""
             raise DatasetError(
                 f"{wrong[0].origin}: there is no file {with_likely_file(wrong[0].path)}{more}",
-                "correct the column 'video'; its paths start from the folder of the videos",
+                "correct the column 'video'; its paths are relative to the folder of the videos",
             )

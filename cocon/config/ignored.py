@@ -29,7 +29,7 @@ _FOLDER_RECIPES = (
 def notices(config: Config) -> Iterator[str]:
     """Yield the notices to show when a configuration is read, about moved and about ignored keys."""
     for line in moved_keys(config):
-        yield f"{line}; it is read where it is"
+        yield f"{line}; it is still read in its old place"
     yield from ignored_keys(config)
     yield from _overruled_weights(config)
 
@@ -112,11 +112,11 @@ def _unused_recipe_keys(config: Config, name: str) -> Iterator[str]:
     evaluation = recipe.evaluation
     has_pretrained_models = any(config.datasets[dataset].published_models for dataset in datasets)
     if _is_set(recipe.extraction, "published", f"{prefix}.") and not has_pretrained_models:
-        yield f"{prefix}.extraction.published is not read: none of its data sets has published_models"
+        yield f"{prefix}.extraction.published is not read: none of its datasets has published_models"
     has_recordings = any(getattr(config.datasets[dataset], "untrimmed", False) for dataset in datasets)
     for key in ("motion", "time_step"):
         if key in evaluation.model_fields_set and not has_recordings:
-            yield f"{prefix}.evaluation.{key} is not read: none of its data sets is untrimmed"
+            yield f"{prefix}.evaluation.{key} is not read: none of its datasets is untrimmed"
     if recipe.network.signal_encoder != TCN and not any(map(config.observed_of, datasets)):
         yield f"{prefix}.network.signal_encoder is not read: it is for tracks and sensors"
     changed_augmentation = recipe.pretraining.augmentation.model_dump(exclude_defaults=True)
@@ -124,7 +124,7 @@ def _unused_recipe_keys(config: Config, name: str) -> Iterator[str]:
         if key in changed_augmentation and not any(map(config.observed_of, datasets)):
             yield f"{prefix}.pretraining.augmentation.{key} is not read: it is for tracks and sensors"
         elif key in changed_augmentation and key == "time_shift" and not has_recordings:
-            yield f"{prefix}.pretraining.augmentation.{key} is not read: none of its data sets is untrimmed"
+            yield f"{prefix}.pretraining.augmentation.{key} is not read: none of its datasets is untrimmed"
     is_mirrored = recipe.clip.pooling == "temporal" or evaluation.skeleton
     if evaluation.learn_direction and not is_mirrored and not f"{prefix}.".startswith(_FOLDER_RECIPES):
         yield f"{prefix}.evaluation.learn_direction is not read: clip.pooling is plain, which mirrors nothing"
@@ -154,7 +154,7 @@ def _unused_recipe_keys(config: Config, name: str) -> Iterator[str]:
         yield f"{prefix}.evaluation.pretrainings is not read: all protocols train on frames"
     pretraining_recipes = {config.datasets[config.trained_on(dataset)].recipe for dataset in config.datasets}
     if "pretraining" in recipe.model_fields_set and name not in pretraining_recipes:
-        yield f"{prefix}.pretraining is not read: all its data sets have pretrain_on"
+        yield f"{prefix}.pretraining is not read: all its datasets have pretrain_on"
     processes = max(config.jobs.pretrain_stage1.processes, config.jobs.pretrain_stage2.processes)
     if recipe.pretraining.sync_batch_norm and processes == 1:
         yield f"{prefix}.pretraining.sync_batch_norm is not read: one process trains (jobs: gpus, nodes)"

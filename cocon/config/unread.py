@@ -48,7 +48,7 @@ def unread_files(
             yield _line(source, keys, f"the target's recipe is {_names(sorted(recipes))}")
         if names := _only_for_others(set_datasets, datasets) - described:
             keys = [f"datasets.{name}" for name in sorted(names)]
-            yield _line(source, keys, f"the target is of {_names(sorted(datasets))}")
+            yield _line(source, keys, f"the target is for {_names(sorted(datasets))}")
         if not set_datasets:  # the settings that `cocon run` writes for a folder have keys for all views
             for name in sorted(recipes.intersection(set_recipes)):
                 extraction = (set_recipes[name] or {}).get("extraction") or {}

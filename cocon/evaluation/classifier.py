@@ -108,7 +108,7 @@ def load_classifiers(files: Mapping[str, Path]) -> dict[str, tuple[Classifier, C
         if other_classes != classes:
             raise CheckpointError(
                 f"the classifiers of {first_view} and {view} have different classes",
-                "give classifiers of the same data set",
+                "give classifiers of the same dataset",
             )
     return loaded
 
@@ -172,7 +172,7 @@ def class_probabilities(
     )
     means_NC = np.array([p_WC.mean(0, np.float64) for p_WC in outputs], np.float32)
     what = f"the probabilities of the view {shards.view}"
-    check_finite(what, video_ids, means_NC, "look at these videos, or at the training's loss")
+    check_finite(what, video_ids, means_NC, "look at these videos, or at the training loss")
     return means_NC
 
 
@@ -275,6 +275,6 @@ def check_extraction(path: Path, info: ClassifierInfo, shards: ShardSet) -> None
             f"{key}: {json.dumps(expected.get(key))}, not {json.dumps(given.get(key))}" for key in keys
         )
         raise CheckpointError(
-            f"{path} was trained on shards of other settings: {'; '.join(changes)}",
-            "extract the videos as in the training, or use `cocon predict VIDEO --model FOLDER`",
+            f"{path} was trained on shards with different settings: {'; '.join(changes)}",
+            "extract the videos as in training, or use `cocon predict VIDEO --model FOLDER`",
         )

@@ -129,7 +129,7 @@ class Summary:
             return note
         splits = in_order({row.task.split for row in self.reported})
         noun = "splits" if len(splits) > 1 else "split"
-        return f"{note} So the result is of {noun} {listed_splits(splits)} only; summary.csv has all splits."
+        return f"{note} So the result is for {noun} {listed_splits(splits)} only; summary.csv has all splits."
 
     @property
     def published(self) -> list[PaperCell]:

@@ -13,9 +13,9 @@ from cocon.registry.views import view_named
 from cocon.training.network_file import CHOSEN_BY
 
 _POOLED = {
-    "encoder": "the mean of its features over blocks and places",
-    "encoder_max": "the maximum of its features over blocks and places",
-    "context": "the mean over places of the last state of its aggregator",
+    "encoder": "the mean of its features over blocks and spatial positions",
+    "encoder_max": "the maximum of its features over blocks and spatial positions",
+    "context": "the mean over spatial positions of the last state of its aggregator",
 }
 _LICENCE = "Not stated here. Ask those who trained these weights before you use them or pass them on."
 
@@ -71,7 +71,7 @@ vectors = encoder.embed(["a.mp4", "b.mp4"]).multi_view
 ```
 
 Or `cocon embed a.mp4 b.mp4 --encoder {name} --output embeddings.h5`. The views are extracted with the
-settings of training, which stand in `config.json`. The encoder sees half-overlapping windows of {blocks}
+settings of training, which are in `config.json`. The encoder sees half-overlapping windows of {blocks}
 blocks of {frames} frames, {rate} of the video; the embedding of a view is {pooled}, averaged over the windows
 and L2-normalised. `multi_view` is that of all views, side by side.
 
@@ -92,7 +92,7 @@ and L2-normalised. `multi_view` is that of all views, side by side.
 
 ## Limits
 
-- What the training videos did not show (other people, places, cameras) it may not tell apart.
+- It may not tell apart what the training videos did not show (other people, places, cameras).
 - A long video is the mean of its windows, in which rare moments vanish; `--per-window` keeps them.
 - Masks and poses show the subject only as well as the extractor finds it.
 - Whether it serves all groups of people equally well has not been examined.
@@ -111,8 +111,9 @@ def _describe_observed(config: EncoderConfig) -> str:
     if any(view_named(view).is_signal_of_recording for view in config.views):
         means = " Tracks and sensors give the mean of the last convolution over a window's time steps."
     return f"""
-It reads the files of {", ".join(config.observed)} on the scales of its training. Name each folder that lies
-beside the videos: `cocon embed new/ --encoder exported/ --view NAME=FOLDER --output embeddings.h5`,
+It reads the files of {", ".join(config.observed)} on the scales of its training. Name each folder that
+accompanies the videos:
+`cocon embed new/ --encoder exported/ --view NAME=FOLDER --output embeddings.h5`,
 or in Python `observed={{NAME: FOLDER}}`.{means}
 """
 

@@ -64,7 +64,7 @@ def test_commands_take_files_as_snakemake_does(tmp_path: Path, monkeypatch: pyte
     write("seed.yaml", "seed: 9")
     assert given("ucf101", "--configfile", "seed.yaml").seed == 9, "on top of the program's config.yaml"
     write("config.yaml", VALID)
-    with pytest.raises(ConfigError, match=r"there is no data set 'ucf101'\n  hint: there are: demo$"):
+    with pytest.raises(ConfigError, match=r"there is no dataset 'ucf101'\n  hint: there are: demo$"):
         given("ucf101")
     write("other.yaml", f"seed: 1\n{VALID}".replace("demo:", "mine:"))
     assert given("mine", "--configfile", "other.yaml", "seed.yaml").seed == 9

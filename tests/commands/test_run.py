@@ -156,7 +156,7 @@ def test_settings_of_another_folder_are_kept(clips: Path) -> None:
     other = Path("other", clips.name)
     other.mkdir(parents=True)
     put(other, [*WALKING, *RUNNING])
-    with pytest.raises(ConfigError, match=r"my_clips.yaml has no data set for the folder other/my clips"):
+    with pytest.raises(ConfigError, match=r"my_clips.yaml has no dataset for the folder other/my clips"):
         described(other)
 
 
@@ -231,7 +231,7 @@ def test_new_defaults_are_those_of_this_release(tmp_path: Path, monkeypatch: pyt
             assert release_of(results) == __version__
         assert release_of(results) == afterwards
     with (
-        pytest.raises(ConfigError, match="--new-defaults needs a data set"),
+        pytest.raises(ConfigError, match="--new-defaults needs a dataset"),
         new_defaults(config, ["reproduce_paper"], keep=True),
     ):
         pass

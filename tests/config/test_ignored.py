@@ -126,7 +126,7 @@ def test_encoders_of_another_data_set_are_pretrained_by_its_recipe() -> None:
     recipes = {"other": {"pretraining": {"stage1": {"epochs": 3}}}}
     assert ignored({"datasets": {"other": other}, "recipes": recipes}) == [
         "datasets.other.pretrain_split is not read: pretrain_on is mine",
-        "recipes.other.pretraining is not read: all its data sets have pretrain_on",
+        "recipes.other.pretraining is not read: all its datasets have pretrain_on",
     ]
     assert ignored({"datasets": {"other": DEMO | {"recipe": "other"}}, "recipes": recipes}) == []
 
@@ -134,7 +134,7 @@ def test_encoders_of_another_data_set_are_pretrained_by_its_recipe() -> None:
 def test_settings_of_published_models_need_one() -> None:
     keys = {"recipes.r.extraction.published.precision": "float32"}
     assert ignored(keys) == [
-        "recipes.r.extraction.published is not read: none of its data sets has published_models"
+        "recipes.r.extraction.published is not read: none of its datasets has published_models"
     ]
     assert ignored(keys | {"datasets.mine.published_models": ["xclip"]}) == []
 

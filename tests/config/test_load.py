@@ -66,7 +66,7 @@ def test_a_mistake_in_an_included_file_is_named_with_its_line(text: str, expecte
         ("seed: 1", "\n\nseed: x", "0.yaml + 1.yaml has 1 problem:\n    1.yaml, line 3: 'seed'"),
         ("views:\n  - rgb\n  - flow", "views: [mask, nose]", "1.yaml, line 1: 'views.1'"),
         ("seed: 1", '{\n\t"seed": "x"}', "has 1 problem:\n    'seed'"),  # what is replaced has no line
-        ("", 'paper: "\\udcff"', "has a name that is not in UTF-8: \"paper: no data set '\\udcff'\""),
+        ("", 'paper: "\\udcff"', "has a name that is not in UTF-8: \"paper: no dataset '\\udcff'\""),
         ("", "recipes: 3", "1.yaml, line 1: 'recipes'"),
         ("results: 1.yaml", "", "'results' is 1.yaml, but 1.yaml is a file"),
         ("results: 1.yaml/in", "", "'results' is 1.yaml/in, but 1.yaml is a file"),

@@ -27,11 +27,14 @@ def test_views_of_a_data_set_are_among_all_views_in_their_order(of_all: list, ex
     ("keys", "expected"),
     [
         ("pretrain_on: demo", "datasets.other: its view mask is not pretrained on 'demo'"),
-        ("pretrain_on: none", "datasets.other.pretrain_on: no data set 'none'"),
-        ("shards_of: none", "datasets.other.shards_of: no data set 'none'"),
+        ("pretrain_on: none", "datasets.other.pretrain_on: no dataset 'none'"),
+        ("shards_of: none", "datasets.other.shards_of: no dataset 'none'"),
         ("shards_of: demo", "datasets.other.shards_of: 'demo' lacks the view mask"),
         ("shards_of: demo, kind: folder, videos: v", "'demo' must be of the kind folder"),
-        ("shards_of: demo, validation_subjects: 3", "has another validation_subjects, so other videos"),
+        (
+            "shards_of: demo, validation_subjects: 3",
+            "has a different validation_subjects, and so different videos",
+        ),
     ],
 )
 def test_shards_and_encoders_of_others_must_fit(keys: str, expected: str) -> None:

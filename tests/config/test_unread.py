@@ -43,7 +43,7 @@ def test_a_file_for_other_recipes_is_named(repository: Path) -> None:
 @pytest.mark.parametrize(
     ("changes", "line"),
     [
-        ({"datasets": {"hmdb51": {"shards": 3}}}, "the target is of hmdb51_small"),
+        ({"datasets": {"hmdb51": {"shards": 3}}}, "the target is for hmdb51_small"),
         ({"datasets": {"hmdb51": {"shards": 3}, "hmdb51_small": {"shards": 3}}}, ""),
         (
             {"views": ["rgb"], "recipes": {"small": {"extraction": {"flow": {}}}}},
@@ -51,7 +51,7 @@ def test_a_file_for_other_recipes_is_named(repository: Path) -> None:
         ),
         ({"recipes": {"small": {"extraction": {"flow": {}}}}}, ""),
         ({"seed": 3}, ""),
-        ({"seed": 3, "datasets": {"hmdb51": {"shards": 3}}}, "the target is of hmdb51_small"),
+        ({"seed": 3, "datasets": {"hmdb51": {"shards": 3}}}, "the target is for hmdb51_small"),
         (
             {"recipes": {"small": {"clip": {"stride": 2}}, "large": {"clip": {"blocks": 6}}}},
             "the target's recipe is small",

@@ -142,7 +142,7 @@ def test_shards_of_other_settings_than_the_trainings_are_refused(
     parameters = shards.shards[0].parameters
     save_classifier(path, classifier, replace(INFO, extraction={**parameters, "fps": 10, "short_side": 52}))
     assert predict(striped, f"mask={path}") == 2
-    assert "other settings: fps: 10, not null; short_side: 52, not " in capsys.readouterr().err
+    assert "different settings: fps: 10, not null; short_side: 52, not " in capsys.readouterr().err
     save_classifier(path, classifier, replace(INFO, extraction={**parameters, "opencv": "1.0"}))
     assert predict(striped, f"mask={path}") == 0
 

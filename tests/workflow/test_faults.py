@@ -21,7 +21,7 @@ RECIPES = {
     ("keys", "fault"),
     [
         ({"recipe": "none"}, r"line \d+: datasets.bad.recipe: no recipe 'none'"),
-        ({"pretrain_on": "none"}, "no data set 'none'"),
+        ({"pretrain_on": "none"}, "no dataset 'none'"),
         ({"recipe": "low"}, "128 px do not fit"),
         ({"recipe": "odd"}, "do not fill a batch of 5"),
         ({"shards_of": "mine", "published_models": ["xclip"]}, "lacks the model"),

@@ -34,9 +34,9 @@ class Clip(Section):
     framing: Literal["centre", "whole", "persons", "mask"] = Field(
         "centre",
         description="the part of the frames that is scaled to the crop; centre: none is scaled, the crop is "
-        "cut out (Rai et al. 2021); whole: the whole picture; persons: a box around the persons of the clip, "
-        "and the whole picture if there is nobody or no view pose; mask: the same around what the view "
-        "mask shows, for subjects that are no persons",
+        "cut out (Rai et al. 2021); whole: the whole frame; persons: a box around the persons of the clip, "
+        "and the whole frame if there is nobody or no pose view; mask: the same around what the mask "
+        "view shows, for subjects that are not persons",
     )
     pooling: Literal["plain", "temporal"] = Field(
         "plain",

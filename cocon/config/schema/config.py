@@ -69,19 +69,19 @@ class Variant(NamedTuple):
 
 
 class Ablation(Section):
-    """What the terms of the loss are worth: several pretrainings by one budget, over several seeds."""
+    """What each loss term contributes: several pretrainings with the same budget, over several seeds."""
 
-    dataset: str = Field(examples=["demo"], description="name of the data set, under datasets")
+    dataset: str = Field(examples=["demo"], description="name of the dataset, under datasets")
     pretrainings: tuple[PretrainingName, ...] = Field(
         (RANDOM, *PRESETS), description="encoders that are compared"
     )
     seeds: PositiveInt = Field(3, description="number of repetitions, with the seeds seed, seed + 1, ...")
     protocols: tuple[Protocol, ...] = Field(("linear", "retrieval"), description="ways to evaluate them")
     splits: tuple[Name, ...] = Field(
-        (), description="splits of the data set; empty: all that it is evaluated on"
+        (), description="splits of the dataset; empty: all that it is evaluated on"
     )
     sweep: dict[str, tuple[Any, ...]] = Field(
-        {}, description="values to compare, by dotted key of the recipe; of several keys, all combinations"
+        {}, description="values to compare, by dotted key of the recipe; with several keys, all combinations"
     )
 
     @field_validator("sweep")
@@ -98,7 +98,7 @@ class Config(Section):
 
     include: tuple[str, ...] = Field(
         (),
-        description="files whose keys apply unless this one sets them; their paths start from the "
+        description="files whose keys apply unless this one sets them; their paths are relative to the "
         "folder of this file, the working folder, or the program's",
     )
     plugins: tuple[Path, ...] = Field(
@@ -141,10 +141,10 @@ class Config(Section):
         description="by name; each gives the targets extract_<name>, pretrain_<name> and eval_<name>"
     )
     recipes: dict[Name, Recipe] = Field(
-        description="by name; how the videos of a data set become views, encoders and accuracies"
+        description="by name; how the videos of a dataset become views, encoders and accuracies"
     )
     ablations: dict[Name, Ablation] = Field({}, description="by name; each gives the target ablation_<name>")
-    paper: tuple[str, ...] = Field((), description="data sets that fill the paper's table of results")
+    paper: tuple[str, ...] = Field((), description="datasets that fill the paper's table of results")
     _kept: dict[str, Recipe] = PrivateAttr(default_factory=dict)
     _chosen_backends: dict[str, dict[str, str]] = PrivateAttr(default_factory=dict)
     _variants: dict[str, Variant] = PrivateAttr(default_factory=dict)
@@ -367,7 +367,7 @@ def _unknown_names(config: Config) -> Iterator[_Fault]:
             yield _Fault(f"{key}.recipe: no recipe '{dataset.recipe}' (there are: {known})", [key])
     for user, key, name in _references(config):
         if name not in config.datasets:
-            yield _Fault(f"{key}: no data set '{name}'", [user])
+            yield _Fault(f"{key}: no dataset '{name}'", [user])
 
 
 def _faults_of_data_sets(config: Config) -> Iterator[_Fault]:
@@ -393,7 +393,7 @@ def _misfits(config: Config, name: str) -> Iterator[str]:
         ours = dataset.rendered_as()
         theirs = owner.rendered_as()
         if different := [setting for setting in ours if ours[setting] != theirs[setting]]:
-            yield f"{key}.shards_of: '{other}' has another {different[0]}, so other videos"
+            yield f"{key}.shards_of: '{other}' has a different {different[0]}, and so different videos"
     if lacking := {*views, *dataset.observed} - {*config.views_of(other), *owner.observed}:
         yield f"{key}.shards_of: '{other}' lacks the view {min(lacking)}"
     if lacking := {*views, *dataset.observed} - {*config.views_of(source), *config.observed_of(source)}:
@@ -478,7 +478,7 @@ def _clashes(config: Config) -> Iterator[_Fault]:
         for protocol, variant in recipe.evaluation.own.items():
             if kinds.setdefault(protocol, variant.like) != variant.like:
                 text = (
-                    f"recipes.{name}.evaluation.own.{protocol} is like {variant.like}, that of another "
-                    f"recipe like {kinds[protocol]}; give them different names"
+                    f"recipes.{name}.evaluation.own.{protocol} is like {variant.like}, but in another "
+                    f"recipe it is like {kinds[protocol]}; give them different names"
                 )
                 yield _Fault(text, None)

@@ -41,7 +41,7 @@ ALL = "all"
 MOST_MOTIFS = 99
 #: New projects get this number of motifs. The report has a colour for each of them.
 USUAL_MOTIFS = 12
-VIDEOS_COME_FIRST = "where there are videos, they are the data set, and tracks or sensors are its views"
+VIDEOS_COME_FIRST = "where there are videos, they are the dataset, and tracks or sensors are its views"
 
 
 def _folds(value: Any) -> Any:
@@ -72,7 +72,7 @@ class _Dataset(Section):
 
     recipe: str = Field(
         examples=["r18_128"],
-        description="name of the recipe, under recipes, that this data set is processed with",
+        description="name of the recipe, under recipes, that this dataset is processed with",
     )
     shards: PositiveInt = Field(
         le=100_000,
@@ -81,7 +81,7 @@ class _Dataset(Section):
     )
     splits: tuple[Name, ...] = Field(("1",), min_length=1, description="official splits to evaluate on")
     views: tuple[ViewName, ...] = Field(
-        (), description="the views of this data set, a subset of the top-level key views; empty: all of them"
+        (), description="the views of this dataset, a subset of the top-level key views; empty: all of them"
     )
     model_views: tuple[str, ...] = Field(
         (),
@@ -90,7 +90,7 @@ class _Dataset(Section):
     )
     published_models: tuple[str, ...] = Field(
         (),
-        description="frozen models that are further views: xclip, dinov2, vjepa2, or another encoder of "
+        description="frozen models used as extra views: xclip, dinov2, vjepa2, or another encoder of "
         "transformers by its name on the model hub or its folder",
     )
     observed: dict[ObservedName, ObservedView] = Field(
@@ -99,12 +99,10 @@ class _Dataset(Section):
         "{gyro: {files: gyro, rate: 50, training_only: false}}",
     )
     precomputed: dict[PrecomputedName, Path] = Field(
-        {}, description="folders of pictures that replace inference: {flow: rawframes}"
+        {}, description="folders of images that replace inference: {flow: rawframes}"
     )
-    shards_of: str = Field(
-        "", description="data set of the same videos whose shards are used; empty: its own"
-    )
-    pretrain_on: str = Field("", description="data set whose encoders are evaluated; empty: this one")
+    shards_of: str = Field("", description="dataset of the same videos whose shards are used; empty: its own")
+    pretrain_on: str = Field("", description="dataset whose encoders are evaluated; empty: this one")
     encoders: Place | None = Field(
         None, description="the folder pretrain of another project, whose encoders replace the pretraining"
     )
@@ -124,14 +122,14 @@ class _Dataset(Section):
     )
     track_videos: bool = Field(
         True,
-        description="extract again when the size or the time of a video file changes; false plans faster "
-        "beyond 20,000 videos",
+        description="extract again when the size or the modification time of a video file changes; false "
+        "plans faster beyond 20,000 videos",
     )
     card_accuracies: bool = Field(
         False, description="export_<name> evaluates the encoders first, and the model card has the accuracies"
     )
     legacy_pairing: bool = Field(
-        False, description="the files of observed views are paired and stretched as in release 0.12.0"
+        False, description="the files of other modalities are paired and stretched as in release 0.12.0"
     )
     legacy_skeletons: bool = Field(
         False, description="the skeletons of NTU RGB+D and MediaPipe are read as in release 0.13.0"
@@ -140,16 +138,16 @@ class _Dataset(Section):
     @model_validator(mode="after")
     def _observed_views_fit(self) -> Self:
         if self.observed and self.form != CLIPS and (self.shards_of or self.pretrain_on):
-            raise ValueError("recordings with observed views have their own shards and encoders")
+            raise ValueError("recordings with other modalities have their own shards and encoders")
         in_own_folder = [view for view in self.observed.values() if view.files is None]
         if not in_own_folder:
             return self
         if not isinstance(self, FolderDataset):
-            raise ValueError("each observed view of this kind of data set needs its `files`")
+            raise ValueError("each modality of this kind of dataset needs its `files`")
         if len(in_own_folder) > 1 or in_own_folder[0].training_only:
-            raise ValueError("only one observed view, and no training view, may lack its `files`")
+            raise ValueError("only one modality, and no training view, may lack its `files`")
         if self.published_models:
-            raise ValueError("pretrained models need videos, and this data set has only tracks or sensors")
+            raise ValueError("pretrained models need videos, and this dataset has only tracks or sensors")
         if self.precomputed or any(view.is_video for view in self.observed.values()):
             raise ValueError(VIDEOS_COME_FIRST)
         return self
@@ -267,7 +265,7 @@ class _PublicDataset(_Dataset):
 class _InClassFolders(_PublicDataset):
     deprecated: ClassVar[frozenset[str]] = _Dataset.deprecated | {"any_case"}
 
-    any_case: bool = Field(True, description="folders and files may have other capitals than in the lists")
+    any_case: bool = Field(True, description="folders and files may differ in letter case from the lists")
 
 
 class Ucf101Dataset(_InClassFolders):
@@ -326,8 +324,8 @@ class Columns(Section):
     observer: str = Field("", description="the column that says who has scored a row")
     reference: str = Field(
         "",
-        description="the observer who is learned from where several have scored a recording; empty: the one "
-        "with the most recordings",
+        description="the observer whose labels are used for training if several have scored a recording; "
+        "empty: the one with the most recordings",
     )
 
     @property
@@ -353,11 +351,11 @@ class OwnDataset(_Dataset):
     """A user's videos, which may be folders of frames or have more than 8 bit."""
 
     frame_rate: PositiveFloat | None = Field(
-        None, le=1e6, description="frames per second of folders of pictures; null: 25"
+        None, le=1e6, description="frames per second of image folders; null: 25"
     )
-    timestamps: bool = Field(False, description="Unix times in the names of pictures overrule frame_rate")
+    timestamps: bool = Field(False, description="Unix timestamps in image names override frame_rate")
     series: str | None = Field(
-        None, description="a word in the names of the pictures to read; null: the colour frames"
+        None, description="a word in the names of the images to read; null: the colour frames"
     )
     grey_levels: GreyLevels | None = Field(
         None, description="[black, white] in 16-bit levels; null: measured once; each: per video"
@@ -374,7 +372,7 @@ class FolderDataset(OwnDataset):
 
     kind: Literal["folder"] = Field(description="your own videos and their table")
     videos: Path = Field(
-        examples=["/path/to/videos"], description="folder that the paths of the table start from"
+        examples=["/path/to/videos"], description="folder that the paths of the table are relative to"
     )
     table: Path | None = Field(
         None,
@@ -403,8 +401,8 @@ class FolderDataset(OwnDataset):
     use_unlabelled: bool = Field(
         False,
         description="videos that the table does not list are trained on without a label, and a changed "
-        "label or split repeats neither pretraining nor features; the encoders also stay until a quarter of "
-        "their clips is new or gone; cocon run FOLDER sets it",
+        "label or split reruns neither pretraining nor features; the encoders are also kept until a quarter "
+        "of their clips is new or gone; cocon run FOLDER sets it",
     )
     follow_folders: bool = Field(
         False,
@@ -419,12 +417,12 @@ class FolderDataset(OwnDataset):
     unmarked: Literal["auto", "background", "unknown"] = Field(
         "auto",
         description="what the unmarked time of annotated recordings is; auto: background, but unknown where "
-        "the events of a recording plainly begin late or stop early",
+        "the events of a recording clearly begin late or stop early",
     )
     extra_views: tuple[str, ...] = Field(
         (),
         description="further views for timelines, which need no training: rgb_whole and flow_whole (the "
-        "whole picture beside a crop), and NAME.sway (faint, slow deviations of a sensor at rest)",
+        "whole frame in addition to a crop), and NAME.sway (faint, slow deviations of a sensor at rest)",
     )
     motifs: int | None = Field(
         None,
@@ -448,7 +446,7 @@ class FolderDataset(OwnDataset):
     )
     from_picture: bool = Field(
         False,
-        description="the table's times count from the first picture, not as in a player; the shards "
+        description="the table's times count from the first frame, not as in a player; the shards "
         "must be deleted after a change",
     )
     ranges: bool = Field(
@@ -457,8 +455,8 @@ class FolderDataset(OwnDataset):
     )
     all_formats: bool = Field(
         True,
-        description="without a table: all that can be decoded is a video, also a folder of numbered "
-        "pictures; false: only .mp4, .avi and other usual suffixes",
+        description="without a table: anything that can be decoded is a video, including a folder of "
+        "numbered images; false: only .mp4, .avi and other usual suffixes",
     )
     legacy_signals: bool = Field(False, description="tracks and sensors are read as in release 0.9.0")
     legacy_folders: bool = Field(False, description="folders of splits are recognised as in release 0.13.0")
@@ -495,7 +493,7 @@ class PluginDataset(OwnDataset, Extensible):
     """Videos that a function of a plugin lists."""
 
     kind: str = Field(description="the name that the plugin has registered")
-    videos: Path = Field(examples=["data/mine"], description="the folder that the videos lie below")
+    videos: Path = Field(examples=["data/mine"], description="the folder that contains the videos")
 
     @classmethod
     def added_keys(cls) -> dict[str, Any]:

@@ -134,7 +134,7 @@ class Evaluation(BuiltIn):
     motion: bool = Field(
         False,
         description="adds two views for timelines that need no network: motion (statistics of the flow) "
-        "and differences (where the picture changes)",
+        "and differences (where the frame changes)",
     )
     time_step: float = Field(
         STEP,

@@ -19,7 +19,7 @@ def check_name_of_view(name: str) -> str:
     if not re.fullmatch(r"[A-Za-z][A-Za-z0-9_]{0,39}", name):
         raise ValueError(f"'{name}' cannot name a view: begin with a letter, and use letters, digits and '_'")
     if name in PRECOMPUTED:
-        raise ValueError(f"'{name}' is a view of the video; give its pictures by --view or `precomputed`")
+        raise ValueError(f"'{name}' is a view of the video; give its images by --view or `precomputed`")
     if name.lower() in (*REGISTRY, *TAKEN_NAMES, "video"):
         raise ValueError(f"'{name}' is the name of a view of the video; choose another, such as 'tracks'")
     return name
@@ -38,7 +38,7 @@ def _grey_levels(value: Any) -> Any:
             return "each"
         case [int(black), int(white)] if 0 <= black < white < 2**16:
             return black, white
-    raise ValueError("write each, or the value of black and then a higher one of white, as [500, 4500]")
+    raise ValueError("write each, or the black level and then a higher white level, such as [500, 4500]")
 
 
 GreyLevels = Annotated[tuple[int, int] | Literal["each"], BeforeValidator(_grey_levels)]
@@ -48,10 +48,12 @@ class ObservedView(Section):
     """The files of a second camera, a tracker or a sensor, one per video."""
 
     files: Path | None = Field(
-        None, description="their folder; null: the data set's own, which then needs no videos"
+        None, description="their folder; null: the dataset's own, which then needs no videos"
     )
     rate: PositiveFloat | None = Field(
-        None, le=1e6, description="rows or pictures per second of files without times; null: as the video"
+        None,
+        le=1e6,
+        description="rows or frames per second of files without timestamps; null: the video's rate",
     )
     training_only: bool = Field(False, description="it takes part in pretraining, and no prediction needs it")
     read_as: dict[str, ColumnRole] | None = Field(
@@ -60,7 +62,7 @@ class ObservedView(Section):
     content: Literal["videos", "signals"] | None = Field(
         None, description="what is read from the folder; null: what it mostly holds"
     )
-    grey_levels: GreyLevels | None = Field(None, description="as in a data set, for second videos")
+    grey_levels: GreyLevels | None = Field(None, description="as in a dataset, for second videos")
 
     @cached_property
     def is_video(self) -> bool:

@@ -1,4 +1,4 @@
-"""``cocon model``: write the model of a data set, one folder with all that predict and search need.
+"""``cocon model``: write the model of a dataset, one folder with all that predict and search need.
 
 Its classifier is fitted on all labelled videos. Without classes it has none: it then embeds and searches.
 With --bundle, it copies a model with all networks that it runs, for a machine without a network or torch.
@@ -28,13 +28,21 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     about = "the fine-tuned classifier of each encoder, which replaces the linear classifier"
     add("--classifiers", nargs="+", default=[], metavar="VIEW=FILE", help=about)
     add("--frozen", nargs="+", default=[], metavar="VIEW", help="further views: skeleton, pretrained models")
-    add("--features", nargs="+", default=[], metavar="VIEW=FILE", help="what they lack is computed")
+    add(
+        "--features",
+        nargs="+",
+        default=[],
+        metavar="VIEW=FILE",
+        help="feature files; missing features are computed",
+    )
     add("--split", help="whose training videos fit the similarity of search; default: the first")
     add("--summary", type=Path, help="summary.json, for the accuracies in the card")
     add("--metrics", type=Path, nargs="+", default=[], metavar="FILE", help="accuracies, without --summary")
     add("--events", type=Path, help="events.json of `cocon events`, for timelines of untrimmed recordings")
-    add("--annotated", type=Path, help="the --table of `cocon events`: the time that the model has learned")
-    add("--motifs", type=Path, help="motifs.json of `cocon motifs`, in the place of --events")
+    add(
+        "--annotated", type=Path, help="the --table of `cocon events`: the time that the model was trained on"
+    )
+    add("--motifs", type=Path, help="motifs.json of `cocon motifs`, instead of --events")
     add("--settings", default="{}", help="JSON or a file: clip, mirror, ensemble_views, linear, ...")
     about = "an existing model, to copy with all its networks and their licences"
     add("--bundle", type=Path, metavar="MODEL", help=about)
@@ -69,7 +77,7 @@ def run(args: argparse.Namespace) -> None:
             "fine-tuned classifiers are for a model of clips", "leave out --events and --motifs"
         )
     if not args.events:
-        warn_if_given(args, "--annotated", "it is about --events")
+        warn_if_given(args, "--annotated", "it applies only to --events")
     if args.summary:
         warn_if_given(args, "--metrics", "the summary has the accuracies")
     from cocon.inference.saved_model.write import ModelSettings, write_model

@@ -108,7 +108,9 @@ def _copy_published(network: Network, parameters: Mapping[str, Any], model: Path
         return network
     files = model_files(source)
     if files.checksum != parameters["weights"]:
-        raise AssetError(f"{source} has other weights than the model was trained with", "put those back")
+        raise AssetError(
+            f"{source} has different weights from those the model was trained with", "put those back"
+        )
     folder.mkdir()
     names = list(files.files)
     if network.name in PINNED and not network.needs_torch:

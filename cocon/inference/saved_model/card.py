@@ -72,7 +72,7 @@ def model_card(
     )
     for name in sorted({*config.observed, *training_views} - by_origin(config.views).keys()):
         how = (
-            f"measures of its files, and two encoders, {training}"
+            f"handcrafted features of its files, and two encoders, {training}"
             if name in config.needed
             else "only in pretraining"
         )
@@ -184,7 +184,7 @@ def _timelines(evaluation: Evaluation) -> str:
     classifiers = {"Timelines use": evaluation.delivered, "With `--fast` they use": evaluation.fast}
     views = [
         f"{name} {_text(', '.join(classifier.views))}: "
-        f"about {classifier.cost:.2f} s of a core per second of video."
+        f"about {classifier.cost:.2f} CPU seconds per second of video."
         for name, classifier in classifiers.items()
         if classifier
     ]
@@ -252,7 +252,7 @@ def _origin(view: str, config: ModelConfig, training: str) -> str:
     if view_named(view).is_encoded:
         return f"fine-tuned from an encoder {training}" if config.finetuned else f"an encoder, {training}"
     if view_named(view).is_observed:
-        return "statistics of the measures of its files"
+        return "statistics of the handcrafted features of its files"
     if view not in config.published:
         return "statistics of the keypoints of a published pose estimator"
     model = published_model(config.published[view])
@@ -284,7 +284,7 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
             spread = _interval(view_rows)
             lines.append(f"| {title} | {100 * mean(row['top1'] for row in view_rows):.1f} % | {spread} |")
     sentences = [
-        f"These figures are of classifiers that were fitted without the {rows[0]['n']:,} test videos; "
+        f"These figures come from classifiers that were fitted without the {rows[0]['n']:,} test videos; "
         f"the most frequent class has {100 * rows[0]['chance']:.1f} % of these. This model has seen their "
         "labels too, so do not test it on them. It knows them by their hashes, and says so if you do.",
         summary.seen_note,

@@ -62,7 +62,7 @@ class Ingredients:
         self.infos = [load_network(path)[1] for path in encoders]
         self.checkpoints = {info.view: path for path, info in zip(encoders, self.infos, strict=True)}
         if len(self.checkpoints) < len(encoders) or len({info.pretraining for info in self.infos}) > 1:
-            raise CheckpointError("the encoders are not of one pretraining with one file per view")
+            raise CheckpointError("the encoders do not come from one pretraining with one file per view")
         self.pretraining = self.infos[0].pretraining
         self.clip = clip or self.infos[0].clip
         self.observed: dict[str, ObservedModel] = {}

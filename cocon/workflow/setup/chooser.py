@@ -65,7 +65,7 @@ class Given(NamedTuple):
 def refuse_motifs(name: str) -> NoReturn:
     """Raise the ConfigError for ``--motifs`` with a data set of clips."""
     raise ConfigError(
-        f"--motifs is for recordings, and {name} is a data set of clips",
+        f"--motifs is for recordings, and {name} is a dataset of clips",
         "leave out --motifs, or work in another folder and without a table",
     )
 
@@ -105,7 +105,7 @@ class Chooser:
             reason = "If your table has no column split, a quarter of its groups is tested."
             new.choose_for_dataset(reason, auto_split=True)
         if self._uses_whole_folder(given):
-            reason = "Videos of the folder that the table lacks are learned from, without a label."
+            reason = "Videos of the folder that the table lacks are used for training, without a label."
             new.choose_for_dataset(reason, use_unlabelled=True)
         return True
 
@@ -118,7 +118,7 @@ class Chooser:
             reason = "You have named the pretrained models."
             models = named
         elif self.results.exists() and not overwrite:  # their settings were deleted
-            reason = "Results that exist get no further views unasked."
+            reason = "Existing results get no extra views unless you ask for them."
         else:
             reason, models = self._usual_models()
         self.new.choose_for_dataset(reason, published_models=list(models))
@@ -197,21 +197,23 @@ class Chooser:
         new = self.new
         # A user's own copy of an earlier config.yaml lacks it.
         recipe = OF_OBSERVED_VIEWS if OF_OBSERVED_VIEWS in self.config.recipes else RECIPE
-        new.choose_for_dataset("The clips have observed views.", recipe=recipe)
+        new.choose_for_dataset("The clips have other modalities.", recipe=recipe)
         if new.section.in_place_of_videos:
             return
         if subjects is None and has_colours(listing.stored):  # the detector is made for photographs
             subjects = self._detect_subjects(self.config, recipe, listing)
         wanted = {PHOTOGRAPH, "pose"} if subjects == "persons" else {PHOTOGRAPH}
         if views := [view for view in self.config.views if view in wanted]:
-            reason = "Observed views take the place of inferred ones, but for the poses of persons in colour."
+            reason = (
+                "Recorded modalities replace inferred views, except the poses of persons in colour videos."
+            )
             new.choose_for_dataset(reason, views=views)
 
     def _keep_usual_or_named_recipe(self, listing: Listing, given: Given) -> None:
         if given.names_recipe:
             reason = "You have named the recipe."
         else:
-            reason = "This is the usual recipe, for up to some hundred clips."
+            reason = "This is the usual recipe, for up to a few hundred clips."
         self._keep_recipe(reason, listing, given.subjects)
 
     def _keep_recipe(self, reason: str, listing: Listing, subjects: Subjects | None) -> None:

@@ -117,7 +117,7 @@ def start_project(
         if views and not is_signals:
             new.choose_for_dataset("You have given these views.", **views.keys_on_top_of(new.section))
         if is_chosen("timestamps", results) and are_named_by_time(new.section):
-            new.choose_for_dataset("Pictures are named by the time.", timestamps=True)
+            new.choose_for_dataset("The images are named by their timestamps.", timestamps=True)
         for form in all_forms():
             chooser = code_or(form.chooser, Chooser)(config, new, settings, tell, download)
             with reading_of(new.section).applied():

@@ -343,7 +343,7 @@ def test_the_command(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys) ->
     assert main(["data", "get", "mine", "--from", "hmdb51_org.rar", "test_train_splits.rar"]) == 0
     assert "mine: 6 of 6 videos are in v" in capsys.readouterr().err
     assert main(["data", "get", "yours"]) == 2
-    assert "no data set 'yours'" in capsys.readouterr().err
+    assert "no dataset 'yours'" in capsys.readouterr().err
     assert main(["data", "get", "mine", "--from", "nowhere", "--output", "r.json"]) == 2
     assert "there is no nowhere" in capsys.readouterr().err
     assert not Path("r.json").exists()

@@ -41,7 +41,7 @@ def test_test_videos_in_pretraining_are_named(tmp_path: Path) -> None:
     write_json(tmp_path / "summary.json", {"rows": rows, "seen": {"10": [30, 60]}})
     page = shown(accuracy, Inputs(tmp_path))
     assert "means over the splits 1 to 9," in page.texts(".prose")[0]
-    assert "30 of 60 of split 10. So the result is of splits 1 to 9 only" in page.texts(".origin")[0]
+    assert "30 of 60 of split 10. So the result is for splits 1 to 9 only" in page.texts(".origin")[0]
     assert len(page.rows(1)) == 10
 
 

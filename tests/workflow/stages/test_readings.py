@@ -93,7 +93,7 @@ def test_a_plain_rate_is_that_of_the_frames_unless_there_is_a_sensor():
     [
         ({"series": "thermal"}, "has no series 'thermal'"),
         ({"observed": {"ir": {"files": "clips"}}}, "no file of clips belongs"),
-        ({"grey_levels": [9, 1]}, "black and then a higher one"),
+        ({"grey_levels": [9, 1]}, "black level and then a higher white level"),
     ],
 )
 def test_what_cannot_be_meant_is_refused(keys, message):
