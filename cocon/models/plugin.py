@@ -35,7 +35,7 @@ class PluginModule(nn.Module):
             ConfigError: it is no module, or the shapes of its weights are not known yet.
         """
         if not isinstance(module, nn.Module):
-            raise ConfigError(f"{part} is a {type(module).__name__}, and no torch.nn.Module")
+            raise ConfigError(f"{part} is a {type(module).__name__}, not a torch.nn.Module")
         if lazy := [name for name, weight in module.named_parameters() if is_lazy(weight)]:
             raise ConfigError(f"{part} has the lazy weight {lazy[0]}", "give the layer its input size")
         self.module = module
@@ -79,7 +79,7 @@ class PluginEncoder(PluginModule, EncoderNetwork):
         saved = deepcopy(stored)  # the module may take it apart
         with blamed_on(part.origin.file, f"{part} cannot be built"):
             module = part.code(channels, features, **requested(part.code, saved=saved), **dict(self.settings))
-        with blamed_on(part.origin.file, f"{part} has put something into `saved` that is no JSON"):
+        with blamed_on(part.origin.file, f"{part} has put something into `saved` that JSON cannot store"):
             self.saved = stored or json.loads(json.dumps(saved))
         self.hold(module, part)
 

@@ -436,5 +436,5 @@ class Loop(Optimisation[BatchT]):
         if theirs != self.switches:
             self.reporter.warn(
                 f"the checkpoint was made with {theirs}, and the training continues with {self.switches}: "
-                "the result is not quite that of a training without a stop"
+                "the result differs slightly from that of an uninterrupted run"
             )

@@ -126,7 +126,7 @@ def _try_steps(
     parameter_groups(module)  # checks the factors of its learning rates
     trained = {weight for owner in (module, *also_trained) for weight in owner.parameters()}
     shapes = _shapes(module)
-    with blamed_on(part.origin.file, f"{part} fails in a trial on noise"):
+    with blamed_on(part.origin.file, f"{part} fails in a test on random inputs"):
         used_before = _leaves(step())
         numbers_before = _plain_numbers(module)
         used = _leaves(step())

@@ -45,7 +45,7 @@ from view_extractors.registry import extractor_of
         ),
         ("torch.nn.Sequential(torch.nn.Flatten(), torch.nn.AdaptiveAvgPool1d(d))", "has no weights"),
         ("[][0]", "cannot be built (mine.py, line 2): IndexError"),
-        ("[]", "is a list, and no torch.nn.Module"),
+        ("[]", "is a list, not a torch.nn.Module"),
     ],
 )
 def test_the_trial_of_an_encoder_explains_a_fault(load: Load, module: str, message: str) -> None:
