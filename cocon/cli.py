@@ -60,7 +60,7 @@ def build_parser(chosen: str | None) -> argparse.ArgumentParser:
         subparser = subparsers.add_parser(name)
         if name == chosen:
             module = importlib.import_module(commands[name].module)
-            subparser.description = module.__doc__
+            subparser.description = (module.__doc__ or "").replace("``", "`")
             module.add_arguments(subparser)
             add_plugin_option(subparser, name)
             subparser.set_defaults(run=module.run)

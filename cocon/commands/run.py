@@ -88,7 +88,7 @@ _FLAGS = {
     "frame_rate": "--rate",
     "motif_names": "--motif-names",
 }
-_OPTIONS = "`snakemake --help` lists the options"
+_OPTIONS = "`cocon run --help` and `snakemake --help` list the options"
 #: options with which Snakemake runs no job and prints something else
 _RUNS_NOTHING = (
     "dryrun lint list_rules list_target_rules print_compilation containerize generate_unit_tests dag "

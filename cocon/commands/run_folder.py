@@ -174,6 +174,8 @@ def _keep(settings: Path, name: str, keys: Mapping[str, Any]) -> None:
             change = (
                 f"the table is now {value}" if key == "table" else f"now with `{key}: {json.dumps(value)}`"
             )
+            if key == "model_views" and not value:
+                change = "the model may use all views again"
             say(f"{settings}: {change}")
 
 

@@ -82,8 +82,8 @@ def relate(split: Split, features: Mapping[str, Features], settings: Relations) 
     present = np.unique(labels_N)
     if len(present) <= settings.neighbours:
         raise DatasetError(
-            f"{len(present)} classes have test videos in all views; {settings.neighbours} nearest other "
-            "classes cannot be told apart",
+            f"{len(present)} classes have test videos in all views, too few to compare the "
+            f"{settings.neighbours} nearest classes of each",
             "lower evaluation.relations.neighbours",
         )
     cosines = {}

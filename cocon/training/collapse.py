@@ -106,7 +106,7 @@ def findings(preset: str, row: Row) -> list[str]:
     if warnings:
         weighted = any("cooperation" in TERMS[term].weight for term in PRESETS[preset].terms)
         first = "a lower pretraining.loss.cooperation, " if weighted else ""
-        warnings.append(f"try {first}more steps, or without views that show little")
+        warnings.append(f"try {first}more steps, or drop uninformative views")
     return warnings
 
 

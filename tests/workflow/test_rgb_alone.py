@@ -63,8 +63,8 @@ def test_table_model_export_and_cards_have_only_rgb(tmp_path: Path) -> None:
     assert "With an untrained encoder, rgb gives" in output
     results = tmp_path / "results/videos"
     assert {row["view"] for row in read_csv(results / "summary.csv")} == {"rgb"}
-    assert (results / "pretrain/cmc_sync/together/mask.safetensors").exists()
-    assert "with the views rgb." in (results / "report.html").read_text()
+    assert (results / "pretrain/cmc_sync/mask.safetensors").exists()
+    assert "with the views rgb. Only in pretraining: mask." in (results / "report.html").read_text()
     assert "| mask | | only in pretraining |" in (results / "model/README.md").read_text()
     assert list(json.loads((results / "model/model.json").read_text())["extraction"]) == ["rgb"]
     assert cocon.load(results / "model").model_views == ["rgb"]
@@ -83,6 +83,8 @@ def test_a_finetuned_model_gives_the_scores_of_its_table_with_and_without_torch(
     tested = np.load(results / "evaluation/random/ensemble/finetune_split1.npz")
     videos = [str(tmp_path / "videos" / f"{video}.mp4") for video in tested["ids"]]
     assert "fine-tuned on the 10 training videos" in (results / "model/README.md").read_text()
+
+    assert "The classifiers of finetune" in (results / "report.html").read_text()
 
     (tmp_path / "sitecustomize.py").write_text(f"import sys; sys.modules.update(dict.fromkeys({ABSENT}))")
     command = [sys.executable, "-m", "cocon", "predict", *videos, "--model", results, "--output", "p.npz"]

@@ -90,7 +90,7 @@ rule finetune:
         seed=bind_wildcards(ablations.seed_in_words),
         record=record_of(evaluation.finetune),
     message:
-        "Evaluating {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}: {wildcards.protocol}, split {wildcards.split}{params.seed}"
+        "Fine-tuning {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}: {wildcards.protocol}, split {wildcards.split}{params.seed}"
     shell:
         "cocon launch --threads {threads} --gpus {resources.gpu} --"
         " cocon finetune {params.options:q} --manifest {input.manifest:q} --shards {params.shards:q}"

@@ -202,7 +202,11 @@ class Config(Section):
         if not self.datasets[dataset].model_views:
             return []
         followed = self.recipe_of(self.trained_on(dataset)).clip.follows
-        return list(faults_of_model_views(self.datasets[dataset], self.views_of(dataset), followed))
+        faults = list(faults_of_model_views(self.datasets[dataset], self.views_of(dataset), followed))
+        if self.recipe_of(dataset).evaluation.saves_finetuned:
+            for view in self.published_views_of(dataset):
+                faults.append(f"a fine-tuned model cannot use {view}; leave it out, or unset model_protocol")
+        return faults
 
     @property
     def variants(self) -> dict[str, Variant]:

@@ -29,7 +29,7 @@ def faults_of_model_views(section: Dataset, views: Sequence[str], followed: str)
             yield f"the dataset has no view '{name}' (there are: {', '.join(available)})"
     main_views = views or [section.in_place_of_videos]
     if not any(map(section.model_may_use, main_views)):
-        yield f"a model needs an encoder of the dataset's own files; add {' or '.join(main_views)}"
+        yield f"name at least one of {', '.join(main_views)}"
     source = section.pretrain_on
     if followed and not section.model_may_use(followed):
         yield (

@@ -1,7 +1,7 @@
 """``cocon model``: write the model of a dataset, one folder with all that predict and search need.
 
 Its classifier is fitted on all labelled videos. Without classes it has none: it then embeds and searches.
-With --bundle, it copies a model with all networks that it runs, for a machine without a network or torch.
+With --bundle, it copies a model with all networks that it runs, for use offline and without torch.
 With --output alone, it adds the ONNX files to a model that an earlier release wrote.
 """
 
@@ -22,6 +22,8 @@ _INPUTS = ("manifest", "shards", "encoders")
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
     add = parser.add_argument
+    about = "an existing model, to copy with all its networks and their licences"
+    add("--bundle", type=Path, metavar="MODEL", help=about)
     add("--manifest", type=Path, help="table of the videos")
     add_shards(parser, required=False)
     add("--encoders", type=Path, nargs="+", metavar="FILE", help="one file per trained view")
@@ -44,8 +46,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     add("--motifs", type=Path, help="motifs.json of `cocon motifs`, instead of --events")
     add("--settings", default="{}", help="JSON or a file: clip, mirror, ensemble_views, linear, ...")
-    about = "an existing model, to copy with all its networks and their licences"
-    add("--bundle", type=Path, metavar="MODEL", help=about)
     add("--output", type=output_folder, required=True, help="the output folder; an earlier model is replaced")
     add_device(parser)
     parser.set_defaults(default_of=parser.get_default)

@@ -139,7 +139,10 @@ def _embed_query(
         kind = "example_observed" if space.description["observed"] else "example"
         return kind, list(space.widths), space.joined, query_E
     published = model.features.published
-    hint = f"add {DEFAULT_TEXT_MODEL} to the dataset's published_models and run it again"
+    hint = (
+        f"add {DEFAULT_TEXT_MODEL} to the dataset's published_models, and to its model_views if it has any, "
+        "and run it again; a fine-tuned model cannot search by text"
+    )
     view = text_view(published, "this project", hint)
     return "text", [view], lambda x: unit_rows(x[view]), embed_texts([query], published[view])[0]
 

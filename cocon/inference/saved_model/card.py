@@ -107,11 +107,11 @@ def model_card(
         views_argument = f", views={folders}" if folders else ""
         timeline_argument = ", timeline=True" if marks_events else ""
         use = f'cocon.load("model").annotate("new/"{timeline_argument}{views_argument})'
-    shares = (
-        "The shares are those of search and of whole clips."
-        if marks_events
-        else "A view without a share is not extracted, unless the crops follow it."
-    )
+    shares = "A view without a share is not extracted."
+    if marks_events:
+        shares = "The shares are those of search and of whole clips."
+    elif config.clip.follows:
+        shares = "A view without a share is not extracted, unless the crops follow it."
     results = ""
     if timelines:
         results = _timelines(timelines)
@@ -221,7 +221,8 @@ def _networks(config: ModelConfig, views: Sequence[str], networks: Sequence[Netw
     """Return the table of all that a prediction from these views runs: own encoders, and ``networks``."""
     rows = [("network", "for", "licence")]
     encoded = [view for view in views if view_named(view).is_encoded]
-    rows += [(f"the encoder of {view}", view, "part of this model") for view in encoded]
+    kind = "fine-tuned classifier" if config.finetuned else "encoder"
+    rows += [(f"the {kind} of {view}", view, "part of this model") for view in encoded]
     rows += [(f"the encoders of {name}", name, "part of this model") for name in config.signals_of_recordings]
     read = stored_views(views, config.clip.model_copy(update={"framing": "centre"}))
     for (title, licence), same in _grouped(networks).items():
@@ -290,7 +291,7 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
         summary.seen_note,
         *summary.warnings_on(Headline(summary.reported)),
     ]
-    return "\n".join(lines) + "\n\n" + " ".join(map(_text, filter(None, sentences)))
+    return "\n\n".join(["\n".join(lines), *map(_text, filter(None, sentences))])
 
 
 def _finetuned_accuracy(config: ModelConfig, finetuned: Finetuned, summary: Summary | None) -> str:
@@ -307,11 +308,11 @@ def _finetuned_accuracy(config: ModelConfig, finetuned: Finetuned, summary: Summ
     ]
     sentences = [
         f"This model has not seen the labels of these {row['n']:,} test videos; the most frequent class has "
-        f"{100 * row['chance']:.1f} % of them. A prediction uses one crop, whatever the protocol tests."
+        f"{100 * row['chance']:.1f} % of them."
     ]
     if summary:
         sentences += [summary.seen_note, *summary.warnings_on(Headline([Result.from_row(row)]))]
-    return f"{_table(table)}\n\n" + " ".join(map(_text, filter(None, sentences)))
+    return "\n\n".join([_table(table), *map(_text, filter(None, sentences))])
 
 
 def _interval(rows: Sequence[Mapping[str, Any]]) -> str:

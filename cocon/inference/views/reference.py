@@ -79,14 +79,14 @@ class ViewReference(BaseModel, frozen=True):
             case "range" if value == 0 < low:
                 yield f"{subject} never changes, unlike in training"
             case "contrast" if value < low / _FACTOR:
-                yield "the pictures have far less contrast than in training"
+                yield "the frames have far less contrast than in training"
             case "colour" if value > _COLOURED and high < _GREY:
-                yield "the pictures are in colour, and those of the training were grey"
+                yield "the frames are in colour, but the training frames were grey"
             case "colour" if value < _GREY and low > _COLOURED:
-                yield "the pictures are grey, and those of the training were in colour"
+                yield "the frames are grey, but the training frames were in colour"
             case "brightness" if self._is_grey and not low - _BRIGHTNESS <= value <= high + _BRIGHTNESS:
                 how = "darker" if value < low else "brighter"
-                yield f"the pictures are far {how} than in training: for depth, check the unit"
+                yield f"the frames are far {how} than in training: for depth, check the unit"
 
     @property
     def _is_grey(self) -> bool:

@@ -16,10 +16,18 @@ _LABELLED = 32
 
 
 def section(inputs: Inputs, missing: Missing) -> Values:
-    """Read the linear probes' scores of the ensemble and of every view, and of the untrained encoder."""
+    """Read the scores of the model's protocol: of the ensemble, every view and the untrained encoder."""
     matrices = {}
-    for view in (*inputs.ensembles, *inputs.evaluated):
-        with missing.on_failure(f"The linear probe of {inputs.pretraining}, {view}, has no scores to show"):
+    views = [*inputs.ensembles, *inputs.evaluated]
+    classifier = "linear probe"
+    if inputs.summary.protocol:  # frozen views are not fine-tuned
+        finetuned = {
+            row.task.view for row in inputs.summary.results if row.task.protocol == inputs.summary.protocol
+        }
+        views = [view for view in views if view in finetuned]
+        classifier = "fine-tuned classifier"
+    for view in views:
+        with missing.on_failure(f"The {classifier} of {inputs.pretraining}, {view}, has no scores to show"):
             split, counts_CC, names = _counts(inputs, inputs.pretraining, view)
             matrices[view] = {
                 "split": split,
@@ -32,7 +40,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
 
 def _counts(inputs: Inputs, pretraining: str, view: str) -> tuple[str, np.ndarray, list[str]]:
     """Return the split, the confusion counts (true class, predicted class), and the class names."""
-    split, scores = inputs.scores(pretraining, view, "linear")
+    split, scores = inputs.scores(pretraining, view, inputs.summary.protocol or "linear")
     names = scores["classes"].tolist()
     counts_CC = np.zeros((len(names), len(names)), np.int64)
     np.add.at(counts_CC, (scores["labels"], scores["probabilities"].argmax(axis=1)), 1)

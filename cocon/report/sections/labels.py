@@ -5,6 +5,7 @@ from cocon.report.inputs import Inputs, Missing, Values
 _PICTURED = 12
 _LISTED = 500
 _WORTHWHILE = 0.02  # gain in accuracy from half of the labelled videos, or fewer, to all
+_FEWEST_FOR_PLATEAU = 50  # videos; with fewer, a single one moves an accuracy by more than _WORTHWHILE
 _SETTLED = 0.9  # agreement of the predictions from half of the labelled videos, or fewer, with those from all
 
 
@@ -28,5 +29,6 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         "pictured": _PICTURED,
         "listed": _LISTED,
         "half": half,
+        "too_few": bool(curve) and curve[-1].videos < _FEWEST_FOR_PLATEAU,
         "rising": half is not None and curve[-1].accuracy - half.accuracy >= worthwhile,
     }

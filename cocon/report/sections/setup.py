@@ -36,6 +36,11 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     """Collect the facts from the manifest, the shards, the checkpoints and this machine."""
     missing += inputs.missing["manifest"] + (inputs.missing["shards"] if inputs.has_videos else [])
     headers = _read_headers(inputs.encoders, missing)
+    teachers = inputs.settings.training_views
+    # The report does not wait for the encoders of training views, so these may be of an earlier run.
+    headers = {
+        path: header for path, header in headers.items() if path.name.partition(".")[0] not in teachers
+    }
     if not headers:
         missing.append(f"There are no checkpoints in {inputs.encoders}: settings are not known.")
     shown = {path: header for path, header in headers.items() if path.parent.name == inputs.pretraining}

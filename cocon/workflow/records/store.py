@@ -242,10 +242,12 @@ def in_words(key: str, then: Any, now: Any, rows: str) -> str:
         return f"other {key.partition('.')[0]}: a file or its rate was changed"
     if key.startswith("pictures of"):
         return f"other {key.partition('.')[0]}"
+    if key == "evaluation.model_views":  # a key of the data set, which records keep in this section
+        return f"model_views {', '.join(then or ['all'])} → {', '.join(now or ['all'])}"
     if key == "videos.files":
         return "a file of its videos was changed"
     if isinstance(then, list) and isinstance(now, list) and max(len(then), len(now)) > 4:
         added = set(now) - set(then)
         removed = set(then) - set(now)
-        return f"{key}: {len(added)} more, {len(removed)} fewer"
+        return f"{key}: {len(added)} added, {len(removed)} removed"
     return f"{key} {then} → {now}"

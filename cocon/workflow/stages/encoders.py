@@ -19,7 +19,7 @@ from cocon.config.keys_read import (
     running_settings,
 )
 from cocon.errors import CoConError
-from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
+from cocon.registry.pretrainings import PRESETS, RANDOM, STAGE1, start_of
 from cocon.training.source_code import network_code, training_code
 from cocon.versions import STAGES
 from cocon.workflow.jobs import IsForced, Job, changed_keys
@@ -185,6 +185,20 @@ def target(project: Project, dataset: str) -> list[str]:
     check_training(project, dataset, [chosen])
     runs = dict.fromkeys(paths.run_for(dataset, chosen, split) for split in project.lists.splits(dataset))
     return [path for run in runs for path in paths.encoders(dataset, run, chosen, views)]
+
+
+def with_training_views(project: Project, dataset: str) -> list[str]:
+    """Return the encoders of all views of a data set with ``model_views``, and otherwise nothing.
+
+    No job reads those of the other views. Targets ask for them, so that no folder mixes two training runs.
+    """
+    config = project.config
+    if not config.datasets[dataset].model_views or project.paths.given_encoders(dataset):
+        return []
+    source = config.trained_on(dataset)
+    views = config.encoded_views_of(source, in_training=True)
+    pretraining = config.recipe_of(dataset).evaluation.delivered
+    return project.paths.encoders(source, "", pretraining, views) if pretraining in PRESETS else []
 
 
 def check_training(project: Project, dataset: str, pretrainings: Iterable[str]) -> None:

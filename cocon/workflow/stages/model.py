@@ -10,7 +10,7 @@ from cocon.errors import ConfigError
 from cocon.versions import STAGES
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
-from cocon.workflow.stages.encoders import check_training
+from cocon.workflow.stages.encoders import check_training, with_training_views
 from cocon.workflow.stages.evaluated import features_read, joined_views
 from cocon.workflow.stages.evaluation import classifier_keys, features_of_all, head_keys
 from cocon.workflow.stages.observed import observed_settings
@@ -134,7 +134,7 @@ def target(project: Project, dataset: str) -> list[str]:
             f"a fine-tuned model needs labelled videos to train and to test on, which {dataset} lacks",
             "label more videos, or set evaluation.model_protocol to linear",
         )
-    files = [f"{paths.dataset(dataset)}/model"]
+    files = [f"{paths.dataset(dataset)}/model", *with_training_views(project, dataset)]
     if uses_unlabelled(config.datasets[dataset]):
         files += features_read(paths, dataset, project.lists.splits(dataset)[:1])
     return files

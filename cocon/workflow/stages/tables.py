@@ -15,7 +15,7 @@ from cocon.registry.views import PHOTOGRAPH
 from cocon.versions import STAGES
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
-from cocon.workflow.stages.encoders import check_training, seen
+from cocon.workflow.stages.encoders import check_training, seen, with_training_views
 from cocon.workflow.stages.evaluated import (
     Cell,
     cells_of,
@@ -151,7 +151,7 @@ def page(project: Project, dataset: str) -> Job:
     }
     return project.job(
         f"{paths.dataset(dataset)}/report.html",
-        f"page of {dataset}",
+        f"report of {dataset}",
         {
             "manifest": paths.manifest(dataset),
             "summary": paths.summary(dataset),
@@ -172,6 +172,10 @@ def page(project: Project, dataset: str) -> Job:
 def target(project: Project, dataset: str) -> list[str]:
     """Return the files of ``eval_<dataset>``."""
     cells = cells_of(project.paths, dataset, project.lists.splits(dataset))
-    check_training(project, dataset, {cell.pretraining for cell in cells})
+    pretrainings = {cell.pretraining for cell in cells}
+    check_training(project, dataset, pretrainings)
     report = f"{project.paths.dataset(dataset)}/report.html"
-    return [report, project.paths.summary(dataset)]
+    files = [report, project.paths.summary(dataset)]
+    if project.config.recipe_of(dataset).evaluation.delivered in pretrainings:
+        files += with_training_views(project, dataset)
+    return files

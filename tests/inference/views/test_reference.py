@@ -86,7 +86,7 @@ def about_top(picture, side):
     [
         (np.full_like(DEPTH, 255), "far less contrast"),
         (DEPTH // 2, "far darker"),
-        (cv2.applyColorMap(DEPTH, cv2.COLORMAP_JET), "in colour"),
+        (cv2.applyColorMap(DEPTH, cv2.COLORMAP_JET), "are in colour"),
         (DEPTH.T, "looks like the training's view side"),
     ],
 )

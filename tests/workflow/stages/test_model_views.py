@@ -88,7 +88,7 @@ def test_with_the_papers_crops_only_what_follows_the_pretraining_reruns() -> Non
         (["rgb", "skeleton"], "skeleton is computed from pose"),
         (["rgb", "vjepa2"], "vjepa2 is not among the published_models"),
         (["rgb", "imu"], "imu is a training view"),
-        (["xclip"], "add rgb or flow or mask or pose"),
+        (["xclip"], "name at least one of rgb, flow, mask, pose"),
     ],
 )
 def test_views_that_give_no_model_are_refused(named: list[str], fault: str) -> None:
@@ -108,6 +108,12 @@ def test_views_that_give_no_model_are_refused(named: list[str], fault: str) -> N
 def test_a_finetuned_model_must_be_in_the_table(keys: Any, fault: str) -> None:
     with pytest.raises(ValidationError, match=fault):
         demo_with({"evaluation": keys})
+
+
+def test_a_finetuned_model_refuses_a_pretrained_one_that_it_would_not_use() -> None:
+    recipe = {"evaluation": {"model_protocol": "finetune"}}
+    with pytest.raises(ValidationError, match="cannot use xclip"):
+        demo_with(recipe, model_views=["rgb", "xclip"], published_models=["xclip"])
 
 
 def test_borrowed_encoders_never_get_other_crops_silently() -> None:
