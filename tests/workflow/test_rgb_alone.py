@@ -12,6 +12,8 @@ import yaml
 
 import cocon
 from cocon.config import merged
+from cocon.inference.saved_model.card import model_card
+from cocon.inference.saved_model.config import read_config
 from tests import warm
 from tests.inference.saved_model.test_bundle import ABSENT
 from tests.tables import read_csv
@@ -52,6 +54,13 @@ def said(folder: Path, arguments: str, status: int = 0) -> str:
     return " ".join(output.split())
 
 
+def assert_card_has_the_interval_of_its_own_split(model: Path) -> None:
+    config = read_config(model)
+    intervals = {"ci95": [0.2, 0.8], "all_splits": {"low": 0.4, "high": 0.6, "groups": 30}}
+    config = config.model_copy(update={"accuracy": [row | intervals for row in config.accuracy]})
+    assert "20.0 to 80.0" in model_card(config, [], config.finetuned.shares, None)
+
+
 @pytest.mark.e2e
 def test_table_model_export_and_cards_have_only_rgb(tmp_path: Path) -> None:
     start(tmp_path, SMALL)
@@ -84,6 +93,7 @@ def test_a_finetuned_model_gives_the_scores_of_its_table_with_and_without_torch(
     videos = [str(tmp_path / "videos" / f"{video}.mp4") for video in tested["ids"]]
     assert "fine-tuned on the 10 training videos" in (results / "model/README.md").read_text()
 
+    assert_card_has_the_interval_of_its_own_split(results / "model")
     assert "The classifiers of finetune" in (results / "report.html").read_text()
 
     (tmp_path / "sitecustomize.py").write_text(f"import sys; sys.modules.update(dict.fromkeys({ABSENT}))")

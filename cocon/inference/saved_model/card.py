@@ -301,7 +301,7 @@ def _finetuned_accuracy(config: ModelConfig, finetuned: Finetuned, summary: Summ
     rows = [row for row in config.accuracy if (row["protocol"], row["split"], row["view"]) == wanted]
     if not rows:
         return "Not stated when the model was written."
-    row = rows[0]
+    row = {key: value for key, value in rows[0].items() if key != "all_splits"}  # those have other networks
     table = [
         ("protocol", "top-1", "95 % interval"),
         (finetuned.protocol, f"{100 * row['top1']:.1f} %", _interval([row])),
