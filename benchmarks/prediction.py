@@ -1,12 +1,13 @@
 """What a prediction by a model of clips costs: for the first clip, for each further one, and in memory.
 
-    python -m benchmarks.prediction MODEL VIDEO... [--predictions 1000] [--profile]
+    python -m benchmarks.prediction MODEL VIDEO... [--predictions 1000] [--profile] [--beside MODEL]
 
 All times are CPU seconds of all processes, on the CPU with one thread. The last line is one JSON object.
 ``ratio`` is the time of ``cocon predict`` for one clip over that of ``import torch``. ``further_ratio`` is
 the time of one more clip in a call, over that of its decoding, flow and networks alone in a plain loop that
 stores nothing; ``own_call_ratio`` is the same for a clip in a call of its own. ``megabytes`` is the memory
-of all processes after each fifth of ``--predictions``.
+of all processes after each fifth of ``--predictions``. With ``--beside``, ``ratio`` is the other model's time
+for a clip over this one's.
 """
 
 import argparse
@@ -144,6 +145,17 @@ def further_clips(model: cocon.VideoClassifier, bare: BareWork, videos: Sequence
     }
 
 
+def side_by_side(folders: Sequence[Path], videos: Sequence[Path]) -> dict[str, object]:
+    """Return for two models the time of the command for one clip, and that of a clip once they are loaded."""
+    per_clip = []
+    for folder in folders:
+        with cocon.load(folder, "cpu").set_params(n_jobs=1, verbose=False) as model:
+            model.predict(videos[0])
+            per_clip.append(round(cpu_seconds(model, videos) / len(videos), 3))
+    first = [first_clip(folder, videos[0])["first_clip"] for folder in folders]
+    return {"ratio": round(per_clip[1] / per_clip[0], 1), "per_clip": per_clip, "first_clip": first}
+
+
 def memory(model: cocon.VideoClassifier, videos: Sequence[Path], predictions: int) -> list[float]:
     """Return the resident MB after each fifth of the predictions. The clips are given as in a service."""
     uploads = cycle([video.read_bytes() for video in videos])
@@ -162,10 +174,14 @@ def main() -> None:
     parser.add_argument("videos", type=Path, nargs="+", metavar="video")
     parser.add_argument("--predictions", type=int, default=0, help="measure only the memory, over so many")
     parser.add_argument("--profile", action="store_true", help="show what the calling process does per clip")
+    parser.add_argument("--beside", type=Path, metavar="MODEL", help="only compare the times of two models")
     args = parser.parse_args()
     if len(args.videos) < 2:
         parser.error("give at least two videos")
     cv2.setNumThreads(1)
+    if args.beside:
+        print(json.dumps(side_by_side([args.model, args.beside], args.videos)))
+        return
     with cocon.load(args.model, "cpu").set_params(n_jobs=1, verbose=False) as model:
         if args.predictions:
             print(json.dumps({"megabytes": memory(model, args.videos, args.predictions)}))
