@@ -72,13 +72,13 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             for long ones of a fixed camera; None: as ``cocon run`` chooses.
         published_models: pretrained models that are further views, downloaded at their first use; None:
             X-CLIP and DINOv2 for clips, with a GPU also V-JEPA 2, and none for recordings.
-        model_views: the views that the model may use, such as ``["rgb"]``; the others only take part in
-            pretraining. None: all.
         settings: overrides of the configuration, for instance ``{"views": ["rgb", "flow"]}``.
         device: ``auto``, ``cpu`` or ``cuda``.
         n_jobs: CPU cores; None or -1: all, -2: all but one, and so on.
         verbose: show the progress on standard error.
         interpreters: the Python of each backend that is installed in another environment, by its name.
+        model_views: the views that the model may use, such as ``["rgb"]``; the others only take part in
+            pretraining. None: all.
 
     Attributes:
         classes_: the labels, sorted; the columns of :meth:`predict_proba`.
@@ -105,22 +105,22 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         *,
         recipe: str | None = None,
         published_models: Sequence[str] | None = None,
-        model_views: Sequence[str] | None = None,
         settings: Mapping[str, Any] | None = None,
         device: str = "auto",
         n_jobs: int | None = None,
         verbose: bool = True,
         interpreters: Mapping[str, PathLike] | None = None,
+        model_views: Sequence[str] | None = None,
     ) -> None:
         self.workdir = workdir
         self.recipe = recipe
         self.published_models = published_models
-        self.model_views = model_views
         self.settings = settings
         self.device = device
         self.n_jobs = n_jobs
         self.verbose = verbose
         self.interpreters = interpreters
+        self.model_views = model_views
 
     def fit(
         self,
