@@ -97,7 +97,6 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
     )
     __metadata_request__predict: ClassVar = dict.fromkeys(("videos", "views", "rate"), UNUSED)
     __metadata_request__predict_proba: ClassVar = dict.fromkeys(("videos", "views", "rate"), UNUSED)
-    model_views: Sequence[str] | None = None  # for pickles of earlier releases
 
     def __init__(
         self,
@@ -486,7 +485,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         return tags
 
     def __setstate__(self, state: dict[str, Any]) -> None:
-        state = {"interpreters": None} | state
+        state = {"interpreters": None, "model_views": None} | state
         folder = state.pop("folder_", None)  # a pickle of 0.5.0 only names it
         super().__setstate__(state)
         if not folder:

@@ -191,7 +191,7 @@ def of_pretraining(path: str) -> dict[str, int]:
 def of_evaluation(path: str) -> dict[str, int]:
     head, _, key = path.partition(".")
     match head:
-        case "pretrainings" | "protocols" | "finetune_pretrainings":
+        case "pretrainings" | "protocols" | "finetune_pretrainings" | "model_protocol":
             return follows(summary=True)
         case "linear":
             return follows(linear=True)
@@ -236,6 +236,7 @@ VALUES: dict[str, Any] = {
     "evaluation.pretrainings": ["random", "cocon"],
     "evaluation.finetune_pretrainings": ["cocon"],
     "evaluation.protocols": ["linear", "retrieval"],
+    "evaluation.model_protocol": "finetune",
     "evaluation.retrieval.ranks": [1],
     "evaluation.relations.shared": 3,
     "evaluation.relations.neighbours": 6,
@@ -326,6 +327,7 @@ def keys_by_plan() -> list[dict[str, Any]]:
         section, _, key = path.rpartition(".")
         alone = key in (*UNITS["steps"], *VIEWS, "encoder", "backend", "nodes", "gpus") or "_flip" in key
         alone |= key == "global_batch_size"  # it has to be a multiple of batch_size
+        alone |= key == "model_protocol"  # it has to be among the protocols
         group = path if alone else f"{section}{sorted(EXPECTED[path].items())}"
         groups.setdefault(group, {})[path] = KEYS[path]
     return list(groups.values())
