@@ -33,7 +33,7 @@ def inputs_by_target(session: Session, bindings: Bindings) -> dict[str, Any]:
         targets[f"export_{name}"] = after_downloads("export", source, folder)
     for name, ablation in config.ablations.items():
         targets[f"ablation_{name}"] = after_downloads(
-            "ablation", ablation.dataset, ablations.target(project, name)
+            "ablation", ablation.dataset, bind(ablations.target, ablation=name)
         )
         if project.paths.given_encoders(ablation.dataset):
             targets[f"ablation_{name}"] = bind(given_encoders.refuse_ablation, ablation=name)

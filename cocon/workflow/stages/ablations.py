@@ -20,7 +20,7 @@ from cocon.text.brace_paths import expanded, one_of, packed
 from cocon.versions import STAGES
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
-from cocon.workflow.stages.encoders import seen
+from cocon.workflow.stages.encoders import seen, with_training_views
 from cocon.workflow.stages.evaluated import (
     Cell,
     ablation_rows,
@@ -120,7 +120,7 @@ def _logs(project: Project, ablation: str) -> list[str]:
     """Return the logs of all trainings behind an ablation. Untrained encoders have a path, but no file."""
     config = project.config
     section = config.ablations[ablation]
-    compared = [(run, name) for (run, _), names in _runs(project, ablation).items() for name in names]
+    compared = _compared_encoders(project, ablation)
     logs = set()
     for changes in grid(section):
         source = config.trained_on(variant_name(section.dataset, changes))
@@ -222,7 +222,7 @@ def curves(project: Project, dataset: str, ablation: str) -> Job:
     config = project.config
     paths = project.paths
     source = project.config.trained_on(dataset)
-    compared = ((run, name) for (run, _), names in _runs(project, ablation).items() for name in names)
+    compared = _compared_encoders(project, ablation)
     trained = [(run, name) for run, name in with_starts(paths, source, compared) if name != RANDOM]
     views = one_of(config.encoded_views_of(source, in_training=True))
     logs = []
@@ -247,12 +247,23 @@ def with_curves(config: Config) -> list[str]:
 
 
 def target(project: Project, ablation: str) -> list[str]:
-    """Return the files of ``ablation_<name>``: the table, and the plot if there is one."""
-    folder = project.paths.dataset(project.config.ablations[ablation].dataset)
+    """Return the files of ``ablation_<name>``: the table, any plot, and the encoders of training views."""
+    section = project.config.ablations[ablation]
+    folder = project.paths.dataset(section.dataset)
     kinds = ["json", "csv"]
     if ablation in with_curves(project.config):
         kinds.append("svg")
-    return [f"{folder}/ablation_{ablation}.{kind}" for kind in kinds]
+    files = [f"{folder}/ablation_{ablation}.{kind}" for kind in kinds]
+    if project.config.datasets[section.dataset].model_views:
+        compared = _compared_encoders(project, ablation)
+        for changes in grid(section):
+            files += with_training_views(project, variant_name(section.dataset, changes), compared)
+    return files
+
+
+def _compared_encoders(project: Project, ablation: str) -> list[tuple[str, str]]:
+    """Return the pairs of a run and a pretraining that an ablation compares."""
+    return [(run, name) for (run, _), names in _runs(project, ablation).items() for name in names]
 
 
 def _runs(project: Project, ablation: str) -> dict[tuple[str, str], list[str]]:

@@ -187,18 +187,22 @@ def target(project: Project, dataset: str) -> list[str]:
     return [path for run in runs for path in paths.encoders(dataset, run, chosen, views)]
 
 
-def with_training_views(project: Project, dataset: str) -> list[str]:
+def with_training_views(project: Project, dataset: str, encoders: Iterable[tuple[str, str]]) -> list[str]:
     """Return the encoders of all views of a data set with ``model_views``, and otherwise nothing.
 
     No job reads those of the other views. Targets ask for them, so that no folder mixes two training runs.
+    ``encoders`` are the pairs of a run and a pretraining that the target needs.
     """
     config = project.config
     if not config.datasets[dataset].model_views or project.paths.given_encoders(dataset):
         return []
     source = config.trained_on(dataset)
     views = config.encoded_views_of(source, in_training=True)
-    pretraining = config.recipe_of(dataset).evaluation.delivered
-    return project.paths.encoders(source, "", pretraining, views) if pretraining in PRESETS else []
+    files = []
+    for run, pretraining in dict.fromkeys(encoders):
+        if pretraining in PRESETS:
+            files += project.paths.encoders(source, run, pretraining, views)
+    return files
 
 
 def check_training(project: Project, dataset: str, pretrainings: Iterable[str]) -> None:

@@ -134,7 +134,8 @@ def target(project: Project, dataset: str) -> list[str]:
             f"a fine-tuned model needs labelled videos to train and to test on, which {dataset} lacks",
             "label more videos, or set evaluation.model_protocol to linear",
         )
-    files = [f"{paths.dataset(dataset)}/model", *with_training_views(project, dataset)]
+    encoders = with_training_views(project, dataset, [("", evaluation.delivered)])
+    files = [f"{paths.dataset(dataset)}/model", *encoders]
     if uses_unlabelled(config.datasets[dataset]):
         files += features_read(paths, dataset, project.lists.splits(dataset)[:1])
     return files

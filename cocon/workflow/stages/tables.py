@@ -175,7 +175,5 @@ def target(project: Project, dataset: str) -> list[str]:
     pretrainings = {cell.pretraining for cell in cells}
     check_training(project, dataset, pretrainings)
     report = f"{project.paths.dataset(dataset)}/report.html"
-    files = [report, project.paths.summary(dataset)]
-    if project.config.recipe_of(dataset).evaluation.delivered in pretrainings:
-        files += with_training_views(project, dataset)
-    return files
+    encoders = with_training_views(project, dataset, ((cell.run, cell.pretraining) for cell in cells))
+    return [report, project.paths.summary(dataset), *encoders]

@@ -67,6 +67,25 @@ def test_the_table_has_the_named_views_and_their_handcrafted_features(
     assert config.recipe_of("demo").clip.framing == framing
 
 
+def test_every_pretraining_of_a_target_renews_the_encoders_of_the_training_views() -> None:
+    compared = {"pretrainings": ["random", "cmc", "cocon"]}
+    config = config_with(
+        {"evaluation": compared},
+        datasets={"demo": DEMO | {"model_views": ["rgb"]}},
+        ablations={"losses": {"dataset": "demo", "seeds": 2, **compared}},
+    )
+    project = Project(config)
+
+    def folders_with_flow(files: list[str]) -> set[str]:
+        encoders = [Path(file) for file in files if file.endswith("flow.safetensors")]
+        return {encoder.parent.relative_to("results/demo").as_posix() for encoder in encoders}
+
+    first_seed = {"pretrain/cmc", "pretrain/cocon"}
+    second_seed = {"seed1/pretrain/cmc", "seed1/pretrain/cocon"}
+    assert folders_with_flow(tables.target(project, "demo")) == first_seed
+    assert folders_with_flow(ablations.target(project, "losses")) == first_seed | second_seed
+
+
 def test_with_the_papers_crops_only_what_follows_the_pretraining_reruns() -> None:
     projects = Project(demo_with({})), Project(demo_with({}, model_views=["rgb", "flow"]))
 
