@@ -34,14 +34,17 @@ def finetuned_labeller(
             is unknown.
     """
     shares = view_weights(files, weights)
-    infos = {view: info for view, (_, info) in load_classifiers(files).items()}
+    loaded = load_classifiers(files)
+    classifiers = {view: classifier for view, (classifier, _) in loaded.items()}
+    infos = {view: info for view, (_, info) in loaded.items()}
     features = FeatureExtractor(
         _common_clip(infos), _extraction(files, infos), machine=machine, batch_size=batch_size
     )
     geometric = all(info.geometric for info in infos.values())
     fuse = partial(mean_of_views, weights=shares, geometric=geometric)
     classes = next(iter(infos.values())).classes
-    return Labeller(WindowProbabilities(features, files), classes, list(files), fuse, threshold=0.0)
+    probabilities = WindowProbabilities(features, files, loaded=classifiers)
+    return Labeller(probabilities, classes, list(files), fuse, threshold=0.0)
 
 
 def _common_clip(infos: Mapping[str, ClassifierInfo]) -> Clip:

@@ -26,12 +26,17 @@ class WindowProbabilities(FeatureExtractor):
         features: its settings, ONNX files and extraction processes are shared; closing either closes both.
         files: the file of a classifier, by view.
         whole_height: the views whose ONNX files read the largest square of a frame, scaled to the crop.
+        loaded: the classifiers that the caller has already read from ``files``, by view.
     """
 
     _of_windows = Encodes.CLASSES
 
     def __init__(
-        self, features: FeatureExtractor, files: Mapping[str, Path], whole_height: Collection[str] = ()
+        self,
+        features: FeatureExtractor,
+        files: Mapping[str, Path],
+        whole_height: Collection[str] = (),
+        loaded: Mapping[str, Classifier] | None = None,
     ) -> None:
         super().__init__(
             features.clip,
@@ -44,6 +49,7 @@ class WindowProbabilities(FeatureExtractor):
         self.machine = features.machine
         self._extractor = features._extractor
         self._whole_height = whole_height
+        self._loaded = loaded or {}
         self._classifiers: dict[str, Classifier] = {}
 
     def _load_in_torch(self, view: str) -> None:
@@ -52,7 +58,9 @@ class WindowProbabilities(FeatureExtractor):
 
         if view not in self._classifiers:
             with borrowed_torch(self.machine.threads):
-                classifier, _ = load_classifier(self._encoders[view], view)
+                classifier = self._loaded.get(view)
+                if classifier is None:
+                    classifier, _ = load_classifier(self._encoders[view], view)
                 self._classifiers[view] = classifier.to(resolve_device(self.machine.device))
 
     def _read_windows(
