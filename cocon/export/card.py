@@ -94,13 +94,19 @@ and L2-normalised. `multi_view` is that of all views, side by side.
 
 - It may not tell apart what the training videos did not show (other people, places, cameras).
 - A long video is the mean of its windows, in which rare moments vanish; `--per-window` keeps them.
-- Masks and poses show the subject only as well as the extractor finds it.
-- Whether it serves all groups of people equally well has not been examined.
+{_limit_of_detector(config)}- Whether it serves all groups of people equally well has not been examined.
 
 ## Licence
 
 {licence or _LICENCE}
 """
+
+
+def _limit_of_detector(config: EncoderConfig) -> str:
+    """Return an item of the list of limits if a view or its crops need a detector, and otherwise ""."""
+    if config.clip.follows or {"mask", "pose"} & config.views.keys():
+        return "- Masks and poses show the subject only as well as the extractor finds it.\n"
+    return ""
 
 
 def _describe_observed(config: EncoderConfig) -> str:
