@@ -82,6 +82,18 @@ def test_table_model_export_and_cards_have_only_rgb(tmp_path: Path) -> None:
     exported = json.loads((results / "export/cmc_sync/config.json").read_text())
     assert list(exported["views"]) == ["rgb"]
     assert exported["clip"]["framing"] == "whole"
+    assert "Masks and poses" not in (results / "export/cmc_sync/README.md").read_text()
+
+
+@pytest.mark.e2e
+@pytest.mark.usefixtures("warm_python")
+def test_the_estimator_fits_a_model_of_its_model_views(tmp_path: Path) -> None:
+    own_videos(tmp_path)
+    untrained = merged(SMALL, {"evaluation": {"pretrainings": ["random"]}})
+    settings = {"views": ["rgb", "mask"], "recipes": {"small": untrained}}
+    with cocon.VideoClassifier(tmp_path / "run", settings=settings, n_jobs=1, model_views=["rgb"]) as model:
+        model.fit(tmp_path / "videos", table=tmp_path / "table.csv")
+        assert list(read_config(model.folder_).extraction) == ["rgb"]
 
 
 @pytest.mark.e2e
