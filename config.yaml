@@ -19,10 +19,10 @@ interpreters: {}               # by backend, the Python of its own environment: 
 container: ""                  # image that jobs run in with --sdm apptainer, cocon.sif: docs/cluster.md; empty: none
 
 # Threads, memory and time of each stage, workers, loggers, ...: docs/configuration.md#jobs. Nothing there changes a result or
-# repeats a job, but for nodes and gpus.
+# reruns a job, except for nodes and gpus.
 jobs: {}
 
-# ---------------------------------------------------------------------------------------- data sets
+# ---------------------------------------------------------------------------------------- datasets
 # Each gives the targets extract_<name>, pretrain_<name> and eval_<name>. Without a target, the first is evaluated.
 datasets:
   # Rendered people doing ten actions; nothing to download.
@@ -50,8 +50,8 @@ datasets:
     evaluate_on: validation
 
 # ---------------------------------------------------------------------------------------- ablations
-# What each term of the loss is worth: target ablation_<name>, table <results>/<data set>/ablation_<name>.csv.
-# With probe_every under jobs.pretrain_stage2, ablation_<name>.svg beside it shows how the trainings went.
+# What each term of the loss contributes: target ablation_<name>, table <results>/<dataset>/ablation_<name>.csv.
+# With probe_every under jobs.pretrain_stage2, ablation_<name>.svg beside it shows the training curves.
 ablations:
   demo: {dataset: demo_large, seeds: 3}
   demo_validation: {dataset: demo_validation, seeds: 3}
@@ -59,16 +59,16 @@ ablations:
 # ------------------------------------------------------------------------------------------ recipes
 release: 0.14.0  # whose recipes these are; an existing project keeps those that it was made with (docs/upgrade.md)
 recipes:
-  # ---- For a few dozen to a few hundred videos, small enough for two cores: a pretraining takes about three minutes. What
-  # it does: docs/method.md. Contrast and cooperation between views.
-  # Command:   cocon run videos/; or eval_<name> of your own data set, with `recipe: small`
+  # ---- For a few dozen to a few hundred videos, small enough for two cores: contrast and cooperation
+  # between the views, as docs/method.md describes.
+  # Command:   cocon run videos/; or eval_<name> of your own dataset, with `recipe: small`
   # Expected:  see docs/results.md
   small: &small
     extraction: &small_extraction
       fps: 10                     # stored frames per second
       brighten: true              # dark frames are amplified
       as_displayed: true          # HDR, pixels that are not square, 16-bit grey
-      skip_unchanged: true        # nothing is computed twice for a picture that has not changed
+      skip_unchanged: true        # nothing is computed twice for a frame that has not changed
       scale_early: true           # large frames are scaled as they are decoded
       rgb: &small_rgb
         short_side: 96            # stored px
@@ -118,8 +118,8 @@ recipes:
       loss:
         temperature: 0.07
         queue: 160
-        cooperation: 1            # with 10 the views agree that all videos are alike
-        earned: 20                # views cooperate as far as their contrast has learned
+        cooperation: 1            # with 10, the representations can collapse
+        earned: 20                # the cooperation gains weight as the contrastive loss falls
       augmentation:               # all views are mirrored
         flow_flip: 0.5
         mask_flip: 0.5
@@ -173,7 +173,7 @@ recipes:
         dropped_measures: 0
     evaluation: {<<: *small_evaluation, cheapest_views: false}
 
-  # ---- For long recordings of a fixed camera, on two cores: small encoders see the whole picture, and keep where things are.
+  # ---- For long recordings of a fixed camera, on two cores: small encoders see the full frame, and keep where things are.
   # For a small subject, `cocon run` adds crops.
   # Command:   cocon run recordings/ --table events.csv
   # Expected:  see docs/results_timelines.md
@@ -211,7 +211,7 @@ recipes:
         cooperation: 1
         earned: 20
         recordings_per_batch: 2   # negatives come from the same recording
-        measures: 3               # encoders of tracks and sensors also predict their measures
+        measures: 3               # encoders of tracks and sensors also predict their handcrafted features
       augmentation:
         resized_crop: [rgb, flow, mask]
         crop_area: [0.6, 1.0]
@@ -258,17 +258,17 @@ recipes:
         cooperation: 1
         earned: 20
         recordings_per_batch: 4   # negatives come from the same recording
-        measures: 3               # encoders of tracks and sensors also predict their measures
+        measures: 3               # encoders of tracks and sensors also predict their handcrafted features
       augmentation:
         time_shift: 12            # of the same moment, one view would only be computed from the other
-        dropped_measures: 0       # dropout would hide the faint measures that are to be predicted
+        dropped_measures: 0       # dropout would hide the faint features that are to be predicted
       validation_fraction: 0.0
     evaluation:
       pretrainings: [random, cmc]
       protocols: [segmentation]
 
   # ---- Contrast between views, at the paper's size of network and frames, for a thousand videos or more.
-  # Command:   cocon run eval_<name> of your own data set, with `recipe: large`
+  # Command:   cocon run eval_<name> of your own dataset, with `recipe: large`
   # Hardware:  one GPU; no run of ours
   large:
     extraction:

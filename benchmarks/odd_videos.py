@@ -383,7 +383,7 @@ CASES = [
         "skipped",
         "a cover is no video",
         lambda folder: silence(folder / "v.mp3", "libmp3lame", covered=True),
-        "cover picture",
+        "cover image",
     ),
     Case(
         "still image with a video's name",

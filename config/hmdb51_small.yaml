@@ -12,5 +12,5 @@ datasets:
     shards: 16
     splits: ["1", "2", "3"]      # the result is of split 1: its pretraining sees test videos of the others
     published_models: [xclip, dinov2]
-    videos: data/hmdb51/videos   # shared with the data set hmdb51
+    videos: data/hmdb51/videos   # shared with the dataset hmdb51
     lists: data/hmdb51/lists

@@ -4,11 +4,11 @@
 #   datasets: {ucf101: {videos: /data/ucf101, lists: /data/ucf101/lists}}
 # and add `--configfile mine.yaml`. Downloads, commands and expected results: docs/reproduce_paper.md.
 
-# Data sets that fill the paper's table of results: `snakemake --cores all reproduce_paper` makes <results>/paper.json and
+# Datasets that fill the paper's table of results: `snakemake --cores all reproduce_paper` makes <results>/paper.json and
 # .csv, by fine-tuning on all their splits, next to the published figures of the same setting.
 paper: [ucf101, hmdb51, ucf101_by_kinetics, hmdb51_by_kinetics, ucf101_224, hmdb51_224]
 
-# ---------------------------------------------------------------------------------------- data sets
+# ---------------------------------------------------------------------------------------- datasets
 datasets:
   ucf101:
     kind: ucf101
@@ -30,7 +30,7 @@ datasets:
   kinetics400:
     kind: kinetics400
     recipe: r18_128_kinetics
-    shards: 400                  # 600 clips each: see docs/speed.md, planning
+    shards: 400                  # 600 clips each: see docs/cluster.md#large-datasets
     videos: data/kinetics400/videos   # <youtube id>_<start>_<end>.mp4 anywhere below
     lists: data/kinetics400/lists     # train.csv, val.csv
     views: [rgb, flow]           # the paper's

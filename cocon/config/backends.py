@@ -17,7 +17,7 @@ from cocon.files import write_text
 from cocon.registry.backends import BACKENDS
 
 FILE = "backends.yaml"
-_COMMENT = "# The backends of this data set, unless its recipe names others. A change extracts again.\n"
+_COMMENT = "# The backends of this dataset, unless its recipe names others. A change extracts again.\n"
 #: The backends that a public data set gets where they can run, by view.
 GPU_BACKENDS = {"mask": "detectron2", "pose": "mmpose"}
 #: The schema's defaults, which run anywhere.

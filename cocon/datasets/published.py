@@ -46,7 +46,7 @@ class Extent:
     frames: int
     size: tuple[int, int]
     codec: str
-    source: str = "the published data set"
+    source: str = "the published dataset"
     fps: float = 30.0
 
 

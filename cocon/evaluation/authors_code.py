@@ -37,14 +37,14 @@ ON_PURPOSE = (
         topic="heatmaps",
         ours="A Gaussian is drawn around each stored keypoint.",
         theirs="The heatmaps of the detector are stored.",
-        reason="Keypoints take little room, and every backend gives them.",
+        reason="Keypoints take little space, and every backend gives them.",
         file="process_data/src/extract_features.py",
     ),
     Difference(
         topic="frames of the detectors",
         ours="Every frame is searched, and all views show the same moment.",
         theirs="Every second frame is searched, and mask and pose lag one frame behind rgb.",
-        reason="The lag is a fault, and the mean of two frames shows a moving limb twice.",
+        reason="The lag is a bug, and the mean of two frames shows a moving limb twice.",
         file="test/dataset_3d_lc.py",
     ),
     Difference(
@@ -57,15 +57,15 @@ ON_PURPOSE = (
     Difference(
         topic="source of the flow",
         ours="It is computed from the videos.",
-        theirs="That of UCF101 and HMDB51 is read from pictures that their scripts do not make.",
+        theirs="That of UCF101 and HMDB51 is read from images that their scripts do not make.",
         reason="Their settings are unknown; we assume TV-L1 at 256 px, clipped at the usual 20 px.",
         file="train/dataset_3d.py",
     ),
     Difference(
         topic="values of the flow",
-        ours="They run from -1 to 1 in all trainings.",
+        ours="They run from -1 to 1 in all training runs.",
         theirs="They run from -0.5 to 0.5. In fine-tuning, negative values wrap around to large ones.",
-        reason="The wrapping is a fault, and batch norm removes the factor.",
+        reason="The wrapping is a bug, and batch norm removes the factor.",
         file="test/dataset_3d_lc.py",
     ),
     Difference(
@@ -77,8 +77,8 @@ ON_PURPOSE = (
     ),
     Difference(
         topic="steps of pretraining",
-        ours="Every batch makes a step.",
-        theirs="Three of four batches make a step.",
+        ours="The optimiser steps after every batch.",
+        theirs="It steps after three of four batches.",
         reason="Their condition for accumulating gradients is inverted.",
         file="train/model_trainer.py",
     ),

@@ -12,7 +12,7 @@ from cocon.files import check_folder, no_room
 
 log = logging.getLogger(__name__)
 
-_TEXT = """Shards of CoCon: one folder per data set.
+_TEXT = """Shards of CoCon: one folder per dataset.
 
 Do not delete this file. Before Snakemake writes an object again it deletes it,
 and with the last object it deletes the bucket, together with its policies.

@@ -62,8 +62,8 @@ def _assumed(plan: Plan) -> Iterator[str]:
     """Yield a line for each assumption of the plan."""
     roles = plan.roles
     yield (
-        f"{roles.videos:,} videos, {roles.pretrained:,} to pretrain on; per split {roles.train:,} to learn "
-        f"from and {roles.test:,} to be tested on, {plan.windows} windows each: {roles.source}"
+        f"{roles.videos:,} videos, {roles.pretrained:,} to pretrain on; per split {roles.train:,} to train "
+        f"and {roles.test:,} to test, {plan.windows} windows each: {roles.source}"
     )
     yield from plan.notes()
     if plan.trainings > 1:
@@ -74,16 +74,16 @@ def _assumed(plan: Plan) -> Iterator[str]:
     measured = plan.measured
     yield from dict.fromkeys(measured.assumed)
     if measured.job_seconds:
-        yield f"a run's trial has measured its extraction, and {', '.join(measured.job_seconds)}"
+        yield f"a run's smoke test has measured its extraction, and {', '.join(measured.job_seconds)}"
     elif measured.step_seconds:
         yield "training steps measured here, with frames in memory: the disks and the decoder keep up"
     else:
-        yield f"NOT MEASURED: a GPU keeps up {plan.gpu_tflops:g} x 10^12 operations a second (--gpu-tflops)"
+        yield f"NOT MEASURED: a GPU sustains {plan.gpu_tflops:g} x 10^12 operations a second (--gpu-tflops)"
     if plan.gpus and not any(cost.on_gpu for cost in measured.per_frame.values()):
         yield "no view was measured on a GPU: its backends run on CPUs, or this machine has no GPU"
     yield "n processes train n times as fast as one; fine-tuning a clip costs what pretraining it alone costs"
     yield "linear probe and retrieval have typical speeds, and the probe needs all of its max_iterations"
-    yield "a stage begins when the one before is done; tables, fusing, audit, report and model take no time"
+    yield "a stage begins when the one before is done; ensembles, audit, report and model take no time"
     if frozen := plan.config.frozen_views_of(plan.dataset):
         yield f"the features of {', '.join(frozen)} are read from the shards, and take no time"
     if plan.encoders_from:

@@ -39,7 +39,7 @@ class Region(NamedTuple):
     def misfit(self, height: int, width: int) -> str:
         """Describe why the region does not fit a picture of this size, or return "" if it fits."""
         fits = self.x + self.width <= width and self.y + self.height <= height
-        return "" if fits else f"the region of {self} reaches beyond the picture of {width}x{height} px"
+        return "" if fits else f"the region of {self} reaches beyond the frame of {width}x{height} px"
 
 
 class Footage(NamedTuple):

@@ -88,7 +88,7 @@ def _checked_size(path: Path) -> int:
             raise VideoMissingError("file is missing") from error
         raise _cannot_be_opened(error) from error
     if stat.S_ISDIR(state.st_mode):
-        raise VideoError("is a directory, not a file, and does not consist of numbered pictures")
+        raise VideoError("is a directory, not a file, and does not consist of numbered images")
     if not stat.S_ISREG(state.st_mode):
         kinds = {stat.S_IFIFO: "fifo", stat.S_IFSOCK: "socket"}
         raise VideoError(f"is a {kinds.get(stat.S_IFMT(state.st_mode), 'device')}, not a file")
@@ -137,7 +137,7 @@ def _main_stream(container: Any, head: bytes, counted: bool) -> tuple[Any, Decla
     videos = container.streams.video
     streams = [stream for stream in videos if not stream.disposition & av.stream.Disposition.attached_pic]
     if not streams:
-        raise VideoError("has no video stream" + (" but a cover picture" if videos else ""))
+        raise VideoError("has no video stream" + (", only a cover image" if videos else ""))
     counted = counted or len(streams) > 1
     candidates = [
         (stream, Declared(container, stream, head, counted)) for stream in streams if stream.codec_context

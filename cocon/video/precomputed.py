@@ -81,18 +81,18 @@ def place_pictures(view: str, pictures: Sequence[Path], video: Path) -> Placemen
     seconds = float(times_F[-1] - times_F[0])
     count = len(pictures)
     if not count:
-        fault = f"there are no pictures of {view}, so that view is empty"
+        fault = f"there are no images of {view}, so that view is empty"
         return Placement(np.zeros(0), np.zeros(0), frames / seconds, fault=fault)
     frames_P = _numbered_frames(pictures, video, frames)
     if len(frames_P):
         # Pictures of every fifth frame last five frames.
         stops_P = np.minimum(frames_P + np.diff(frames_P).min(), frames)
         empty = frames - int((stops_P - frames_P).sum())
-        fault = f"{empty} of {frames} frames have no picture of {view}, and are empty" if empty else ""
+        fault = f"{empty} of {frames} frames have no image of {view}, and are empty" if empty else ""
         return Placement(times_F[frames_P], times_F[stops_P], frames / seconds, True, fault)
     fault = ""
     if abs(count - frames) > _MISCOUNTED_FRAMES:
-        fault = f"{count} pictures of {view} are spread over {frames} frames"
+        fault = f"{count} images of {view} are spread over {frames} frames"
         times_F = np.linspace(times_F[0], times_F[-1], count + 1)
     starts_P = times_F[:count]
     return Placement(starts_P, np.append(starts_P[1:], np.inf), (len(times_F) - 1) / seconds, fault=fault)

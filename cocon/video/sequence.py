@@ -91,7 +91,7 @@ class PictureFrames:
             self.end = self._times[number + 1]
             try:
                 frames = _decode(self._paths[number].read_bytes())
-                fault = "no picture"
+                fault = "not an image"
             except (av.FFmpegError, OSError) as error:
                 frames = []
                 fault = error_text(error)
@@ -113,9 +113,9 @@ class PictureFrames:
         """Describe the unreadable and the ignored pictures. A description is empty if there are none."""
         unreadable = ignored = ""
         if self.lost:
-            unreadable = f"{self.lost} pictures cannot be read ({self._fault})"
+            unreadable = f"{self.lost} images cannot be read ({self._fault})"
         if self._others:
-            ignored = f"{self._others} pictures are left out, not named like {self._paths[0].name!a}"
+            ignored = f"{self._others} images are left out, not named like {self._paths[0].name!a}"
         return [unreadable, ignored]
 
 

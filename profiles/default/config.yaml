@@ -12,9 +12,9 @@ __definitions__:
 # you say otherwise. Jobs ask for a GPU only if config.yaml's `device` lets them.
 # resources:
 #   - gpu=1
-# a job that was cut off is done again without asking
+# an interrupted job is rerun without asking
 rerun-incomplete: true
-# Newer inputs, other settings and other videos always repeat a job. Add `code`, and an edited rule, loss or
+# Newer inputs, other settings and other videos always rerun a job. Add `code`, and an edited rule, loss or
 # model does too. Rules of your own have all of Snakemake's triggers, unless you change this list.
 rerun-triggers:
   - mtime

@@ -12,7 +12,7 @@ executor: slurm
 # jobs in the queue at the same time, running and pending
 jobs: 100
 
-# ---- What a cluster calls things: change it here and nowhere else.
+# ---- The settings of your site: change them here and nowhere else.
 # The lines that are commented out leave the choice to SLURM: its default partition, your default account.
 default-resources:
   # slurm_account: vision
@@ -21,7 +21,7 @@ default-resources:
   mem_mb: 2000                    # for rules that do not say; the workflow's own all do
   runtime: 60                     # minutes
 # slurm-partition-config: profiles/slurm/partitions.yaml
-# The type of GPU, for the rules that train: nodes with a feature (sbatch --constraint), or, where a training stays
+# The type of GPU, for the rules that train: nodes with a feature (sbatch --constraint), or, where training stays
 # on one node, `gpu_model: a100` (sbatch --gpus=a100:N). `qos` is set alike.
 # set-resources:
 #   pretrain_stage1: {constraint: a100}
@@ -32,23 +32,23 @@ default-resources:
 # ---- Jobs that end early.
 # An error, too little memory or time: a new job, with twice and then three times the memory.
 retries: 2
-# Pre-empted, or a training at its time limit: the same job again, and it goes on where it stopped.
+# Pre-empted, or training at its time limit: the job is requeued, and resumes from its checkpoint.
 slurm-requeue: true
 rerun-incomplete: true
 keep-going: true
 
-# ---- How the state of jobs is found out: squeue works everywhere; sacct is easier on a large cluster's controller,
+# ---- How the status of jobs is queried: squeue works everywhere; sacct is easier on a large cluster's controller,
 # but only where slurmdbd runs (without it, it waits for ever).
 slurm-status-command: squeue
-# seconds until the first look; later ones come ever more seldom, every 3 minutes in the end
+# seconds until the first status query; the interval then grows to 3 minutes
 slurm-init-seconds-before-status-checks: 20
-# When nobody answers: one question every 10 s, for an hour. After the last one the executor would forget its jobs.
+# If the controller is down: one query every 10 s, for an hour. After the last one the executor would forget its jobs.
 max-status-checks-per-second: 0.1
 slurm-status-attempts: 360
 # seconds to wait for a file that another node has written
 latency-wait: 60
 
-# ---- Logs: of the jobs in results/<data set>/logs as everywhere, of SLURM and Snakemake around them here.
+# ---- Logs: of the jobs in results/<dataset>/logs as everywhere, of SLURM and Snakemake around them here.
 slurm-logdir: logs/slurm
 slurm-delete-logfiles-older-than: 30
 show-failed-logs: true

@@ -38,7 +38,7 @@ def test_check_and_extraction_agree(tmp_path: Path, case: Case) -> None:
 
 
 def test_what_is_not_a_file_is_seen_without_opening_it(tmp_path: Path) -> None:
-    reason = "is a directory, not a file, and does not consist of numbered pictures"
+    reason = "is a directory, not a file, and does not consist of numbered images"
     assert glance(tmp_path).status == f"skipped: {reason}"
     (tmp_path / "loop").symlink_to("loop")
     assert glance(tmp_path / "loop").status == MISSING

@@ -86,7 +86,7 @@ def test_rows_with_one_id_are_one_recording() -> None:
         ("crop\na.mp4,20:20:0:0", "order of the numbers in 'crop'"),
         ("x,y,w,h\na.mp4,0,0,0.5,1", "line 2: the region of 0x1 px at 0,0 is too small"),
         ("x,y,w,h\na.mp4,0,,20,20", "'' in the column 'y' is not a number of pixels"),
-        ("x,y,w,h\na.mp4,50,0,20,20", "line 2: the region .* beyond the picture of 64x32 px"),
+        ("x,y,w,h\na.mp4,50,0,20,20", "line 2: the region .* beyond the frame of 64x32 px"),
         ("id\na.mp4,t\na.mp4,t", "line 3: the video 't' is given twice"),
         ("id,day\na.mp4,m1,1\nb.mp4,m1,2", "line 3: .* have '1' and '2' in the column 'day'"),
         ("id,end\na.mp4,t,\nb.mp4,t,2", "only the first may have 'end'"),

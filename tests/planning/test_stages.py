@@ -134,7 +134,7 @@ def test_the_document_adds_up() -> None:
     assert more["hours"] < document["hours"]
     path = [part["step"] for part in document["critical_path"]]
     assert path == ["extract pose mask", "stage1 rgb", "stage2 cocon", "features rgb", "finetune rgb"]
-    assert "NOT MEASURED: a GPU keeps up 10 x 10^12" in tables(document)
+    assert "NOT MEASURED: a GPU sustains 10 x 10^12" in tables(document)
     assert "NOT MEASURED" not in tables(document_of(plan(config_with()), 16))
 
 
@@ -201,7 +201,7 @@ def test_before_the_lists_are_there_a_public_data_set_has_its_published_numbers(
     public = {"kind": "kinetics400", "recipe": "r", "shards": 2, "videos": tmp_path, "lists": tmp_path}
     known = Config.model_validate({"datasets": {"k": public}, "recipes": {"r": {}}})
     expected = Roles(
-        240_000, 220_000, 240_000, 220_000, 20_000, 400, "the published data set, as far as it can be had"
+        240_000, 220_000, 240_000, 220_000, 20_000, 400, "the published dataset, as far as it is available"
     )
     assert roles_of("k", known.datasets["k"]) == (expected, [])
     with pytest.raises(DatasetError):

@@ -67,7 +67,7 @@ def test_an_offset_moves_all_times(tmp_path: Path, offset: float, first: int) ->
 
 
 def test_what_cannot_be_read_is_named(files: tuple[Path, ...]) -> None:
-    with pytest.raises(VideoError, match="30x20 px at 20,0 reaches beyond the picture of 48x32 px"):
+    with pytest.raises(VideoError, match="30x20 px at 20,0 reaches beyond the frame of 48x32 px"):
         next(decode(Footage(files, Region(20, 0, 30, 20)).path))
     files[1].unlink()
     with pytest.raises(VideoError, match=r"'1\.mov': file is missing"):

@@ -82,9 +82,9 @@ def test_what_does_not_line_up_is_noted():
     write_series(Path("given/b"), "", [1] * 10).joinpath("3.png").write_bytes(b"")
     shards = extracted("mask", paths=["clips/a", "clips/b", "clips/c"])
     assert [video.reason for video in shards.videos.values()] == [
-        "2 pictures of mask are spread over 10 frames",
+        "2 images of mask are spread over 10 frames",
         "'3.png' cannot be read, so its frame is empty",
-        "there are no pictures of mask, so that view is empty",
+        "there are no images of mask, so that view is empty",
     ]
     assert shards.read("a", range(10))[:, 0, 0, 0].tolist() == [0] * 5 + [255] * 5
 

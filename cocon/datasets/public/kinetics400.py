@@ -28,7 +28,7 @@ _OFFICIAL = Official(
     # 50 clips per class for validation (Kay et al. 2017, arXiv 1705.06950)
     expected=(220_000, 20_000),
     extent=Extent(
-        240_000, 65_000_000, (256, 340), "libx264", "the published data set, as far as it can be had"
+        240_000, 65_000_000, (256, 340), "libx264", "the published dataset, as far as it is available"
     ),
 )
 _LIST_NAME = re.compile(r"(train|val)\.csv")

@@ -117,7 +117,7 @@ def instants(project: Project, dataset: str, view: str, encoders: str = "") -> J
     table = paths.training_videos(dataset, project.table_suffix(dataset, split))
     return project.job(
         instants_file(paths, dataset, view, encoders),
-        f"instants of {dataset}",
+        f"features of {dataset}",
         {"manifest": table, "shards": paths.shards_read(dataset, cropped or [source]), "encoder": files},
         {
             "version": STAGES["instants"],
@@ -156,7 +156,7 @@ def segmentation(
     }
     return project.job(
         paths.metrics(dataset, run, pretraining, view, protocol, split),
-        f"{protocol} of {dataset}",
+        f"evaluation ({protocol}) of {dataset}",
         {"table": event_table(paths, dataset), "instants": list(files.values())},
         {"version": version_of(SEGMENTATION), "views": sorted(files)},
         instants=[f"{name}={file}" for name, file in files.items()],

@@ -241,7 +241,8 @@ def in_words(key: str, then: Any, now: Any, rows: str) -> str:
     if key.startswith(("signals", "training signals")):
         return f"other {key.partition('.')[0]}: a file or its rate was changed"
     if key.startswith("pictures of"):
-        return f"other {key.partition('.')[0]}"
+        view = key.partition(".")[0].removeprefix("pictures of ")
+        return f"the images of {view} have changed"
     if key == "evaluation.model_views":  # a key of the data set, which records keep in this section
         return f"model_views {', '.join(then or ['all'])} → {', '.join(now or ['all'])}"
     if key == "videos.files":

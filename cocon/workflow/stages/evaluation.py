@@ -235,7 +235,7 @@ def _metrics(
     version = finetune_version if isinstance(section, Finetune) else version_of(kind)
     job = project.job(
         project.paths.metrics(dataset, *cell),
-        f"{cell.protocol} of {dataset}",
+        f"evaluation ({cell.protocol}) of {dataset}",
         inputs,
         merged({"version": version, "kind": kind, "seed": seed, "evaluation": recorded}, depends),
         protocol=kind,

@@ -44,7 +44,7 @@ def test_regions_are_decoded_once_and_stored_as_if_each_were_a_file(
         together = stored(regions, "regions")
     assert opened.call_count == 1
     for ours, theirs in zip(together, stored(files, "files"), strict=True):
-        assert "beyond the picture" in ours["beyond"].reason
+        assert "beyond the frame" in ours["beyond"].reason
         for name, row in theirs.items():
             assert (ours[name].status, ours[name].crc32, ours[name].source_width) == (
                 "ok",

@@ -114,7 +114,7 @@ def test_precomputed_masks_are_a_view_and_their_change_repeats_only_it():
     finish(project, "rgb")
     finish(project, "mask")
     write_series(Path("masks/a"), "", [1] * 7)
-    assert reasons(project_with(**keys), "mask") == ["other pictures of mask"]
+    assert reasons(project_with(**keys), "mask") == ["the images of mask have changed"]
     assert not reasons(project_with(**keys), "rgb")
 
 
