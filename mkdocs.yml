@@ -8,6 +8,7 @@ exclude_docs: |
   site_hooks.py
   figures/
   __pycache__/
+extra_css: [site.css]
 use_directory_urls: false # the site also opens from a disk
 
 nav:

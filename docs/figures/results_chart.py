@@ -31,7 +31,7 @@ class Experiment(NamedTuple):
     panels: dict[str, str]
 
 
-JHMDB = {"rgb": "RGB alone", "all four": "RGB, flow, mask and pose"}
+JHMDB = {"rgb": "RGB, cropped to persons", "all four": "RGB, flow, mask and pose"}
 UTD_MHAD = {"depth": "depth alone", "all three": "depth, sensor and skeleton"}
 EXPERIMENTS = (
     Experiment("Ablation of the loss", "JHMDB, linear probe", "mean of three seeds", JHMDB),
