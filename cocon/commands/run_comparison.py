@@ -10,7 +10,7 @@ from pathlib import Path
 from statistics import mean
 
 from cocon.config.schema import Config
-from cocon.datasets.manifest import read_manifest
+from cocon.datasets.manifest import TEST, read_manifest
 from cocon.datasets.own.unlabelled import uses_unlabelled
 from cocon.errors import CoConError
 from cocon.evaluation.scores import hits_in, read_scores
@@ -33,12 +33,14 @@ class _Outcome:
         accuracy: the top-1 accuracy, from 0 to 1.
         tested: the number of test clips.
         hits: whether each of them is right, by its content.
+        role: whether they are ``test`` or ``validation`` clips.
     """
 
     results: str
     accuracy: float
     tested: int
     hits: dict[str, bool]
+    role: str = TEST
 
 
 def note_first_accuracy(config: Config, name: str) -> None:
@@ -56,10 +58,11 @@ def compare_accuracy(config: Config, name: str) -> str:
         return ""
     with suppress(CoConError, OSError):  # results may be read-only
         write_json(file, asdict(now))
-    if before is None:
+    if before is None or before.role != now.role:
         return ""
+    clips = counted(now.tested, f"{now.role} clip")
     line = (
-        f"accuracy: {_percent(now.accuracy)} of {counted(now.tested, 'test clip')}; "
+        f"accuracy: {_percent(now.accuracy)} of {clips}; "
         f"the previous run had {_percent(before.accuracy)} of {before.tested:,}"
     )
     shared = now.hits.keys() & before.hits.keys()
@@ -95,7 +98,8 @@ def _outcome(config: Config, name: str) -> _Outcome | None:
                 hits[contents.as_stored(video, sources[video]) or video] = is_right
     except (CoConError, KeyError):
         return None
-    return _Outcome(fingerprint(list(map(sha256_of, files))), accuracy.value, accuracy.n, hits)
+    results = fingerprint(list(map(sha256_of, files)))
+    return _Outcome(results, accuracy.value, accuracy.n, hits, config.datasets[name].evaluate_on)
 
 
 def _percent(fraction: float) -> str:

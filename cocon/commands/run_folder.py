@@ -15,9 +15,11 @@ from cocon.config.load import load_config
 from cocon.config.reading import read_file
 from cocon.config.schema import Config, FolderDataset
 from cocon.datasets.frame_folders import reading_of, review_frame_folders
+from cocon.datasets.manifest import VALIDATION
 from cocon.datasets.own.known_clips import known_clips_file
 from cocon.datasets.own.unlabelled import takes_any_table
 from cocon.datasets.registry import listing_of
+from cocon.datasets.splits import ON_VALIDATION
 from cocon.errors import ConfigError
 from cocon.registry.forms import all_forms, code_or
 from cocon.text.terminal import say
@@ -216,6 +218,8 @@ def _targets(name: str, config: Config, choices: Choices) -> list[str]:
     with reading_of(section).applied():
         review_frame_folders(section, [video.location for video in listing.stored])
         guide.check_table(section, listing, choices)
+        if section.evaluate_on == VALIDATION:
+            say(ON_VALIDATION)
         guide.describe_table(section, listing)
     targets = targets_of(name, section, listing)
     lacks_labels = guide.lacks_labels(section, listing)

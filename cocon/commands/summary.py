@@ -15,6 +15,7 @@ from cocon.commands.arguments import add_table_files
 from cocon.config.load import parse_settings
 from cocon.config.schema import Config
 from cocon.datasets.labelled_split import groups_in
+from cocon.datasets.splits import ON_VALIDATION
 from cocon.errors import ConfigError
 from cocon.evaluation.audit import Audit, Duplicates, read_audit
 from cocon.evaluation.paper import Setting, whole_table
@@ -65,6 +66,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--given-encoders", action="store_true", help="note that the encoders were trained elsewhere"
     )
     parser.add_argument(
+        "--validation", action="store_true", help="note that the evaluated videos are validation videos"
+    )
+    parser.add_argument(
         "--audit", type=Path, help="what `cocon audit` wrote: adds the accuracies without duplicates"
     )
     parser.add_argument("--protocol", default="", help="that of the saved model, which gives the headline")
@@ -100,6 +104,8 @@ def run(args: argparse.Namespace) -> None:
     notes = notes_on(results, args.encoders)
     if args.given_encoders:
         notes.append("The encoders were trained elsewhere, and may have seen the test videos.")
+    if args.validation:
+        notes.append(ON_VALIDATION)
     summary = Summary(
         results, seen, notes, setting, len(audit.label_issues), args.no_accuracy or "", protocol=args.protocol
     )

@@ -21,6 +21,12 @@ LEAVE_ONE_GROUP_OUT = "leave_one_group_out"
 #: Every fold has its own jobs, and planning this many takes half a minute.
 MAX_FOLDS = 300
 
+#: Shown with ``evaluate_on: validation``, since manifests and tables call these videos test videos.
+ON_VALIDATION = (
+    'With evaluate_on: validation, "test" means your validation videos. Your test videos are set aside: they '
+    "are not scored, and the model does not learn their labels."
+)
+
 
 def evaluated_splits(settings: Any, videos: Sequence[Video]) -> tuple[str, ...]:
     """Return the splits to evaluate on: the configured ones, or else all that the videos have."""
@@ -67,8 +73,8 @@ def with_validation_tested(videos: Sequence[Video]) -> list[Video]:
         if not videos_of(videos, split, VALIDATION, labelled=True):
             raise DatasetError(
                 f"split '{split}' has no labelled validation video, and evaluate_on is 'validation'",
-                "give some videos the role 'validation' (of the demo: set validation_subjects), or leave "
-                "evaluate_on out",
+                "write 'validation' into the column 'split' of some rows (for the demo, set "
+                "validation_subjects), or leave evaluate_on out",
             )
     new_roles = {VALIDATION: TEST, TEST: UNUSED}
     return [

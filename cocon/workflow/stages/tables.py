@@ -6,6 +6,7 @@ from contextlib import suppress
 from typing import Any
 
 from cocon.config.keys_read import protocol_settings, shown_in_report
+from cocon.datasets.manifest import VALIDATION
 from cocon.datasets.own.unlabelled import why_no_accuracy
 from cocon.errors import DatasetError
 from cocon.evaluation.paper import TESTED_ON
@@ -115,6 +116,7 @@ def _summary(project: Project, path: str, dataset: str, cells: Sequence[Cell], *
     setting = setting_of(project.config, dataset).model_dump(mode="json", exclude_defaults=True)
     source = project.config.datasets[project.config.trained_on(dataset)]
     options["given_encoders"] = bool(source.encoders or source.start_from)
+    options["validation"] = project.config.datasets[dataset].evaluate_on == VALIDATION
     inputs = {"metrics": [project.paths.metrics(dataset, *cell) for cell in cells]}
     depends = {"version": STAGES["summary"], "setting": setting, "metrics": sorted(c.name for c in cells)}
     if project.config.datasets[dataset].kind in TESTED_ON:

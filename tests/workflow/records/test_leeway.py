@@ -78,6 +78,13 @@ def test_a_folder_that_grows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
     assert "Pretraining included test videos" not in said
     assert classes() == ["a", "c", "d"]
 
+    table.write_text(table.read_text().replace(f"{learned}.mp4,a,test", f"{learned}.mp4,a,validation"))
+    Path("validation.yaml").write_text("datasets: {videos: {evaluate_on: validation}}")
+    said = run("--configfile", "validation.yaml")
+    assert "the previous run had" not in said, "that was a test accuracy"
+    for text in (said, (RESULTS / "model/README.md").read_text(), (RESULTS / "report.html").read_text()):
+        assert "means your validation videos" in text
+
     original = min((VIDEOS / "d").iterdir())
     shutil.copy(original, original.with_stem("copy"))
     (VIDEOS / "d").rename(VIDEOS / "e")
