@@ -66,6 +66,15 @@ def require_training() -> None:
         )
 
 
+def require_slurm_executor() -> None:
+    """Raise a CoConError that says how to install Snakemake's plugin for SLURM, if it is missing."""
+    if not is_installed("snakemake_executor_plugin_slurm"):
+        raise CoConError(
+            "this profile needs Snakemake's plugin for SLURM, which is not installed",
+            _install_command("slurm"),
+        )
+
+
 def how_to_install(package: str) -> str:
     """Return the command that installs a package of :data:`EXTRA_OF` and the rest of its extra."""
     if package in _WITHOUT_WHEEL:

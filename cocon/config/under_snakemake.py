@@ -20,6 +20,7 @@ import yaml
 from cocon.config import PROGRAM
 from cocon.config.reading import read_file
 from cocon.errors import CoConError, ConfigError
+from cocon.installation import require_slurm_executor
 from cocon.text.tables import read_text
 
 #: The options for settings, each with its other name. Of a repeated option, Snakemake keeps only the last.
@@ -63,10 +64,11 @@ def configfile_option(name: str) -> str:
     return f"--configfile {shlex.quote(str(file))}"
 
 
-def check_command_line() -> None:
+def check_command_line(*, slurm: bool = False) -> None:
     """End Snakemake with a sentence if it cannot read a configuration file of its command line.
 
-    The profiles call this; Snakemake itself would end with a traceback, or not end.
+    The profiles call this; Snakemake itself would end with a traceback, or not end. With ``slurm``, its
+    plugin for SLURM must be installed too.
     """
     options = ArgumentParser(add_help=False, allow_abbrev=False)
     options.add_argument("--configfile", "--configfiles", nargs="+", action="extend", type=Path, default=[])
@@ -75,6 +77,8 @@ def check_command_line() -> None:
     local_file = given.directory / "config.yaml"
     files = [local_file, *given.configfile] if local_file.is_file() else given.configfile
     try:
+        if slurm:
+            require_slurm_executor()
         refuse_repeated_options()
         for path in files:
             _check(path)

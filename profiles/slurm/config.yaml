@@ -5,7 +5,7 @@
 __use_yte__: true
 __definitions__:
   - from contextlib import suppress
-  - "with suppress(ImportError): from cocon.config import under_snakemake; under_snakemake.check_command_line()"
+  - "with suppress(ImportError): from cocon.config import under_snakemake; under_snakemake.check_command_line(slurm=True)"
   - "with suppress(ImportError): from cocon.workflow import plain_errors; plain_errors.PlainErrors().install()"
 
 executor: slurm

@@ -69,6 +69,17 @@ def test_a_file_that_snakemake_cannot_read(
     assert f"error: {expected}" in str(end.value.code)
 
 
+def test_the_profile_for_slurm_says_how_to_install_its_plugin(
+    repository: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    from snakemake.cli import parse_args
+
+    monkeypatch.setattr("cocon.installation.is_installed", lambda package: False)
+    monkeypatch.setattr(sys, "argv", ["snakemake"])
+    with pytest.raises(SystemExit, match=r"(?s)plugin for SLURM.*pip install -e .*\[slurm\]"):
+        parse_args(["--workflow-profile", str(repository / "profiles/slurm")])
+
+
 @pytest.mark.parametrize("option", ["--configfile", "--config"])
 def test_a_repeated_option_is_joined_or_refused(option: str, monkeypatch: pytest.MonkeyPatch) -> None:
     from snakemake.cli import get_argument_parser
