@@ -93,9 +93,8 @@ def model_card(
             f"{fitted}"
         )
         if count := config.pseudo_labelled_videos:
-            purpose += (
-                f" Their labels are those of your table; {count:,} more were labelled by the model itself."
-            )
+            pseudo_labelled = counted(count, "further video")
+            purpose += f" Their labels are those of your table; the model itself labelled {pseudo_labelled}."
         use = 'cocon.load("model").predict("new/")  # or: cocon predict new/ --model model'
     marks_events = bool(timelines or motifs)
     if marks_events:
@@ -107,11 +106,11 @@ def model_card(
         views_argument = f", views={folders}" if folders else ""
         timeline_argument = ", timeline=True" if marks_events else ""
         use = f'cocon.load("model").annotate("new/"{timeline_argument}{views_argument})'
-    shares = "A view without a share is not extracted."
+    shares = "A view without a weight is not extracted."
     if marks_events:
-        shares = "The shares are those of search and of whole clips."
+        shares = "The weights are those of search and of whole clips."
     elif config.clip.follows:
-        shares = "A view without a share is not extracted, unless the crops follow it."
+        shares = "A view without a weight is not extracted, unless the crops follow it."
     results = ""
     if timelines:
         results = _timelines(timelines)
@@ -148,7 +147,7 @@ import cocon
 {_speed(config, weights, fast)}
 ## Views
 
-| view | share | features |
+| view | weight | features |
 | --- | --- | --- |
 {views}
 
@@ -203,7 +202,7 @@ def _timelines(evaluation: Evaluation) -> str:
 def _requirements(
     config: ModelConfig, encoders: Sequence[EncoderInfo], networks: Sequence[Network], onnx_fault: str
 ) -> str:
-    """Return a paragraph for each thing that the model needs beyond the usual: plugins, and torch."""
+    """Return a paragraph on the plugins that the model needs, if any, and one on whether it needs torch."""
     parts = [info.network.entry.part for info in encoders]
     for view, parameters in config.extraction.items():
         parts.append(PARTS.get(("backend", f"{view}/{parameters.get('backend')}")))
@@ -214,6 +213,10 @@ def _requirements(
         text += f"It needs torch to predict, since {_text(onnx_fault)}.\n\n"
     elif titles := dict.fromkeys(network.title for network in networks if network.needs_torch):
         text += f"It needs torch to predict, for {_text(' and '.join(titles))}.\n\n"
+    elif not named:  # a plugin may import anything
+        must_be_converted = any(network.kind == "published" for network in networks)
+        subject = "A bundle of it" if must_be_converted else "It"
+        text += f"{subject} predicts without torch on a CPU.\n\n"
     return text
 
 
@@ -234,8 +237,9 @@ def _networks(config: ModelConfig, views: Sequence[str], networks: Sequence[Netw
     text = f"A prediction runs these, and no others.\n\n{_table(rows)}"
     if networks:
         text += (
-            "\n\nThose that are not part of this model are downloaded at their first use, and compared with "
-            "their hash.\n`cocon model --bundle model --output FOLDER` writes a copy that holds them all."
+            "\n\nIf this folder has `networks/`, it is a bundle and holds them all. Otherwise, those that "
+            "are not part of this model\nare downloaded at their first use and compared with their hash, and "
+            "`cocon model --bundle model --output FOLDER` writes a bundle."
         )
     return text
 
@@ -255,7 +259,7 @@ def _origin(view: str, config: ModelConfig, training: str) -> str:
     if view_named(view).is_observed:
         return "statistics of the handcrafted features of its files"
     if view not in config.published:
-        return "statistics of the keypoints of a published pose estimator"
+        return "statistics of the keypoints of a pretrained pose estimator"
     model = published_model(config.published[view])
     return _text(f"{model.title} (licence: {model.licence}). {model.trained_on}")
 
@@ -276,7 +280,7 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
     }
     used_views = parts.get(config.views, ("", "all views joined"))[1]
     if any("tradeoffs" in row for row in rows):
-        used_views = "the views below that have a share"
+        used_views = "the views below that have a weight"
     parts[config.views] = ENSEMBLE, f"**this model**: {used_views}"
     lines = ["| features | top-1 | 95 % interval |", "| --- | --- | --- |"]
     for views in dict.fromkeys([trained, local, tuple(config.published), config.views]):

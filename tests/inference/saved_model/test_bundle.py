@@ -67,6 +67,7 @@ def test_the_card_names_the_network_that_places_the_crops(folder: Path) -> None:
     card = (folder / "README.md").read_text()
     assert "| MoveNet MultiPose Lightning | pose, which the crops follow | Apache-2.0 |" in card
     assert "needs torch" not in card
+    assert "predicts without torch" in card
 
 
 @pytest.fixture

@@ -39,7 +39,7 @@ def test_the_model_has_the_views_and_the_costs_that_were_reported(project: Proje
         assert f"| the model{title} | {', '.join(views)} | {cost:.2f} | {100 * top1:.1f} % |" in card
     assert (config.labelled_videos, config.pseudo_labelled_videos) == (12, 6)
     assert (
-        "all 12 labelled videos. Their labels are those of your table; 6 more were labelled by the model"
+        "all 12 labelled videos. Their labels are those of your table; the model itself labelled 6 further"
         in card
     )
     assert manifest.read_bytes() == table
