@@ -285,9 +285,9 @@ def test_settings_are_planned_as_they_stand(clone: Path, text: str, monkeypatch:
     monkeypatch.chdir(clone)
     assert Path(file).read_text() == text, "another block has the same name"
 
+    if command.startswith("cocon run videos/ "):  # it adds the settings of the folder
+        files.insert(0, "videos.yaml")
     config = load_settings(files=list(map(Path, files)))
-    if command.startswith("cocon run videos/ "):  # it reads the files by themselves, then with the folder's
-        config = load_settings(files=[Path("videos.yaml"), *map(Path, files)])
 
     unread = tuple(f"{notice.split()[0]}." for notice in notices(config))
     assert [key for key in flat(yaml.safe_load(text)) if f"{key}.".startswith(unread)] == []

@@ -165,14 +165,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--follow-folders",
         action="store_true",
-        help="for a project of an earlier release: update the table that was written for the folder with the "
-        "clips that were added, moved or deleted; later runs keep it. It also restores deleted rows",
+        help="restore the deleted rows of the folder's table, and keep that table up to date with the clips "
+        "that are added, moved or deleted, as a new project does",
     )
     parser.add_argument(
         "--new-defaults",
         action="store_true",
-        help="take the current defaults for results that were made with those of an earlier release, and "
-        "the time step that the first labels after motifs need; what depends on them is recomputed",
+        help="adopt the current defaults, and recompute what depends on them. In a project of motifs, also "
+        "adopt the time step that your table of events needs",
     )
     parser.set_defaults(others=[])
 

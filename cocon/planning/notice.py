@@ -241,4 +241,6 @@ class Notice:
 
 
 def _gb(size: float) -> str:
+    if size < 1e8:
+        return f"{size / 1e6:.0f} MB"
     return f"{size / 1e9:,.{1 if size < 1e10 else 0}f} GB"

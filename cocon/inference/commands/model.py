@@ -1,7 +1,8 @@
 """``cocon model``: write the model of a dataset, one folder with all that predict and search need.
 
 Its classifier is fitted on all labelled videos. Without classes it has none: it then embeds and searches.
-With --bundle, it copies a model with all networks that it runs, for use offline and without torch.
+With --bundle, it copies a model with all networks that it runs, for use offline:
+`cocon model --bundle results/videos/model --output shipped/`.
 With --output alone, it adds the ONNX files to a model that an earlier release wrote.
 """
 
@@ -24,6 +25,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     about = "an existing model, to copy with all its networks and their licences"
     add("--bundle", type=Path, metavar="MODEL", help=about)
+    add("--output", type=output_folder, required=True, help="the output folder; an earlier model is replaced")
+    add = parser.add_argument_group("to fit a new model, as the workflow does").add_argument
     add("--manifest", type=Path, help="table of the videos")
     add_shards(parser, required=False)
     add("--encoders", type=Path, nargs="+", metavar="FILE", help="one file per trained view")
@@ -46,7 +49,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     add("--motifs", type=Path, help="motifs.json of `cocon motifs`, instead of --events")
     add("--settings", default="{}", help="JSON or a file: clip, mirror, ensemble_views, linear, ...")
-    add("--output", type=output_folder, required=True, help="the output folder; an earlier model is replaced")
     add_device(parser)
     parser.set_defaults(default_of=parser.get_default)
 

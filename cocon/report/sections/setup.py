@@ -157,7 +157,7 @@ def _machine(inputs: Inputs) -> Facts:
     memory = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES")
     seconds = sum(stage["seconds"] for stage in read_stages(inputs.results))
     return {
-        "Processor": f"{processor()}, {available_cores()} cores in use",
+        "Processor": f"{processor()}, {available_cores()} cores available",
         "Memory": f"{memory / 2**30:.0f} GiB",
         "GPU": ", ".join(_gpus()) or "none",
         "Time of all jobs": duration(seconds) if seconds else "",
