@@ -90,8 +90,9 @@ class Notice:
         for folder, needed in self._bytes_by_disk(_REQUIRED_SHARE).items():
             if needed > (free := shutil.disk_usage(folder).free):
                 raise OutputError(
-                    f"{self.dataset} needs about {_gb(whole[folder])} on the disk of {folder.resolve()}, "
-                    f"where {_gb(free)} are free",
+                    f"{self.dataset} needs about {_with_unit(whole[folder])} "
+                    f"on the disk of {folder.resolve()}, "
+                    f"where {_with_unit(free)} are free",
                     "make room, or use another disk: `--config results=FOLDER`, and a link in place of data/",
                 )
 
@@ -163,8 +164,8 @@ class Notice:
         sizes |= {m.title: m.size for m in map(published_model, models) if m.size and not is_cached(m.view)}
         others = {"weights": sum(self._weights().values()), "conda environments": self._environments() // 2}
         sizes |= {title: size for title, size in others.items() if size}
-        itemised = ", ".join(f"{title} {_gb(size)}" for title, size in sizes.items())
-        return f"{_gb(sum(sizes.values()))} ({itemised})" if len(sizes) > 1 else itemised
+        itemised = ", ".join(f"{title} {_with_unit(size)}" for title, size in sizes.items())
+        return f"{_with_unit(sum(sizes.values()))} ({itemised})" if len(sizes) > 1 else itemised
 
     def _bytes_by_disk(self, share: float) -> Counter[Path]:
         """Return the bytes needed on each disk, by a folder on it; estimated sizes count with ``share``."""
@@ -184,7 +185,8 @@ class Notice:
 
     def _disk(self) -> str:
         return "; ".join(
-            f"about {_gb(needed)} in {folder.resolve()}, where {_gb(shutil.disk_usage(folder).free)} are free"
+            f"about {_with_unit(needed)} in {folder.resolve()}, "
+            f"where {_with_unit(shutil.disk_usage(folder).free)} are free"
             for folder, needed in self._bytes_by_disk(1.0).items()
         )
 
@@ -240,7 +242,7 @@ class Notice:
             yield f"The target {self.verb}_{twin}{takes}: {self._title(twin)} alone, with small networks."
 
 
-def _gb(size: float) -> str:
+def _with_unit(size: float) -> str:
     if size < 1e8:
         return f"{size / 1e6:.0f} MB"
     return f"{size / 1e9:,.{1 if size < 1e10 else 0}f} GB"

@@ -35,7 +35,7 @@ def test_the_paper_takes_days_and_its_twin_hours(config: Config) -> None:
     assert "device:   8 CPU cores, 1 GPU" in paper
     assert " days at typical speeds" in paper
     assert "The target eval_hmdb51_small takes roughly" in paper
-    assert "download: 3.0 GB (HMDB51 2.1 GB, X-CLIP B/32 0.8 GB, DINOv2 S/14 0.1 GB)" in twin
+    assert "download: 3.0 GB (HMDB51 2.1 GB, X-CLIP B/32 0.8 GB, DINOv2 S/14 88 MB)" in twin
     assert " hours at typical speeds" in twin
 
 
