@@ -65,6 +65,10 @@ def test_rules_have_the_same_names_in_every_configuration(workflow) -> None:
 def test_what_both_profiles_say_is_the_same(repository: Path, slurm: dict[str, Any]) -> None:
     """--profile profiles/slurm reads both, and then the other one prevails."""
     default = yaml.safe_load((repository / "profiles" / "default" / "config.yaml").read_text())
-    common = (default.keys() & slurm.keys()) - {"__definitions__"}  # those of both are executed
+    default["__definitions__"] = [
+        line.replace("check_command_line()", "check_command_line(slurm=True)")
+        for line in default["__definitions__"]
+    ]
+    common = default.keys() & slurm.keys()
     assert "rerun-triggers" in common
     assert {name: default[name] for name in common} == {name: slurm[name] for name in common}

@@ -12,6 +12,8 @@ import yaml
 
 import cocon
 from cocon.config import merged
+from cocon.export.card import model_card as export_card
+from cocon.export.config import EncoderConfig
 from cocon.inference.saved_model.card import model_card
 from cocon.inference.saved_model.config import read_config
 from tests import warm
@@ -83,6 +85,8 @@ def test_table_model_export_and_cards_have_only_rgb(tmp_path: Path) -> None:
     assert list(exported["views"]) == ["rgb"]
     assert exported["clip"]["framing"] == "whole"
     assert "Masks and poses" not in (results / "export/cmc_sync/README.md").read_text()
+    exported["clip"]["framing"] = "mask"
+    assert "Masks and poses" in export_card(EncoderConfig.model_validate(exported), [], "cropped", "")
 
 
 @pytest.mark.e2e
