@@ -37,7 +37,7 @@ MARKED = -m $(1) $(sort $(shell grep -rlw --include 'test_*.py' 'mark\.$(1)' tes
 # Some containers set it. Every process would compile its modules again: three seconds of a training are torch's.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo coverage lint format schema lock docs clean conda-environments release-environments
+.PHONY: demo coverage lint lint-systems format schema lock docs clean conda-environments release-environments
 .PHONY: test test-slow test-snakemake test-journeys test-workstation test-cluster test-release
 .PHONY: test-slurm test-backends test-conda test-hub test-browser test-gpu test-simulated-gpu test-s3
 .PHONY: test-windows test-macos
@@ -145,10 +145,13 @@ lint: .venv/dev
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy
-	$(BIN)/mypy --config-file .ci/mypy-systems.ini --platform win32 --cache-dir .mypy_cache/win32
-	$(BIN)/mypy --config-file .ci/mypy-systems.ini --platform darwin --cache-dir .mypy_cache/darwin
 	$(BIN)/snakefmt --check Snakefile workflow cocon/timelines/workflow
 	$(BIN)/snakemake --lint --config container=exempt
+
+# The types as they are on Windows and on macOS.
+lint-systems: .venv/dev
+	$(BIN)/mypy --config-file .ci/mypy-systems.ini --platform win32 --cache-dir .mypy_cache/win32
+	$(BIN)/mypy --config-file .ci/mypy-systems.ini --platform darwin --cache-dir .mypy_cache/darwin
 
 format: .venv/dev
 	$(BIN)/ruff check --fix .
