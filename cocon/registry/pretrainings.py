@@ -161,6 +161,14 @@ class PretrainingMethod:
     optional_terms: tuple[str, ...] = ()
     part: Part | None = None
 
+    def __post_init__(self) -> None:
+        """Add what follows from the terms, so that the same terms are the same loss under any name."""
+        if "sync" in self.terms and "cmc" not in self.terms:
+            # The adaptive weight grows as L_cmc falls, so it can stay 0 if nothing minimises that term.
+            object.__setattr__(self, "fixed", {"earned": 0.0, **self.fixed})
+        if "cmc" in self.terms and "measures" not in (*self.terms, *self.optional_terms):
+            object.__setattr__(self, "optional_terms", (*self.optional_terms, "measures"))
+
     def active_terms(self, loss: Mapping[str, Any]) -> list[str]:
         """Return the terms that are computed with these values of the section ``loss``."""
         weighted = [name for name in self.optional_terms if all(loss[key] for key in TERMS[name].weight)]
@@ -180,8 +188,6 @@ class PretrainingMethod:
 _DPC = "Han et al. 2019, arXiv 1909.04656"
 _COCON = "Rai et al. 2021, arXiv 2104.14764"
 _CMC = "Tian et al. 2020, arXiv 1906.05849"
-#: Switches off the adaptive weight of L_sync, which the paper does not have.
-_FIXED_SYNC_WEIGHT = {"earned": 0.0}
 
 PRETRAININGS: dict[str, PretrainingMethod] = {
     RANDOM: PretrainingMethod("Random weights", "not trained; randomly initialised weights, as a baseline"),
@@ -203,7 +209,6 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
         "CoCon without L_sim",
         _COCON,
         terms=("cpc", "sync"),
-        fixed=_FIXED_SYNC_WEIGHT,
     ),
     "cpc_sim": PretrainingMethod(
         "CPC + sim",
@@ -216,14 +221,12 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
         "the method of the paper",
         _COCON,
         terms=("cpc", "sync", "sim"),
-        fixed=_FIXED_SYNC_WEIGHT,
     ),
     "cmc": PretrainingMethod(
         "CMC",
         "contrastive multiview coding: views are compared, nothing is predicted",
         _CMC,
         terms=("cmc",),
-        optional_terms=("measures",),
         start=RANDOM,
     ),
     "nce": PretrainingMethod(
@@ -239,7 +242,6 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
         "CMC with CoCon's cooperation",
         f"{_CMC}; {_COCON}",
         terms=("cmc", "sync"),
-        optional_terms=("measures",),
         start=RANDOM,
     ),
     "cocon_nce": PretrainingMethod(
@@ -247,7 +249,7 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
         "CoCon with a cross-entropy between views instead of the hinge, as in HOMAGE",
         "Rai et al. 2021, arXiv 2105.05226",
         terms=("cpc", "sync", "sim"),
-        fixed={**_FIXED_SYNC_WEIGHT, "sim": "infonce"},
+        fixed={"sim": "infonce"},
     ),
     "coclr": PretrainingMethod(
         "CoCLR",

@@ -73,7 +73,7 @@ from cocon.config.schema import Ablation, Loss
 assert Ablation(dataset="d").pretrainings[-1] == "mine"
 loss = Loss(temperature=1, cooperation=2, contrast_temperature=3, margin=0.5)
 read = {"temperature": 1, "contrast_temperature": 3, "recordings_per_batch": 0, "sync": "l1", "earned": 0}
-assert loss_settings(loss, "mine", ["rgb", "flow"]) == read
+assert loss_settings(loss, "mine", ["rgb", "flow"]) == read | {"measures": 0}
 main(["pretrain", "--help"])
 """
     result = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True)

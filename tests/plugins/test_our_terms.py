@@ -1,0 +1,39 @@
+"""A plugin's method that is made of our terms."""
+
+import pytest
+import torch
+import torch.nn.functional as F
+
+from cocon import plugins
+from cocon.config.compat.defaults import unrecorded
+from cocon.config.compat.losses import with_kept_terms
+from cocon.config.keys_read import differences, loss_settings
+from cocon.config.schema import Loss, Pretraining
+from cocon.losses.cocon import CoConLoss
+from cocon.registry.pretrainings import PRESETS
+
+LOSS = Loss(earned=20, measures=3)
+VIEWS = ["rgb", "flow"]
+
+
+@pytest.mark.parametrize("name", sorted(PRESETS.keys() - {"cocon_nce"}))  # which is cocon with sim: infonce
+def test_the_same_terms_are_the_same_loss(name: str) -> None:
+    plugins.pretraining("mine", terms=PRESETS[name].terms)
+    torch.manual_seed(0)
+    outputs = {view: F.normalize(torch.randn(4, 5, 8, 1, 1), dim=2).split([4, 1], dim=1) for view in VIEWS}
+    measures = {"rgb": torch.randn(4, 4, 3)}
+    mine = CoConLoss(LOSS, "mine")(outputs, list("aabb"), measures=measures)
+    ours = CoConLoss(LOSS, name)(outputs, list("aabb"), measures=measures)
+    torch.testing.assert_close(vars(mine), vars(ours))
+    assert (PRESETS["mine"].start, PRESETS["mine"].clips) == (PRESETS[name].start, PRESETS[name].clips)
+
+
+@pytest.mark.parametrize("terms", [["cpc", "sync"], ["cmc", "sync"]])
+def test_an_existing_project_does_not_train_again(terms: list[str]) -> None:
+    plugins.pretraining("mine", terms=terms)
+    settings = Pretraining(loss=LOSS)
+    kept = with_kept_terms(settings, "mine", "0.14.0")
+    now = {"pretraining": {"loss": loss_settings(kept.loss, "mine", VIEWS)}}
+    assert not differences({"pretraining": {"loss": {"earned": 20}}}, now, unrecorded("0.14.0"))
+    assert with_kept_terms(settings, "mine", "0.15.0") == settings
+    assert with_kept_terms(settings, "cmc_sync", "0.14.0") == settings
