@@ -16,7 +16,7 @@ from concurrent.futures import Future, wait
 from dataclasses import dataclass
 from http.client import HTTPException, HTTPResponse
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 from urllib.parse import urlsplit
 
 from cocon.errors import AssetError
@@ -237,15 +237,16 @@ def fetch_rest(url: str, partial: Path, size: int = 0, patience: float | None = 
         OSError: the disk is full; what came is kept.
     """
     is_complete = False
+    redirects = _Redirects()
     try:
         while not is_complete:
             start = max(0, bytes_in(partial) - OVERLAP)
-            with _open(url, start, patience) as response:
+            with _open(url, start, patience, redirects) as response:
                 is_complete = _append(response, url, partial, start, size)
     except (OSError, HTTPException) as error:
         if no_room(error):
             raise
-        raise _as_asset_error(error, url, partial) from error
+        raise _as_asset_error(error, url, partial, redirects.last_url or url) from error
 
 
 def _append(response: HTTPResponse, url: str, partial: Path, requested_start: int, size: int) -> bool:
@@ -293,7 +294,19 @@ def _byte_range(response: HTTPResponse, requested_start: int) -> tuple[int, int,
     return start, end, end
 
 
-def _open(url: str, start: int, patience: float | None) -> HTTPResponse:
+class _Redirects(urllib.request.HTTPRedirectHandler):
+    """Remembers where a request was sent last, which the errors of urllib do not tell."""
+
+    last_url = ""
+
+    def redirect_request(self, *arguments: Any, **options: Any) -> urllib.request.Request | None:
+        request = super().redirect_request(*arguments, **options)
+        if request:
+            self.last_url = request.full_url
+        return request
+
+
+def _open(url: str, start: int, patience: float | None, redirects: _Redirects) -> HTTPResponse:
     """Request the bytes from ``start`` on, and wait at most ``patience`` seconds for the response."""
     headers = dict(_AGENT)
     if start:
@@ -304,7 +317,8 @@ def _open(url: str, start: int, patience: float | None) -> HTTPResponse:
     def ask() -> None:
         try:
             # urlopen would keep the proxies of its first call, also after a notebook has corrected them.
-            opener = urllib.request.build_opener(urllib.request.HTTPSHandler(context=_certificates()))
+            https = urllib.request.HTTPSHandler(context=_certificates())
+            opener = urllib.request.build_opener(https, redirects)
             response.set_result(opener.open(request, timeout=TIMEOUT))
         except Exception as error:
             response.set_exception(error)
@@ -352,7 +366,7 @@ def _mismatch_error(url: str, partial: Path) -> AssetError:
     )
 
 
-def _as_asset_error(error: Exception, url: str, partial: Path) -> AssetError:
+def _as_asset_error(error: Exception, url: str, partial: Path, last_url: str) -> AssetError:
     """Convert a connection error to an AssetError whose class says whether a retry can help."""
     kind = AssetError
     reason: object = error
@@ -364,6 +378,6 @@ def _as_asset_error(error: Exception, url: str, partial: Path) -> AssetError:
     elif isinstance(error, urllib.error.URLError):
         reason = error.reason
         kind = RefusedError if isinstance(reason, ssl.SSLCertVerificationError) else _UnreachableError
-    if cause := cause_of(error, url):
+    if cause := cause_of(error, last_url):
         return kind(f"cannot download {url}: {cause.problem}", cause.way_round)
     return kind(f"cannot download {url}: {reason}")

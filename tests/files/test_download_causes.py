@@ -67,10 +67,17 @@ def closed() -> Iterator[str]:
 
 
 @contextlib.contextmanager
-def refusing_proxy(status: int) -> Iterator[str]:
+def answering(status: int, location: str = "") -> Iterator[str]:
+    """A proxy or a host that gives one answer to everything."""
+
     class Handler(BaseHTTPRequestHandler):
         def do_CONNECT(self) -> None:
             self.send_error(status)
+
+        def do_GET(self) -> None:
+            self.send_response(status)
+            self.send_header("Location", location)
+            self.end_headers()
 
         def log_message(self, *_: object) -> None:
             pass
@@ -111,9 +118,24 @@ def test_a_proxy_that_is_down_is_named_without_its_password(
 def test_a_proxy_that_refuses(
     fails: Client, closed: str, monkeypatch: pytest.MonkeyPatch, status: int, words: str
 ) -> None:
-    with refusing_proxy(status) as proxy:
+    with answering(status) as proxy:
         monkeypatch.setenv("https_proxy", f"http://{proxy}")
         assert f"the proxy {proxy} {words}" in fails(f"https://{closed}").message
+
+
+@pytest.mark.parametrize("fails", ["urllib", "hub"], indirect=True)
+def test_after_a_redirect_the_second_host_is_named(fails: Client, closed: str) -> None:
+    with answering(302, f"http://{closed.replace('127.0.0.1', 'localhost')}/file") as host:
+        assert ": localhost refuses the connection" in fails(f"http://{host}").message
+
+
+@pytest.mark.parametrize("fails", ["hub"], indirect=True)
+def test_a_sound_proxy_is_not_blamed_for_another(
+    fails: Client, closed: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("https_proxy", f"http://{closed}")
+    monkeypatch.setenv("ALL_PROXY", f"socks://me:secret@{closed}")
+    assert f"the proxy {closed} in all_proxy is not an HTTP proxy" in fails(f"https://{closed}").message
 
 
 def test_a_host_that_is_down_is_not_blamed_on_a_proxy_that_is_passed_by(
