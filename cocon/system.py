@@ -58,6 +58,9 @@ _M_TRIM_THRESHOLD = -1
 _M_MMAP_MAX = -4
 _M_ARENA_MAX = -8
 
+#: What Windows shares, exFAT and FUSE answer to a call that they lack.
+_UNSUPPORTED = {errno.EPERM, errno.EINVAL, errno.ENOSYS, errno.ENOTSUP, errno.EOPNOTSUPP}
+
 _seeking = threading.Lock()
 
 
@@ -80,6 +83,23 @@ def read_at(descriptor: int, size: int, position: int) -> bytes:
         return os.pread(descriptor, size, position)
 
 
+@contextlib.contextmanager
+def ignore_unsupported() -> Iterator[None]:
+    """Go on if the file system refuses a call that we can do without, such as a change of permissions."""
+    try:
+        yield
+    except OSError as error:
+        if error.errno not in _UNSUPPORTED:
+            raise
+
+
+def copy_file(source: Path | str, target: Path | str) -> None:
+    """Copy a file, with its times and permissions as far as the file system takes them."""
+    shutil.copyfile(source, target)
+    with ignore_unsupported():
+        shutil.copystat(source, target)
+
+
 def sync_file(path: Path) -> None:
     """Wait until the content of a file is on its disk."""
     with path.open("r+b" if sys.platform == "win32" else "rb") as file:
@@ -91,7 +111,8 @@ def sync_folder(path: Path) -> None:
     if sys.platform != "win32":
         descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
         try:
-            os.fsync(descriptor)
+            with ignore_unsupported():
+                os.fsync(descriptor)
         finally:
             os.close(descriptor)
 

@@ -21,7 +21,7 @@ from cocon.files.locks import hold
 from cocon.files.videos import VIDEO_SUFFIXES as VIDEO_SUFFIXES
 from cocon.files.videos import video_id as video_id
 from cocon.files.videos import videos_below as videos_below
-from cocon.system import is_held_open, sync_file
+from cocon.system import ignore_unsupported, is_held_open, sync_file
 from cocon.system import sync_folder as sync_folder
 
 log = logging.getLogger(__name__)
@@ -70,7 +70,8 @@ def atomic_path(path: Path) -> Iterator[Path]:
             mode = stat.S_IMODE(temporary.stat().st_mode)  # the permissions of a new file here
             yield temporary
             if stat.S_IMODE(temporary.stat().st_mode) != mode:  # safetensors makes it 0600
-                temporary.chmod(mode)
+                with ignore_unsupported():
+                    temporary.chmod(mode)
             sync_file(temporary)
         temporary.replace(final)
         sync_folder(final.parent)

@@ -8,12 +8,22 @@ from pathlib import Path
 
 from cocon import system
 from cocon.errors import ConfigError
+from cocon.files import write_text
 from cocon.files.locks import hold
 from cocon.machine.gpu_lease import visible_devices
 
 _IMPORTED_IN = os.getpid()
 #: among the flags of a process in Linux's ``/proc/<pid>/stat``
 _PF_FORKNOEXEC = 0x40
+#: Stands for a link to a package on a drive without links. Unlike a copy, it follows an upgrade.
+_FORWARDER = """\
+import importlib.util
+import sys
+
+spec = importlib.util.spec_from_file_location(__name__, {file!r})
+sys.modules[__name__] = importlib.util.module_from_spec(spec)
+spec.loader.exec_module(sys.modules[__name__])
+"""
 
 
 def is_forked() -> bool:
@@ -66,7 +76,13 @@ def code_for_others(scratch: Path = Path(".snakemake")) -> str:
     folder = scratch / "code"
     folder.mkdir(parents=True, exist_ok=True)
     for package in ("cocon", "view_extractors"):
-        system.mirror_folder(code / package, folder / package)
+        mirror = folder / package
+        try:
+            system.mirror_folder(code / package, mirror)
+        except OSError:
+            if mirror.is_symlink():  # writing through it would change an installation
+                raise
+            write_text(mirror / "__init__.py", _FORWARDER.format(file=str(code / package / "__init__.py")))
     return str(folder)
 
 

@@ -14,6 +14,7 @@ from cocon.errors import CoConError
 from cocon.files import write_text
 from cocon.machine.gpu_lease import take_for_step, visible_devices
 from cocon.machine.process_group import PATIENCE
+from cocon.system import ignore_unsupported
 from cocon.text import messages
 
 log = logging.getLogger(__name__)
@@ -65,7 +66,8 @@ def keep_configuration(folder: Path) -> None:
     for name in _COMMANDS:
         if shutil.which(name, path=path):
             write_text(folder / name, _WRAPPER.format(name=name, **quoted))
-            (folder / name).chmod(0o755)
+            with ignore_unsupported():  # such a drive gives all files one mode
+                (folder / name).chmod(0o755)
     os.environ["PATH"] = f"{folder}{os.pathsep}{path}"
 
 

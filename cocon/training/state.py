@@ -18,6 +18,7 @@ from cocon.config.keys_read import differences
 from cocon.errors import CheckpointError, CoConError
 from cocon.files import atomic_path, file_lock, fingerprint
 from cocon.files.checked import as_type, reading
+from cocon.system import copy_file
 from cocon.text.terminal import printable
 from cocon.training.provenance import provenance
 from cocon.training.source_code import edited_folders
@@ -211,7 +212,7 @@ class RunState:
             return
         for path in paths:
             with atomic_path(self.folder / path.name) as temporary:
-                shutil.copy2(path, temporary)
+                copy_file(path, temporary)
 
     def _changes(self, theirs: Mapping[str, Any]) -> list[str]:
         """Return lines ``key: theirs -> ours`` for what differs; none if this run can continue theirs."""
