@@ -37,6 +37,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         default="encoder",
         help="which features of `cocon features`; default: encoder, as in retrieval",
     )
+    add(
+        "--framing",
+        choices=("centre", "whole", "persons", "mask"),
+        default="",
+        help="the crops to use if those of the training follow a view that is not among the encoders",
+    )
     add("--settings", default="{}", help="JSON or a file: observed, namings, untrimmed")
     add("--dataset", default="", help="name of the training data, for the card")
     add("--summary", type=Path, help="summary.json, for the accuracies in the card")
@@ -58,6 +64,7 @@ def run(args: argparse.Namespace) -> None:
         dataset=args.dataset,
         summary=args.summary,
         licence=args.licence,
+        framing=args.framing,
         observed=parse_settings(args.settings, ObservedSettings),
     )
     log.info("%s: %s, %s", args.output, config.pretraining, ", ".join(config.views))

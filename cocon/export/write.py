@@ -68,6 +68,7 @@ def export(
     summary: Path | None = None,
     licence: str = "",
     observed: ObservedSettings | None = None,
+    framing: str = "",
 ) -> EncoderConfig:
     """Write the folder of an exported encoder.
 
@@ -82,6 +83,7 @@ def export(
         summary: a ``summary.json`` with accuracies for the model card.
         licence: the licence that the publisher has chosen for the weights.
         observed: how the files of observed views were read in training.
+        framing: replaces the ``clip.framing`` of the training, if that follows a view without a checkpoint.
 
     Raises:
         CoConError: a checkpoint is no encoder, two have the same view or do not belong together, how a view
@@ -104,6 +106,8 @@ def export(
     observed = observed or ObservedSettings()
     origins = {name: observed.config_of(name) for name in by_origin(loaded) if name}
     clip = first.clip.model_copy(update={"crop": crop})
+    if framing and clip.follows and clip.follows not in loaded:
+        clip = clip.model_copy(update={"framing": framing})
     followed = {}
     if clip.follows and any(view_named(view).is_cropped for view in loaded):
         followed = _followed_view_parameters(clip.follows, extraction, shards, shard_count)

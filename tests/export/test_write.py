@@ -242,6 +242,7 @@ def test_crops_that_follow_persons_need_the_settings_of_pose(
     path = checkpoint(tmp_path / "rgb.safetensors", "rgb", CLIP.model_copy(update={"framing": "persons"}))
     with pytest.raises(CheckpointError, match="follow the persons"):
         export([path], tmp_path / "x")
+    assert export([path], tmp_path / "x", framing="whole").clip.framing == "whole"
     shards, video = shutil.copytree(data / "shards", tmp_path / "shards"), data / "videos" / "short.mp4"
     settings = "{short_side: 28, movenet: {frame_long_side: 64}}"
     assert extract(["pose", str(video), "--settings", settings, "--output", f"{shards}/pose/00000.h5"]) == 0

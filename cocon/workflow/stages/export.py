@@ -39,6 +39,8 @@ def export(project: Project, dataset: str, pretraining: str) -> Job:
         },
         {"version": STAGES["export"], "encoders of": source, **model_views_setting(config, dataset)},
         dataset=source,
+        # Given encoders may have followed a view that this project lacks, so it uses its own crops.
+        framing=config.recipe_of(source).clip.framing if paths.given_encoders(dataset) else None,
         settings=settings or None,
         shard_count=config.shard_count(source),
     )
