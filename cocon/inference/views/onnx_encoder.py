@@ -9,6 +9,8 @@ INPUT = "frames"
 OUTPUT = "features"
 #: These optimizers move the scaling of colours to a channels-last layout, where it is many times slower.
 _HARMFUL = ["TransposeOptimizer", "TransposeOptimizer_CPUExecutionProvider"]
+#: In ONNX Runtime 1.20, this one keeps our encoders from loading.
+_FAULTY = ["MatMul_BatchNormalization_Fusion"]
 
 
 class OnnxEncoder:
@@ -30,7 +32,7 @@ class OnnxEncoder:
         options.intra_op_num_threads = 1
         options.log_severity_level = 4  # errors are raised as well
         self._session = onnxruntime.InferenceSession(
-            network, options, providers=["CPUExecutionProvider"], disabled_optimizers=_HARMFUL
+            network, options, providers=["CPUExecutionProvider"], disabled_optimizers=_HARMFUL + _FAULTY
         )
         self._threads = threads
         self._part = part
