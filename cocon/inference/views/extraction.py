@@ -328,6 +328,12 @@ def _compare(view: str, expected: Mapping[str, Any], actual: Mapping[str, Any]) 
     if "weights" in expected:  # they identify a pretrained model, wherever it lies
         ignored.append("model")
     different = differences({key: value for key, value in expected.items() if key not in ignored}, actual)
+    if view_named(view).is_pretrained and different.keys() & {"weights", "processor"}:
+        raise CheckpointError(
+            f"the pretrained model {actual['model']} has changed since the training: its weights, its "
+            "config.json or the settings of its processor differ, as they may after it is saved again",
+            "restore its former files, or train again with the present ones",
+        )
     if different:
         listed = "".join(f"\n    {key}: {change}" for key, change in different.items())
         raise CheckpointError(
