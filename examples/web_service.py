@@ -9,6 +9,9 @@ share one model, and each process loads its own.
 """
 
 import atexit
+import signal
+import sys
+import threading
 
 from flask import Flask, request
 from werkzeug.exceptions import BadRequest, HTTPException, UnprocessableEntity
@@ -20,6 +23,10 @@ def create_app(model_folder: str, max_megabytes: float = 50) -> Flask:
     """Load the model once, and return the application. Larger uploads are refused with status 413."""
     model = cocon.load(model_folder).set_params(verbose=False)
     atexit.register(model.close)
+    is_main_thread = threading.current_thread() is threading.main_thread()
+    if is_main_thread and signal.getsignal(signal.SIGTERM) == signal.SIG_DFL:
+        # Under a server without a handler of its own, such as waitress, SIGTERM would skip atexit.
+        signal.signal(signal.SIGTERM, lambda *_: sys.exit())
     app = Flask(__name__)
     app.config["MAX_CONTENT_LENGTH"] = int(max_megabytes * 1e6)
 

@@ -2,15 +2,17 @@
 
 import contextlib
 import math
+import mmap
 import os
 import shutil
 import tempfile
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from fractions import Fraction
 from pathlib import Path
 from typing import IO, Any, NamedTuple
 
 import av
+import cv2
 import numpy as np
 
 from cocon.datasets.arrays import PathLike, listed_videos
@@ -19,11 +21,14 @@ from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError
 from cocon.files import full_disk_named
 
-InMemory = bytes | bytearray | memoryview | IO[bytes] | np.ndarray
+InMemory = bytes | bytearray | memoryview | mmap.mmap | IO[bytes] | np.ndarray
 """The content of a video file, an open file, or RGB frames: ``uint8`` (T, H, W, 3)."""
 AnyVideos = PathLike | InMemory | Iterable[PathLike | InMemory]
 
-_BYTES = (bytes, bytearray, memoryview)
+_BYTES = (bytes, bytearray, memoryview, mmap.mmap)
+_JPEG_START = b"\xff\xd8\xff"
+#: A photograph may hold so many JPEG pictures: itself, thumbnails, and maps of depth and of brightness.
+_PICTURES_IN_PHOTOGRAPH = 5
 #: Among the rates by name, that of the videos themselves.
 _VIDEO = "video"
 
@@ -47,6 +52,11 @@ def as_files(videos: Any, rate: Rates | None = None, signals: bool = False) -> I
     Raises:
         CoConError: there is no video or something else, or frames have no rate or another shape.
     """
+    if isinstance(videos, int | cv2.VideoCapture):
+        raise ConfigError(
+            f"a video cannot be given as {type(videos).__name__}",
+            "of a camera, read some frames, and give them in RGB with their rate, as in rate=25",
+        )
     given = _one_by_one(videos)
     if given is None or not any(map(is_in_memory, given)):
         yield Listed(listed_videos(videos if given is None else given, signals), rate)
@@ -61,6 +71,8 @@ def as_files(videos: Any, rate: Rates | None = None, signals: bool = False) -> I
                 path = Path(folder, f"{number}.mov")  # the decoder tells the format by the content
                 with full_disk_named(path):
                     _write(path, video, fps)
+                if _is_motion_jpeg(path):  # except for this one
+                    path = path.rename(path.with_suffix(".mjpeg"))
                 listed.append(Video(f"<video {number}>", path, "", "", {}))
             else:
                 listed += listed_videos([video])
@@ -100,7 +112,8 @@ def _one_by_one(videos: Any) -> list[Any] | None:
         or hasattr(videos, "columns")
     ):
         return None
-    return list(videos)
+    entries = list(videos)
+    return [entries] if _is_frames(entries) else entries  # an iterator shows only now what it holds
 
 
 def _is_open_file(video: Any) -> bool:
@@ -108,8 +121,8 @@ def _is_open_file(video: Any) -> bool:
 
 
 def _is_frames(video: Any) -> bool:
-    """Return whether something is an array of a video's frames, or a list of them. Five axes are a batch."""
-    if isinstance(video, list | tuple):
+    """Return whether something is an array of frames, or a sequence of them. Five axes are a batch."""
+    if isinstance(video, Sequence) and not isinstance(video, memoryview):
         return bool(video) and getattr(video[0], "ndim", 0) == 3
     return getattr(video, "ndim", 0) in (3, 4)
 
@@ -132,13 +145,28 @@ def _copy(file: IO[Any], path: Path) -> None:
     if not isinstance(file.read(0), bytes):
         raise ConfigError("a video file must be open in binary mode", 'open it with "rb"')
     with path.open("wb") as copy:
-        if hasattr(file, "seekable") and file.seekable():
+        if _is_seekable(file):
             position = file.tell()
             file.seek(0)
             shutil.copyfileobj(file, copy)
             file.seek(position)
         else:
             shutil.copyfileobj(file, copy)
+
+
+def _is_seekable(file: IO[Any]) -> bool:
+    try:
+        return file.seekable()
+    except AttributeError:  # a member of a tar stream has the method, but asks an object that lacks it
+        return False
+
+
+def _is_motion_jpeg(path: Path) -> bool:
+    """Return whether a file is a series of JPEG pictures without a container, as cameras send them."""
+    with path.open("rb") as file:
+        if file.read(len(_JPEG_START)) != _JPEG_START:
+            return False
+    return path.read_bytes().count(_JPEG_START) > _PICTURES_IN_PHOTOGRAPH
 
 
 def _without_frame_rate(rate: Rates | None) -> Rates | None:

@@ -1,14 +1,20 @@
 """A model in a service: threads, videos in memory, and the example of a web service."""
 
 import io
+import mmap
 import runpy
+import signal
+import tarfile
 import tempfile
 import threading
+from collections import deque
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from types import SimpleNamespace
 
 import av
+import cv2
 import numpy as np
 import psutil
 import pytest
@@ -17,6 +23,7 @@ from werkzeug.serving import make_server
 
 import cocon
 from cocon.errors import ConfigError
+from cocon.inference.in_memory import as_files
 from tests.inference.project import CLASSES, FPS, write_video
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "web_service.py"
@@ -77,6 +84,8 @@ def test_bytes_files_and_frames_get_the_scores_of_their_video(
         (np.zeros((8, 8, 3), np.uint8), 10, r"these are uint8 \(8, 8, 3\)"),
         ([np.zeros((8, side, 3), np.uint8) for side in (8, 9)], 10, "must all have one size"),
         (io.StringIO("text"), None, "binary mode"),
+        (0, None, "cannot be given as int"),
+        (None, None, "not as NoneType"),
     ],
 )
 def test_what_is_no_video_gets_a_sentence(
@@ -91,7 +100,11 @@ def test_the_web_service_answers_parallel_requests(
 ) -> None:
     at_exit = []
     monkeypatch.setattr("atexit.register", at_exit.append)
+    handler = signal.signal(signal.SIGTERM, signal.SIG_DFL)
     app = runpy.run_path(str(EXAMPLE))["create_app"](str(folder), max_megabytes=0.03)
+    on_sigterm = signal.signal(signal.SIGTERM, handler)
+    with pytest.raises(SystemExit):
+        on_sigterm(signal.SIGTERM, None)
     server = make_server("127.0.0.1", 0, app, threaded=True)
 
     def post(content: bytes) -> requests.Response:
@@ -112,3 +125,50 @@ def test_the_web_service_answers_parallel_requests(
     assert (damaged.status_code, large.status_code) == (422, 413)
     assert "cannot be read" in damaged.json()["error"]
     assert tempfile.gettempdir() not in damaged.text
+
+
+def content_of(video: object) -> bytes:
+    with as_files(video, rate=FPS) as ([listed], _):
+        return listed.path.read_bytes()
+
+
+def test_streams_maps_and_any_sequence_of_frames(clips: list[Path], tmp_path: Path) -> None:
+    with tarfile.open(tmp_path / "a.tar", "w") as archive:
+        archive.add(clips[0])
+    with tarfile.open(tmp_path / "a.tar", "r|") as archive:
+        assert content_of(archive.extractfile(archive.next())) == clips[0].read_bytes()
+    with clips[0].open("rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as mapped:
+        assert content_of(mapped) == content_of(mapped) == clips[0].read_bytes()
+    frames = np.random.default_rng(0).integers(0, 255, (4, 8, 8, 3), np.uint8)
+    assert content_of(deque(frames)) == content_of(iter(frames)) == content_of(frames)
+
+
+def test_motion_jpeg_is_a_video_and_a_photograph_is_not(loaded: cocon.VideoClassifier) -> None:
+    noise = np.random.default_rng(0).integers(0, 255, (96, 96, 3), np.uint8)
+    picture = cv2.imencode(".jpg", noise)[1].tobytes()
+    video, photograph = loaded.annotate([picture * 30, picture])
+    assert video.usable
+    assert "still image" in photograph.reason
+
+
+def test_the_camera_labels_the_last_seconds_and_drops_frames_while_the_model_is_busy(
+    loaded: cocon.VideoClassifier, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    colours = [0] * 2 * FPS + [1] * 2 * FPS + [2] * 2 * FPS
+    video = write_video(tmp_path / "camera.mp4", colours, seed=99)
+    pauses = []
+    has_ended = threading.Event()
+
+    def sleep(seconds: float) -> None:
+        pauses.append(seconds)
+        if len(pauses) == len(colours):
+            has_ended.set()
+
+    def predict_slowly(frames: list[np.ndarray], rate: float) -> np.ndarray:
+        has_ended.wait()
+        return loaded.predict(frames, rate=rate)
+
+    watch = runpy.run_path(str(EXAMPLE.with_name("camera.py")))["watch"]
+    watch.__globals__["time"] = SimpleNamespace(sleep=sleep)
+    watch(SimpleNamespace(predict=predict_slowly), str(video))
+    assert capsys.readouterr().out.splitlines() == [f"2.0 s: {CLASSES[0]}", f"6.0 s: {CLASSES[2]}"]
