@@ -178,10 +178,14 @@ def check_batches(
     for stage, batch_size in batch_sizes.items():
         if remaining < batch_size:
             held_out_note = f", {held_out} held out," if held_out else ""
-            key = "global_batch_size" if getattr(pretraining, stage).global_batch_size else "batch_size"
+            remedies = ["add videos"]
+            if getattr(pretraining, stage).global_batch_on(processes[stage]):
+                remedies.append(f"set pretraining.{stage}.global_batch_size of the recipe to null")
+            elif processes[stage] > 1:
+                remedies.append(f"lower gpus or nodes in jobs.pretrain_{stage}")
             raise DatasetError(
                 f"{remaining} training videos{held_out_note} do not fill one batch of {batch_size} clips",
-                f"lower pretraining.{stage}.{key}, use fewer processes, or add videos",
+                ", or ".join(remedies),
             )
 
 
@@ -202,7 +206,7 @@ def steps_per_epoch(videos: int, batch_size: int, *, accumulate: int = 1, size: 
     if videos < batch_size * size:
         raise DatasetError(
             f"{videos} training videos do not fill one batch of {batch_size * size} clips",
-            "lower pretraining.<stage>.batch_size, use fewer processes, or add videos",
+            "add videos, use fewer processes, or leave out global_batch_size",
         )
     return math.ceil(videos // (batch_size * size) / accumulate)
 

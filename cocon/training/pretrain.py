@@ -118,6 +118,11 @@ class PretrainJob:
         stages = self.settings.pretraining
         return stages.stage1 if self.stage == "stage1" else stages.stage2
 
+    def with_batch_for(self, videos: int, processes: int) -> "PretrainJob":
+        """Return the job with a batch that this number of training videos fills."""
+        pretraining = self.settings.pretraining.with_batch_for(videos, self.stage, self.preset, processes)
+        return replace(self, settings=self.settings.model_copy(update={"pretraining": pretraining}))
+
     def length(self, videos: int, processes: int) -> tuple[int, int]:
         """Return the number of epochs and of steps in each, for this number of training videos.
 
@@ -163,7 +168,6 @@ def pretrain(job: PretrainJob, world: World) -> None:
     job.check()
     job = replace(job, views=canonical_order(job.views))  # so that the order of --views changes nothing
     settings = job.settings.pretraining
-    stage = job.stage_settings
     reporter = Reporter(f"{job.pretraining} {'+'.join(job.views)}", silent=not world.leads)
 
     videos = read_manifest(job.manifest)
@@ -184,6 +188,14 @@ def pretrain(job: PretrainJob, world: World) -> None:
     for reason, count in selection.left_out.items():
         reporter.say(f"{count} training videos left out: {reason}")
     _check_sizes(job, shards, selection)
+    largest_batch = job.stage_settings.batch_size
+    job = job.with_batch_for(len(selection.train), world.size)
+    settings = job.settings.pretraining
+    stage = job.stage_settings
+    if stage.batch_size < largest_batch:
+        reporter.say(
+            f"a batch has {stage.batch_size} clips, since the videos do not fill one of {largest_batch}"
+        )
     epochs, steps = job.length(len(selection.train), world.size)
     reporter.say(f"{epochs} epochs of {steps} steps")
     if (contrasted := stage.contrasted_clips(world.size)) > stage.batch_size:

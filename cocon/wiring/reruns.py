@@ -157,7 +157,7 @@ class Reruns:
         """Refuse a plan that ignores ``--forcerun``, or has foreign encoders; warn of edits."""
         dag = self._workflow.dag
         forced = self._workflow.dag_settings.forcerun
-        if forced and not any(dag.needrun_jobs()):
+        if forced and not any(dag.needrun_jobs()) and not self._workflow.dag_settings.until:
             raise options.nothing_selected("--forcerun", map(str, forced))
         if not self._workflow.touch and not any(dag.reason(node).forced for node in dag.needrun_jobs()):
             pretrainings = [

@@ -115,8 +115,12 @@ def test_the_example_in_the_settings_is_one_and_published_models_use_a_gpu(
     assert ("--published-models xclip,dinov2,vjepa2 adds it" in capsys.readouterr().out) != bool(gpus)
 
 
-def test_few_videos_get_small_batches(clips: Path) -> None:
+def test_only_earlier_projects_have_small_batches_in_their_settings(clips: Path) -> None:
     put(clips, [*WALKING, *RUNNING])
+    described(clips)
+    assert "batch_size" not in Path("my_clips.yaml").read_text()
+    Path("my_clips.yaml").unlink()
+    keep_release(Path("results/my_clips"), "0.14.0")
     described(clips)
     recipe = load_config(CONFIG, Path("my_clips.yaml")).recipes["small"]
     assert recipe.pretraining.stage2.batch_size == 6

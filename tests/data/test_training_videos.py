@@ -98,10 +98,10 @@ def test_batches_that_the_list_cannot_fill_are_known_before_anything_runs() -> N
     check_batches(videos, "1", pretraining(40, 20), 0, {"stage1": 1, "stage2": 2})
     with pytest.raises(DatasetError, match="40 training videos do not fill one batch of 41 clips") as error:
         check_batches(videos, "1", pretraining(41, 20), 0, {"stage1": 1, "stage2": 2})
-    assert "pretraining.stage1.batch_size" in error.value.hint
+    assert error.value.hint == "add videos"
     with pytest.raises(DatasetError, match="40 training videos do not fill one batch of 42 clips") as error:
         check_batches(videos, "1", pretraining(40, 21), 0, {"stage1": 1, "stage2": 2})
-    assert "pretraining.stage2.batch_size" in error.value.hint
+    assert "jobs.pretrain_stage2" in error.value.hint
     check_batches(videos, "1", pretraining(99, 20), 0, {"stage2": 2})
 
 

@@ -345,7 +345,7 @@ def test_workers_and_cache_do_not_change_the_result(job: Job) -> None:
         ({"stage": "stage2", "init": Path("nowhere")}, CheckpointError, "no checkpoint nowhere/rgb"),
         ({"split": "7"}, DatasetError, "no split '7'"),
         (
-            {"stage1": {"epochs": 1, "batch_size": 17}},
+            {"stage1": {"epochs": 1, "batch_size": 17, "global_batch_size": 17}},
             DatasetError,
             "16 training videos do not fill one batch of 17",
         ),
@@ -354,6 +354,13 @@ def test_workers_and_cache_do_not_change_the_result(job: Job) -> None:
 def test_mistakes(job: Job, changes: dict[str, Any], error: type[Exception], message: str) -> None:
     with pytest.raises(error, match=message):
         run(job(**changes))
+
+
+def test_a_batch_is_lowered_to_the_videos(job: Job) -> None:
+    this = job(stage1={"epochs": 1, "batch_size": 17})
+    assert this.with_batch_for(16, 1).length(16, 1) == (1, 1)
+    run(this)
+    assert len(this.log.read_text().splitlines()) == 1
 
 
 def test_random_initialisation_is_where_stage1_starts(job: Job) -> None:

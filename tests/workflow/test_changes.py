@@ -509,9 +509,13 @@ def test_keys_outside_of_recipes(project: Finished, path: str, value: Any, plan:
 
 
 def test_a_configuration_that_cannot_be_trained_is_an_error_of_a_finished_project(project: Finished) -> None:
-    project.configure(with_keys(DOCUMENT, {"jobs.pretrain_stage1.gpus": 8}))
+    project.configure(
+        with_keys(
+            DOCUMENT, {"jobs.pretrain_stage1.gpus": 8, "recipes.r.pretraining.stage1.global_batch_size": 960}
+        )
+    )
     for target in (TARGET, "pretrain_mine"):
-        assert "do not fill one batch" in project.fail("-n", target)
+        assert "cannot be divided among 8 processes" in project.fail("-n", target)
 
 
 def test_a_protocol_more_evaluates_only_that(project: Finished) -> None:

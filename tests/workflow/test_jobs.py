@@ -16,6 +16,7 @@ from cocon.datasets.manifest import TEST, TRAIN, Video
 from cocon.errors import CoConError
 from cocon.evaluation.settings import FinetuneSettings
 from cocon.training.pretrain import PretrainSettings
+from cocon.workflow.checks.trainings import check_pretraining
 from cocon.workflow.project import Paths, Project
 from cocon.workflow.records.lists import VideoLists
 from cocon.workflow.stages import encoders, evaluation, export, extraction
@@ -291,9 +292,9 @@ def test_labels_to_choose_by_are_looked_for_before_anything_runs(folder: Path) -
     keys |= {"stage1": {"batch_size": 2}, "stage2": {"batch_size": 2}}
     settings = config_with({"pretraining": keys})
     with pytest.raises(CoConError, match="dataset 'mine': best_by: probe needs labelled training videos"):
-        VideoLists(settings).check_batches("mine")
+        check_pretraining(Project(settings), "mine", "", "stage1")
     write_table(folder, ["a,x,train,a", "b,y,train,b", "c,x,train,c", "d,y,train,d"], "label,split,group")
-    VideoLists(settings).check_batches("mine")
+    check_pretraining(Project(settings), "mine", "", "stage1")
 
 
 def test_how_it_runs_comes_from_jobs_or_from_where_it_once_was() -> None:

@@ -154,7 +154,9 @@ def test_only_evaluations_need_labels(workflow, tmp_path: Path) -> None:
 
 
 def test_a_batch_that_no_data_set_fills_ends_the_run_before_it_begins(two_videos) -> None:
-    two_videos.configure(document_with({"pretraining": {"validation_fraction": 0}}))
+    two_videos.configure(
+        document_with({"pretraining": {"validation_fraction": 0, "stage1": {"global_batch_size": 16}}})
+    )
     output = two_videos.fail("-n", "eval_mine")
     assert "dataset 'mine': 1 training videos do not fill one batch of 16" in output
     assert two_videos.plan("extract_mine")["extract"] == 2, "which needs no batch"

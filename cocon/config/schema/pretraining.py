@@ -197,7 +197,9 @@ class Stage(Length):
     """One of the two stages."""
 
     batch_size: PositiveInt = Field(
-        16, description="clips per process and batch (Rai et al. 2021: 16 on each of 4 GPUs)"
+        16,
+        description="clips per process and batch, or fewer if there are not as many videos (Rai et al. 2021: "
+        "16 on each of 4 GPUs)",
     )
     global_batch_size: PositiveInt | None = Field(
         64,
@@ -351,6 +353,26 @@ class Pretraining(Probing, Training):
             if "global_batch_size" not in stage.model_fields_set:
                 stages[name] = stage.model_copy(update={"global_batch_size": None})
         return self.model_copy(update=stages)
+
+    def with_batch_for(self, videos: int, stage: str, preset: str, processes: int) -> Self:
+        """Return a copy whose ``batch_size`` is lowered until the videos fill a batch, or as far as possible.
+
+        A global batch is kept, since it is there to make runs comparable.
+
+        Args:
+            videos: the number of videos that are trained on.
+            stage: "stage1" or "stage2".
+            preset: the pretraining, which may need several clips of each video in a batch.
+            processes: the number of processes that train together.
+        """
+        section: Stage = getattr(self, stage)
+        per_process = videos // processes
+        if section.global_batch_on(processes) or section.batch_size <= per_process:
+            return self
+        clips = PRESETS[preset].clips
+        batch_size = max(clips, per_process - per_process % clips)
+        smaller = section.model_copy(update={"batch_size": batch_size, "global_batch_size": None})
+        return self.model_copy(update={stage: smaller})
 
     def scales_all_crops_of(self, view: str) -> bool:
         """Return whether pretraining scales every crop of a view, so that it may exceed the frames."""

@@ -1,12 +1,19 @@
 """Refuses settings with which a planned training cannot work, before hours of extraction lead up to it."""
 
-from cocon.config.schema import Finetune, Training
-from cocon.data.training_videos import count_trained, steps_per_epoch
+import logging
+
+from cocon.config.schema import Finetune, Pretraining, Training
+from cocon.data.training_videos import check_batches, count_trained, steps_per_epoch
 from cocon.datasets.manifest import TRAIN, videos_of
 from cocon.datasets.splits import pretraining_videos
-from cocon.errors import ConfigError
+from cocon.errors import ConfigError, DatasetError
 from cocon.registry.pretrainings import PRESETS, STAGE1, TERMS
+from cocon.text.messages import report
+from cocon.text.words import counted
 from cocon.workflow.project import Project
+from cocon.workflow.stages.batches import pretraining_of, rows_of_split
+
+log = logging.getLogger(__name__)
 
 
 def check_pretraining(project: Project, dataset: str, run: str, pretraining: str) -> None:
@@ -24,17 +31,38 @@ def check_pretraining(project: Project, dataset: str, run: str, pretraining: str
     if len(views) == 1 and all(TERMS[name].between_views for name in PRESETS[preset].terms):
         raise ConfigError(
             f"the pretraining {preset} compares views, and {dataset} has only {views[0]}",
-            f"add a view, or write nce, which needs only one, in its place in {recipe}.evaluation",
+            f"add a view, or replace it by nce, which needs only one, in {recipe}.evaluation.pretrainings",
         )
-    settings = project.lists.check_batches(dataset)
-    project.lists.check_pretraining(dataset, settings)
-    settings.check_preset(stage, preset)
-    videos = pretraining_videos(project.lists.pretrained(dataset), project.paths.pretrained_on(dataset, run))
-    trained = count_trained(videos, settings.validation_fraction, project.paths.seed_of(run))
-    batches = getattr(settings, stage)
-    clips = batches.contrasted_clips(getattr(config.jobs, f"pretrain_{stage}").processes)
-    steps = steps_per_epoch(max(trained, clips), clips, accumulate=batches.accumulate)
+    try:
+        settings, steps = _with_filled_batch(project, dataset, run, stage, preset)
+    except DatasetError as error:
+        raise DatasetError(f"dataset '{dataset}': {error.message}", error.hint) from error
     _check_warmup(settings, settings.whole_epochs(stage, preset, steps), steps, f"{recipe}.pretraining")
+
+
+def _with_filled_batch(
+    project: Project, dataset: str, run: str, stage: str, preset: str
+) -> tuple[Pretraining, int]:
+    """Return the settings with the batch that a training will take, and its steps per epoch."""
+    config = project.config
+    settings = pretraining_of(project, dataset)
+    settings.check_preset(stage, preset)
+    split = project.paths.pretrained_on(dataset, run)
+    seed = project.paths.seed_of(run)
+    processes = getattr(config.jobs, f"pretrain_{stage}").processes
+    rows = rows_of_split(project, dataset, split)
+    trained = count_trained(pretraining_videos(rows, split), settings.validation_fraction, seed)
+    settings = settings.with_batch_for(trained, stage, preset, processes)
+    check_batches(rows, split, settings, seed, {stage: processes})
+
+    section = getattr(settings, stage)
+    clips = section.contrasted_clips(processes)
+    configured = getattr(config.recipe_of(dataset).pretraining, stage).contrasted_clips(processes)
+    if clips < configured:
+        name = STAGE1 if stage == STAGE1 else preset
+        batch = f"{name} takes batches of {counted(clips, 'clip')}"
+        report(log, f"{dataset}: {batch}, since the training videos do not fill one of {configured}")
+    return settings, steps_per_epoch(trained, clips, accumulate=section.accumulate)
 
 
 def check_finetuning(project: Project, dataset: str, protocol: str, split: str) -> None:

@@ -173,7 +173,12 @@ class Chooser:
             self.new.choose_for_recipe(reason, extraction={"published": {"precision": precision}})
 
     def _choose_batches(self, recipe: Recipe, listing: Listing, noun: str) -> None:
-        """Shrink the batches that are larger than the number of videos to pretrain on, called ``noun``."""
+        """Shrink the batches that are larger than the number of videos to pretrain on, called ``noun``.
+
+        Only projects of earlier releases have that in their settings. Today each training does it itself.
+        """
+        if is_chosen("batches_in_training", self.results):
+            return
         training = [video for video in listing.pretrained if TRAIN in video.splits.values()]
         available = len(training)
         section = self.new.section

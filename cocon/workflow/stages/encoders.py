@@ -25,6 +25,7 @@ from cocon.versions import STAGES
 from cocon.workflow.jobs import IsForced, Job, changed_keys
 from cocon.workflow.project import Project
 from cocon.workflow.records.leeway import Leeway
+from cocon.workflow.stages.batches import pretraining_of
 from cocon.workflow.stages.evaluated import with_starts
 from cocon.workflow.stages.given_encoders import check_given, check_start
 from cocon.workflow.stages.pretrained_clips import contents_of_videos, has_leeway, leeway_of
@@ -66,7 +67,7 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
     preset = "cpc" if pretraining == STAGE1 else pretraining
     recipe = config.recipe_of(dataset)
     job = getattr(config.jobs, f"pretrain_{stage}")
-    recipe = recipe.model_copy(update={"pretraining": project.lists.check_batches(dataset)})
+    recipe = recipe.model_copy(update={"pretraining": pretraining_of(project, dataset)})
     seed = paths.seed_of(run)
     split = paths.pretrained_on(dataset, run)
     # The command gets whole sections, so that no key can be lost on its way.
@@ -211,7 +212,7 @@ def check_training(project: Project, dataset: str, pretrainings: Iterable[str]) 
     Targets call this, because Snakemake hides the error of an ordinary rule whose output exists.
 
     Raises:
-        CoConError: the training videos do not fill a batch, or too many files are missing.
+        CoConError: too many files are missing, or a batch cannot be divided among the processes.
     """
     if set(pretrainings) == {RANDOM}:
         return
@@ -221,7 +222,7 @@ def check_training(project: Project, dataset: str, pretrainings: Iterable[str]) 
     source = project.config.trained_on(dataset)
     check_start(project, source)
     try:
-        project.lists.check_batches(source)
+        pretraining_of(project, source)
     except CoConError as error:
         if source == dataset:
             raise

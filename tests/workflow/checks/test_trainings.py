@@ -3,7 +3,8 @@ from typing import Any
 
 import pytest
 
-from cocon.errors import ConfigError
+from cocon.config.schema import Pretraining
+from cocon.errors import ConfigError, DatasetError
 from cocon.workflow.checks.trainings import check_finetuning, check_pretraining
 from cocon.workflow.project import Project
 from tests.workflow.conftest import FEW_VIDEOS, Workflow, config_with, document_with, with_keys, write_table
@@ -51,3 +52,26 @@ def test_a_dry_run_refuses_to_compare_a_single_view(two_videos: Workflow) -> Non
     recipe = FEW_VIDEOS | {"evaluation": {"pretrainings": ["cmc_sync"]}}
     two_videos.configure(document_with(recipe, views=["rgb"]))
     assert "cmc_sync compares views, and mine has only rgb" in two_videos.fail("-n", "pretrain_mine")
+    assert "extract" in two_videos.plan("pretrain_mine", "--until", "extract"), "no training is planned"
+
+
+@pytest.mark.parametrize(
+    ("videos", "preset", "processes", "batch"),
+    [(9, "cmc", 1, 8), (5, "cmc", 1, 5), (5, "nce", 1, 4), (7, "cmc", 2, 3), (1, "nce", 1, 2)],
+)
+def test_a_batch_follows_the_videos(videos: int, preset: str, processes: int, batch: int) -> None:
+    settings = Pretraining.model_validate({"stage2": {"batch_size": 8}})
+    assert settings.with_batch_for(videos, "stage2", preset, processes).stage2.batch_size == batch
+
+
+def test_only_the_batch_of_the_planned_stage_counts(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    caplog.set_level("INFO", "cocon")
+    project = project_with({"pretraining.stage1.global_batch_size": 8, "pretraining.stage2.batch_size": 6})
+    check_pretraining(project, "mine", "", "cmc")
+    assert "cmc takes batches of 4 clips, since the training videos do not fill one of 6" in caplog.text
+    with pytest.raises(DatasetError, match=r"stage1\.global_batch_size of the recipe to null"):
+        check_pretraining(project, "mine", "", "stage1")
+    check_pretraining(project_with({"pretraining.stage1.global_batch_size": None}), "mine", "", "stage1")

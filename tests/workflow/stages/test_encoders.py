@@ -2,8 +2,6 @@
 
 import json
 
-import pytest
-
 from cocon.workflow.jobs import Job
 from cocon.workflow.project import Project
 from cocon.workflow.stages.encoders import pretrain_stage2
@@ -28,6 +26,5 @@ def test_the_papers_batch_is_the_same_job_on_one_two_and_four_gpus() -> None:
     assert training(8).depends != training(8, gpus=3).depends
 
 
-def test_too_few_videos_get_single_batches_and_a_warning(caplog: pytest.LogCaptureFixture) -> None:
+def test_too_few_videos_get_single_batches() -> None:
     assert global_batch(training(3)) is None
-    assert "do not fill one batch of 64 clips, so each process" in caplog.text
