@@ -40,8 +40,8 @@ class Loss(Extensible):
     earned: float = Field(
         0.0,
         ge=0,
-        description="cmc_sync: adaptive loss weight of L_sync; for each pair of views it grows from 0 at "
-        "chance to this value as their contrastive loss falls; 0: plain L_sync",
+        description="with the terms cmc and sync: adaptive weight of L_sync; for each pair of views it "
+        "grows from 0 at chance to this value as their contrastive loss falls; 0: plain L_sync",
     )
     sim: Literal["hinge", "infonce"] = Field(
         "hinge",
@@ -61,13 +61,13 @@ class Loss(Extensible):
     recordings_per_batch: int = Field(
         0,
         ge=0,
-        description="cmc and cmc_sync: a batch comes from about this many recordings, and negatives from "
+        description="with the term cmc: a batch comes from about this many recordings, and negatives from "
         "a clip's own recording; 0: from all clips",
     )
     measures: float = Field(
         0.0,
         ge=0,
-        description="cmc and cmc_sync: weight of L_measures, by which each encoder of tracks or of a sensor "
+        description="with the term cmc: weight of L_measures, by which each encoder of tracks or of a sensor "
         "predicts their handcrafted features",
     )
     queue: PositiveInt = Field(

@@ -10,6 +10,8 @@ from dataclasses import replace
 from functools import partial
 
 from cocon.config import merged
+from cocon.config.compat.losses import with_kept_terms
+from cocon.config.compat.releases import release_for
 from cocon.config.keys_read import (
     clip_settings,
     network_settings,
@@ -67,7 +69,8 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
     preset = "cpc" if pretraining == STAGE1 else pretraining
     recipe = config.recipe_of(dataset)
     job = getattr(config.jobs, f"pretrain_{stage}")
-    recipe = recipe.model_copy(update={"pretraining": pretraining_of(project, dataset)})
+    section = with_kept_terms(pretraining_of(project, dataset), preset, release_for(config, dataset))
+    recipe = recipe.model_copy(update={"pretraining": section})
     seed = paths.seed_of(run)
     split = paths.pretrained_on(dataset, run)
     # The command gets whole sections, so that no key can be lost on its way.
