@@ -19,7 +19,7 @@ from functools import cache, partial
 from itertools import chain, dropwhile, islice
 from pathlib import Path
 from string import digits, whitespace
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TextIO
 
 from cocon.errors import CoConError, DatasetError
 from cocon.text.words import counted, from_latin_1, look_alike
@@ -110,6 +110,20 @@ def read_list(path: Path) -> Iterator[tuple[int, str, str]]:
             yield line, name.rstrip(_LIST_DELIMITERS).replace("\\", "/"), entry[len(name) :]
 
 
+class Dialect(NamedTuple):
+    """How a CSV file is written.
+
+    Attributes:
+        encoding: its codec; ``utf-8-sig`` also without a byte order mark.
+        separator: the character between two cells.
+        skips_spaces: whether spaces after a separator are no part of the cell.
+    """
+
+    encoding: str = "utf-8-sig"
+    separator: str = ","
+    skips_spaces: bool = False
+
+
 class Table:
     """A table whose columns have names. Its rows can be read once.
 
@@ -117,6 +131,10 @@ class Table:
         path: the file.
         place: the file and, if relevant, the sheet, for messages.
         columns: the names in the header. Known columns have their canonical names.
+        titles: those names as they are written; empty if the table has no header.
+        names: the known columns, by which the header was found.
+        dialect: how the file was read; None for a workbook or a list.
+        has_quoted_cells: whether quotation marks are stripped from each cell, besides those of CSV.
         first_line: the number of the line after the header.
         unread: the columns that the caller ignores, see :meth:`read_only`.
         notes: remarks on how the table was interpreted, which :meth:`say` logs.
@@ -128,11 +146,15 @@ class Table:
         header = list(map(_unquoted, columns))
         self.path = path
         self.place = str(path)
+        self.titles = header
+        self.dialect: Dialect | None = None
         self.columns = [name.lower() if name.lower() in names else name for name in header]
         # Some programs save quotation marks as part of each cell. If the header has them, strip them from all
         # rows.
-        self._quoted = any(name != column.strip() for name, column in zip(header, columns, strict=True))
-        self._names = names
+        self.has_quoted_cells = any(
+            name != column.strip() for name, column in zip(header, columns, strict=True)
+        )
+        self.names = names
         self._header_line = line
         self.first_line = line + 1
         self._rows = rows
@@ -178,7 +200,7 @@ class Table:
         """
         if name in self.columns:
             return True
-        spellings = {look_alike(synonym) for synonym in (name, *self._names[name])}
+        spellings = {look_alike(synonym) for synonym in (name, *self.names[name])}
         matches = [column for column in self.columns if look_alike(column) in spellings]
         if len(matches) > 1:
             raise DatasetError(
@@ -201,11 +223,24 @@ class Table:
         self._rows = chain([(self._header_line, self.columns)], self._rows)
         self.first_line = self._header_line
         self.columns = list(names)
+        self.titles = []
         self.notes.append(f"there are no column names, so the columns are read as {','.join(names)}")
 
     def read_only(self, columns: Collection[str]) -> None:
         """Mark all other columns as :attr:`unread`, so that uncalculated formulas in them are no error."""
         self.unread = [column for column in self.columns if column and column not in columns]
+
+    def tell_unread_apart(self) -> None:
+        """Number the unread columns whose title is empty or repeated, so that rows by name keep all cells."""
+        for index, title in enumerate(self.columns):
+            if title and title not in self.unread:
+                continue
+            number = 1
+            while self.columns[index] in self.columns[:index]:
+                number += 1
+                self.columns[index] = f"{title} (repeated, {number})"
+            if self.columns[index] not in self.unread:
+                self.unread.append(self.columns[index])
 
     def rows(self, *, whole: bool = False) -> Rows:
         """Yield the non-empty rows, each with exactly one cell per column.
@@ -238,7 +273,7 @@ class Table:
                     )
                 del row[width:]
             count += 1
-            yield line, list(map(_unquoted, row)) if self._quoted else row
+            yield line, list(map(_unquoted, row)) if self.has_quoted_cells else row
         self._row_count = count
 
     def say(self) -> None:
@@ -354,14 +389,26 @@ def _open_readers(path: Path) -> Iterator[tuple[_Readers, list[str]]]:
         return
     encoding = _detect_encoding(path, start, DatasetError)
     with path.open(newline="", encoding=encoding, errors="surrogateescape") as handle:
+        readers = [
+            (description, _CsvReader(path, handle, Dialect(encoding, *form)))
+            for form, description in _CSV_DIALECTS.items()
+        ]
+        yield readers, []
 
-        def read(separator: str, skip_spaces: bool) -> Rows:
-            handle.seek(0)
-            yield from _rows(
-                path, csv.reader(handle, delimiter=separator, skipinitialspace=skip_spaces, strict=True)
-            )
 
-        yield [(description, partial(read, *dialect)) for dialect, description in _CSV_DIALECTS.items()], []
+@dataclass(frozen=True)
+class _CsvReader:
+    """Reads the rows of an open file from its start, in one dialect."""
+
+    path: Path
+    handle: TextIO
+    dialect: Dialect
+
+    def __call__(self) -> Rows:
+        _, separator, skips_spaces = self.dialect
+        self.handle.seek(0)
+        reader = csv.reader(self.handle, delimiter=separator, skipinitialspace=skips_spaces, strict=True)
+        yield from _rows(self.path, reader)
 
 
 def _unquoted(cell: str) -> str:
@@ -417,11 +464,12 @@ def _best_table(path: Path, names: Names, forms: _Readers) -> Table:
             f"{path} has several tables: {' and '.join([description, *sorted(tied)])}",
             "delete all but one of them",
         )
-    is_text = len(forms) == len(_CSV_DIALECTS) and not forms[0][0]
-    if is_text and not best.score[0] and {"video", "label"} <= names.keys() and _is_list(path):
+    dialect = read.dialect if isinstance(read, _CsvReader) else None
+    if dialect and not best.score[0] and {"video", "label"} <= names.keys() and _is_list(path):
         return _list_table(path, names)
     rows = dropwhile(lambda row: row[0] <= best.line, read())
     table = Table(path, names, best.line, best.columns, rows, description)
+    table.dialect = dialect
     for header, other, _ in candidates:
         is_other_sheet = other != description and other not in _CSV_DIALECTS.values()
         if is_other_sheet and header.has_several_known_names:

@@ -1,15 +1,13 @@
 """Starts to follow a table's folders, and writes what :mod:`cocon.datasets.own.following` makes of it."""
 
-import csv
-import io
+import shutil
 import zipfile
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from itertools import chain
 from pathlib import PurePosixPath
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.columns import Row, rows_of
+from cocon.datasets.columns import Row
 from cocon.datasets.manifest import TEST
 from cocon.datasets.own.folder import in_table, open_labels, path_below, table_after_following
 from cocon.datasets.own.folder_table import clips_below
@@ -25,8 +23,7 @@ from cocon.datasets.own.known_clips import (
 from cocon.datasets.own.levels import FolderLevels
 from cocon.datasets.own.observed import with_own_files
 from cocon.files import spreadsheet_cell
-from cocon.text.tables import read_lines
-from cocon.text.words import from_windows_1252, has_no_decoded_letters
+from cocon.text.rewriting import SavedTable
 
 
 def start_following(settings: FolderDataset, seen: Mapping[str, ClipFile] | None = None) -> None:
@@ -101,12 +98,14 @@ class TableUpdate:
         self.notices = self._followed.notices
 
     def write(self) -> None:
-        """Write it. The header, the separator, the order of the rows and the user's columns stay as they are.
+        """Write it. The header, the dialect, the order of the rows and the user's columns stay as they are.
 
         Raises:
             OutputError: the table cannot be written.
         """
         content = _table_with(self._settings, self._followed.rows) if self.changes_rows else None
+        if content and zipfile.is_zipfile(self._table):  # a workbook has more than CSV can hold
+            shutil.copyfile(self._table, self._table.with_suffix(".old.xlsx"))
         write_known_clips(self._table, self._followed.known, content)
 
 
@@ -121,34 +120,18 @@ def _table_with(settings: FolderDataset, rows: Sequence[Row]) -> bytes:
     assert settings.table is not None
     with open_labels(settings, settings.table) as table:
         table.read_only(())
-        texts = [cells for _, cells in table.rows()]
-    with open_labels(settings, settings.table) as table:
-        table.read_only(())
-        meanings = rows_of(table, literal=True)
-    former = {where: (cells, text) for (where, cells), text in zip(meanings, texts, strict=True)}
+        saved = SavedTable(table)
+    columns, former_rows, _ = in_table(settings, settings.table)
+    former = {where: (cells, texts) for (where, cells), texts in zip(former_rows, saved.rows, strict=True)}
 
-    is_text = not zipfile.is_zipfile(settings.table)
-    heading = list(read_lines(settings.table))[: table.first_line - 1] if is_text else []
-    lines = [] if heading else [list(table.columns)]
+    lines = []
     for where, cells in rows:
         former_cells, former_texts = former.get(where, ({}, []))
         line = []
-        for number, column in enumerate(table.columns):
-            if former_cells and column != "video" and cells.get(column) == former_cells[column]:
+        for number, column in enumerate(columns):
+            if former_cells and cells.get(column) == former_cells[column]:
                 line.append(former_texts[number])
             else:
                 line.append(spreadsheet_cell(cells.get(column, "")))
         lines.append(line)
-    # Bytes of an unknown encoding stay, unless letters have to be written beside them.
-    keeps_bytes = has_no_decoded_letters("".join([*heading, *chain.from_iterable(lines)]))
-
-    content = io.StringIO()
-    content.writelines(f"{line}\r\n" for line in heading)
-    writer = csv.writer(content, delimiter=max(",;\t|", key="".join(heading[-1:]).count))
-    for line in lines:
-        writer.writerow(
-            text if keeps_bytes or column == "video" else from_windows_1252(text)
-            for column, text in zip(table.columns, line, strict=True)
-        )
-    text = content.getvalue()
-    return text.encode("utf-8" if keeps_bytes else "utf-8-sig", "surrogateescape")
+    return saved.with_rows(lines, paths=columns.index("video"))
