@@ -46,10 +46,14 @@ def with_joined_options(words: Sequence[str]) -> list[str]:
     return [*words[:end], *_repeated_options(words[:end]), *words[end:]]
 
 
+def is_snakemake_command() -> bool:
+    """Return whether this process was started as ``snakemake``."""
+    return "snakemake" in (Path(sys.argv[0]).stem, Path(sys.argv[0]).parent.name)
+
+
 def refuse_repeated_options() -> None:
     """Raise a ``ConfigError`` if this is the command ``snakemake``, and it would drop some settings."""
-    is_snakemake = "snakemake" in (Path(sys.argv[0]).stem, Path(sys.argv[0]).parent.name)
-    if is_snakemake and (joined := _repeated_options(sys.argv[1:])):
+    if is_snakemake_command() and (joined := _repeated_options(sys.argv[1:])):
         raise ConfigError(
             f"{joined[0]} is given more than once, and Snakemake would read only the last",
             f"give it once, with all its values: {shlex.join(joined)}",

@@ -1,5 +1,6 @@
 """The estimate that opens the first run of a public data set: downloads, disk, device, time and settings."""
 
+import math
 import shutil
 from collections import Counter
 from collections.abc import Iterator, Mapping
@@ -7,6 +8,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
 
+from cocon.config.advised_commands import plan_command
 from cocon.config.schema import Config, Recipe
 from cocon.datasets.listing import Listing
 from cocon.datasets.public.get import room_needed
@@ -118,7 +120,8 @@ class Notice:
         """The planned jobs by stage, including those of other data sets that give shards or encoders."""
         unmeasured = {name: Measured() for name in self._new_datasets}
         target = f"{self.verb}_{self.dataset}"
-        return list(stages_of_target(self.config, target, self.gpus, unmeasured, self.listings))
+        gpus = self.gpus or int(self._has_gpu)
+        return list(stages_of_target(self.config, target, gpus, unmeasured, self.listings))
 
     @cached_property
     def _hours(self) -> float | None:
@@ -197,22 +200,37 @@ class Notice:
         return f"{self.cores} CPU core{'s' * (self.cores > 1)}, {gpus}"
 
     def _time(self) -> str:
-        if self._hours is None or self.verb == "ablation":
-            return f"`cocon plan {self.dataset} --cpus N --gpus N` measures that of eval_{self.dataset}"
-        speed = f" ({GPU_TFLOPS:g} TFLOP/s a GPU)" if self.gpus else ""
+        if self.verb == "ablation" or (self.cores and self._hours is None):
+            command = plan_command(f"{self.dataset} --cpus N --gpus N")
+            return f"`{command}` measures that of eval_{self.dataset}"
+        speed = f" ({GPU_TFLOPS:g} TFLOP/s a GPU)" if self._has_gpu else ""
+        if self._hours is None:
+            return f"{self._time_on_cluster()}, at typical speeds{speed}"
         typical = f"roughly {roughly(3600 * self._hours)} at typical speeds{speed}"
         if self.config.jobs.extract.trial:
             return f"{typical}; a smoke test of every stage measures yours first"
-        measure = f"cocon plan {self.dataset} --cpus {self.cores}"
+        measure = f"{self.dataset} --cpus {self.cores}"
         if self.gpus:
             measure += f" --gpus {self.gpus}"
-        return f"{typical}; `{measure}` measures yours"
+        return f"{typical}; `{plan_command(measure)}` measures yours"
+
+    def _time_on_cluster(self) -> str:
+        """Return the time of each stage's longest job in turn, and the work of all jobs."""
+        seconds = sum(max(jobs.seconds for jobs in stage) for stage in self._stages if stage)
+        planned = [jobs for stage in self._stages for jobs in stage]
+        work = f"{math.ceil(sum(jobs.hours(gpu=False) for jobs in planned)):,} core hours"
+        if gpu_hours := sum(jobs.hours(gpu=True) for jobs in planned):
+            work += f" and {math.ceil(gpu_hours):,} GPU hours"
+        return f"roughly {roughly(seconds)} if no job waits in the queue; {work} in all"
+
+    @property
+    def _has_gpu(self) -> bool:
+        """Whether jobs get a GPU. On a cluster they ask for one, although the login node may have none."""
+        return self.config.device != "cpu" if self.cores is None else self.gpus > 0
 
     def _backends(self) -> list[str]:
-        on_cluster = self.cores is None
-        has_gpu = self.config.device != "cpu" if on_cluster else self.gpus > 0
         verb = "extract" if self.verb == "ablation" else self.verb  # an ablation has a name of its own
-        return explain_choice(self.config, self.dataset, f"{verb}_{self.dataset}", has_gpu=has_gpu)
+        return explain_choice(self.config, self.dataset, f"{verb}_{self.dataset}", has_gpu=self._has_gpu)
 
     def _differences_from_paper(self) -> list[str]:
         if self.verb == "extract" or self.config.datasets[self.dataset].kind not in TESTED_ON:

@@ -13,6 +13,7 @@ from typing import Any
 
 from snakemake.logging import logger
 
+from cocon.config.advised_commands import run_command
 from cocon.config.schema import Hmdb51Dataset, Ucf101Dataset
 from cocon.errors import CoConError, ConfigError
 from cocon.text.terminal import printable
@@ -80,9 +81,8 @@ class Downloads:
         def receipts(wildcards: Any) -> list[str]:
             self._config.check(f"datasets.{dataset}")
             awaited = self._awaited_by(verb, dataset)
-            for name in downloads.read_by(self._config, verb, dataset):
-                if awaited and not self._downloader(name):
-                    self._project.lists.videos(name)  # reports other missing videos before a long download
+            if awaited:
+                self._check_other_videos(verb, dataset)
             self._announce_once(verb, dataset)
             return [self._project.paths.received(name) for name in awaited]
 
@@ -91,6 +91,56 @@ class Downloads:
             return files(wildcards) if callable(files) else files
 
         return [receipts, results]
+
+    def paper_downloads(self) -> list[Callable[[Any], list[str]]]:
+        """Return input functions that plan the downloads of ``reproduce_paper``; each waits for one."""
+
+        def waiting_for(dataset: str) -> Callable[[Any], list[str]]:
+            def no_files(wildcards: Any) -> list[str]:
+                announce_once()
+                self.wait("eval", dataset)
+                return []
+
+            return no_files
+
+        announce_once = cache(self._announce_paper)
+        return [waiting_for(dataset) for dataset in self._config.paper]
+
+    def after_paper_downloads(self, files: Callable[[Any], Any]) -> Callable[[Any], Any]:
+        """Postpone an input function until all of :meth:`paper_downloads` have finished."""
+
+        def results(wildcards: Any) -> Any:
+            for dataset in self._config.paper:
+                self.wait("eval", dataset)
+            return files(wildcards)
+
+        return results
+
+    @checked
+    def _announce_paper(self) -> None:
+        """Announce the experiments that wait for a download. A dry run only warns of other missing videos."""
+        self._config.check("paper")
+        missing = []
+        for dataset in self._config.paper:
+            self._config.check(f"datasets.{dataset}")
+            if not self._awaited_by("eval", dataset):
+                continue
+            try:
+                self._check_other_videos("eval", dataset)
+            except CoConError as error:
+                if not self._workflow.dryrun:
+                    raise
+                missing.append(error)
+            else:
+                self._announce_once("eval", dataset)
+        if missing:
+            logger.warning(printable(f"A run would stop before its downloads: {missing[0]}", keep="\n"))
+
+    def _check_other_videos(self, verb: str, dataset: str) -> None:
+        """Report missing videos that a target does not download, before it begins a long download."""
+        for name in downloads.read_by(self._config, verb, dataset):
+            if not self._downloader(name):
+                self._project.lists.videos(name)
 
     def postponed_files(self, dataset: str) -> list[str]:
         """Return the files of the command line that are planned after the download of a data set."""
@@ -118,7 +168,7 @@ class Downloads:
         if self._workflow.touch and self.are_pending:
             targets = " ".join(f"get_{name}" for name in self._downloader_by_folder.values())
             raise ConfigError(
-                "--touch has nothing to mark before the videos exist", f"`cocon run {targets}` gets them"
+                "--touch has nothing to mark before the videos exist", f"`{run_command(targets)}` gets them"
             )
 
     def check_room(self) -> None:

@@ -1,3 +1,4 @@
+import re
 import shutil
 from pathlib import Path
 from types import SimpleNamespace
@@ -63,8 +64,11 @@ def test_an_extraction_needs_no_other_data_set(config: Config) -> None:
     assert "UCF101" not in said(config, "extract_hmdb51")
 
 
-def test_the_time_of_a_cluster_is_not_guessed(config: Config) -> None:
-    assert "roughly" not in said(config, "eval_hmdb51", cores=None)
+def test_a_cluster_needs_the_gpu_hours_of_a_workstation_in_less_time(config: Config) -> None:
+    cluster = said(config, "eval_hmdb51", cores=None)
+    hours, gpu_hours = re.search(r"roughly (\d+) hours if no job waits .* (\d+) GPU hours", cluster).groups()
+    days = re.search(r"roughly (\d+) days", said(config, "eval_hmdb51", cores=64, gpus=1))[1]
+    assert int(hours) < int(gpu_hours) == pytest.approx(24 * int(days), abs=15)
 
 
 def test_own_videos_may_be_pretrained_on_a_public_data_set(config: Config) -> None:

@@ -6,7 +6,14 @@ from pathlib import Path
 import pytest
 
 from tests.tiny import HMDB51, RECIPE
-from tests.workflow.conftest import FEW_VIDEOS, REPOSITORY, Workflow, jobs_in, with_keys
+from tests.workflow.conftest import (
+    FEW_VIDEOS,
+    REPOSITORY,
+    Workflow,
+    jobs_in,
+    shipped_with_few_shards,
+    with_keys,
+)
 from tests.workflow.test_hmdb51 import archives
 
 FORCERUN, UNTIL, ONE_FILE, TOUCH = (
@@ -34,7 +41,7 @@ def shard_files(workflow: Workflow) -> list[Path]:
 
 def test_each_command_before_the_download_and_after_it(fresh: Workflow) -> None:
     assert fresh.plan(*FORCERUN)["get"] == fresh.plan(*UNTIL)["get"] == 1
-    assert "`cocon run get_hmdb51` gets them" in fresh.fail(*TOUCH)
+    assert re.search("`cocon run get_hmdb51 .*--cores .*` gets them", fresh.fail(*TOUCH))
     assert jobs_in(fresh.run(*ONE_FILE)) == {"get": 1, "extract": 1, "get_hmdb51": 1}
 
     assert fresh.plan(*ONE_FILE) == {"extract": 1}
@@ -62,3 +69,10 @@ def test_a_run_stops_at_a_stage_that_it_learns_of_by_the_download(fresh: Workflo
 
 def test_a_stage_that_the_download_does_not_bring_is_an_error(fresh: Workflow) -> None:
     assert "error: --until finetune selects none" in fresh.fail("extract_hmdb51", "--until", "finetune")
+
+
+def test_the_papers_table_plans_its_downloads_and_names_what_it_does_not_download(workflow: Workflow) -> None:
+    workflow.configure(shipped_with_few_shards())
+    output = workflow.run("--dry-run", "reproduce_paper")
+    assert jobs_in(output) == {"get": 2, "reproduce_paper": 1}
+    assert "get_kinetics400" in output.partition("A run would stop before its downloads")[2]

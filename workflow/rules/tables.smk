@@ -82,7 +82,9 @@ rule paper_cells:
 
 rule reproduce_paper:
     input:
-        cells=input_of(tables.reproduce_paper, "cells"),  # paper.json of each data set
+        *SESSION.downloads.paper_downloads(),
+        # paper.json of each data set
+        cells=SESSION.downloads.after_paper_downloads(input_of(tables.reproduce_paper, "cells")),
         changed=rerun_marker(tables.reproduce_paper),
     output:
         json=f"{RESULTS}/paper.json",

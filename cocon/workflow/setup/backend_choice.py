@@ -10,6 +10,7 @@ import subprocess
 from importlib.util import find_spec
 from pathlib import Path
 
+from cocon.config.advised_commands import run_command
 from cocon.config.backends import GPU_BACKENDS, LIGHT_BACKENDS, stored_backends, unconfigured_views
 from cocon.config.schema import Config
 from cocon.config.under_snakemake import configfile_option
@@ -69,7 +70,7 @@ def explain_choice(config: Config, dataset: str, target: str, *, has_gpu: bool) 
         reason = "the container has no conda"
     else:
         reason = f"conda {'.'.join(map(str, _MIN_CONDA))} or newer is not on the path"
-    command = f"snakemake --cores all {target} --sdm conda {configfile_option('detectron2_mmpose.yaml')}"
+    command = run_command(f"{target} --sdm conda {configfile_option('detectron2_mmpose.yaml')}")
     return [f"{names}, because {reason}. With conda, this gets Detectron2 and MMPose:", command]
 
 
