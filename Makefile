@@ -11,6 +11,7 @@
 # make test-journeys: README's eval_hmdb51 from a fresh clone; its halves are test-workstation and test-cluster.
 # make test-release: all tests that .ci/run leaves out, side by side. A release must pass both.
 # make test-snakemake: a tiny workflow with the oldest and the newest Snakemake that pyproject.toml accepts.
+# make test-oldest: a tiny project and a prediction with the oldest version of each package but torch; on Python 3.11.
 # make coverage: which lines the tests run; make docs: the pages of docs/ as a site, in site/.
 # make lock: the pinned versions of all environments (requirements.txt, and those in .ci/) from the bounds in pyproject.toml.
 
@@ -40,7 +41,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: demo coverage lint lint-systems format schema lock docs clean conda-environments release-environments
 .PHONY: test test-slow test-snakemake test-journeys test-workstation test-cluster test-release
 .PHONY: test-slurm test-backends test-conda test-hub test-browser test-gpu test-simulated-gpu test-s3
-.PHONY: test-windows test-macos
+.PHONY: test-windows test-macos test-oldest test-all-releases
 
 demo: .venv/run
 	@$(BIN)/cocon run eval_demo model_demo
@@ -130,6 +131,12 @@ test-snakemake: .venv/dev
 			$(BIN)/python -m pytest tests/workflow/test_snakemake.py -k another_version; \
 	done
 
+test-all-releases: .venv/dev
+	COCON_ALL_RELEASES=1 $(PARALLEL) tests/releases
+
+test-oldest: .venv/dev .venv/oldest.txt
+	COCON_TESTS_OLDEST="$(CURDIR)/.venv/oldest" $(BIN)/python -m pytest tests/test_oldest_packages.py
+
 # Shards on S3-compatible storage, against a local server.
 test-s3: .venv/s3
 	$(BIN)/python -m pytest $(call MARKED,s3)
@@ -212,6 +219,14 @@ docs: .venv-docs/ready .venv/run
 		--editable '.[all,torchvision,dev]'
 	@sh $(MMPOSE) $(BACKENDS)/python
 	@touch $@
+
+# They stand before those of .venv on the path. Its torch stays, since another one would take 5 GB.
+.venv/oldest.txt: .venv-lock/ready pyproject.toml | .venv/dev
+	@rm -rf .venv/oldest
+	$(LOCK)/uv pip compile --quiet --no-annotate --python $(BIN)/python --resolution lowest-direct \
+		pyproject.toml --extra all | grep -vE '^(torch|triton|nvidia-|cuda-|sympy)' > $@.part
+	$(LOCK)/uv pip install --quiet --python $(BIN)/python --no-deps --target .venv/oldest --requirements $@.part
+	@mv $@.part $@
 
 # Each conda environment is created again only if its file changes. They share the files of their packages.
 .venv-conda/%: export CONDA_PKGS_DIRS := $(CURDIR)/.venv-conda/packages
