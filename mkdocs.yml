@@ -23,6 +23,7 @@ nav:
       - Other modalities: own_signals.md
       - A model of RGB alone: rgb_alone.md
       - A model in your own program: serve.md
+      - Use the shards in your own code: own_code.md
       - The paper's pipeline: reproduce_paper.md
       - When something fails: troubleshooting.md
   - Results:

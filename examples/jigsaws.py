@@ -12,10 +12,9 @@ and the right camera, and transcriptions/<trial>.txt. The script writes:
 """
 
 import argparse
+import csv
 import sys
 from pathlib import Path
-
-from cocon.files import write_csv
 
 _FPS = 30
 
@@ -56,7 +55,10 @@ def main() -> None:
         if not link.exists():
             link.symlink_to(video)
     table = [row for transcription in videos for row in rows(transcription)]
-    write_csv(args.output / "events.csv", table, list(table[0]))
+    with (args.output / "events.csv").open("w", newline="", encoding="utf-8") as file:
+        writer = csv.DictWriter(file, list(table[0]))
+        writer.writeheader()
+        writer.writerows(table)
     print(f"{args.output}: {len(table)} gestures in {len(videos)} recordings")
 
 

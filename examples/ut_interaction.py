@@ -11,11 +11,10 @@ sets of ten, set 1 on a parking lot, set 2 on a lawn. The videos must be named
 """
 
 import argparse
+import csv
 import re
 import sys
 from pathlib import Path
-
-from cocon.files import write_csv
 
 _NAME = re.compile(r"set(?P<set>[12])_seq(?P<sequence>\d+)_.*\.(avi|mp4|mkv|mov)")
 
@@ -50,8 +49,11 @@ def main() -> None:
     output = args.output or args.videos
     output.mkdir(parents=True, exist_ok=True)
     columns = ["video", "label", "group"]
-    write_csv(output / "folds.csv", table, columns)
-    write_csv(output / "sets.csv", table, [*columns, "split_1", "split_2"])
+    for name, splits in {"folds.csv": [], "sets.csv": ["split_1", "split_2"]}.items():
+        with (output / name).open("w", newline="", encoding="utf-8") as file:
+            writer = csv.DictWriter(file, [*columns, *splits], extrasaction="ignore")
+            writer.writeheader()
+            writer.writerows(table)
     print(f"{output}: folds.csv and sets.csv, {len(table)} videos")
 
 

@@ -141,8 +141,17 @@ def test_a_guided_way_names_files_that_exist(repository: Path, way: str) -> None
         ] == []
 
 
-def test_the_page_on_shards_shows_the_script(repository: Path) -> None:
-    script = (repository / "examples" / "read_a_shard.py").read_text()
-    section = (repository / "docs" / "shard_format.md").read_text().partition("## User block")[0]
-    blocks = re.findall(r"```python\n(.*?)```", section, re.S)
-    assert [block in script for block in blocks] == [True]
+def python_of(page: Path) -> str:
+    """The blocks of Python on a page, as one program."""
+    return "\n".join(re.findall(r"```python\n(.*?)```", page.read_text(), re.S))
+
+
+def test_the_api_has_all_that_examples_and_pages_import(repository: Path) -> None:
+    names = re.findall(r"`((?:cocon|view_extractors)\.[\w.]+)`", (repository / "docs/api.md").read_text())
+    public = [resolve_name(name) for name in (*names, "cocon.plugins")]
+    programs = [path.read_text() for path in repository.glob("examples/*.py")]
+    for program in (*programs, *map(python_of, documents(repository))):
+        for node in ast.walk(ast.parse(program)):
+            if isinstance(node, ast.ImportFrom) and node.module.startswith(("cocon", "view_extractors")):
+                for alias in node.names:
+                    assert resolve_name(f"{node.module}.{alias.name}") in public

@@ -58,6 +58,7 @@ class CoConLoss:
     """The sum of a preset's terms over views and pairs of views, each with its weight.
 
     CoCon's is the sum over views of L_cpc + lambda * sum over pairs of (L_sync + alpha * L_sim).
+    Read ``examples/cocon_in_one_file.py`` first: it writes that sum out, with the same value and gradients.
 
     Args:
         loss: temperatures, weights and kinds of the terms.

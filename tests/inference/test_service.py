@@ -25,6 +25,7 @@ import cocon
 from cocon.errors import ConfigError
 from cocon.inference.in_memory import as_files
 from tests.inference.project import CLASSES, FPS, write_video
+from tests.test_documents import python_of
 
 EXAMPLE = Path(__file__).parents[2] / "examples" / "web_service.py"
 
@@ -172,3 +173,14 @@ def test_the_camera_labels_the_last_seconds_and_drops_frames_while_the_model_is_
     watch.__globals__["time"] = SimpleNamespace(sleep=sleep)
     watch(SimpleNamespace(predict=predict_slowly), str(video))
     assert capsys.readouterr().out.splitlines() == [f"2.0 s: {CLASSES[0]}", f"6.0 s: {CLASSES[2]}"]
+
+
+def test_the_program_of_the_manual(
+    repository: Path, folder: Path, clips: list[Path], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    for name, target in {"shipped": folder, "a.mp4": clips[0], "b.mp4": clips[1]}.items():
+        Path(name).symlink_to(target)
+    names = {}
+    exec(python_of(repository / "docs/serve.md"), names)
+    assert names["result"].label == CLASSES[names["probabilities"].argmax()] == CLASSES[0]
