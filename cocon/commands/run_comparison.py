@@ -1,12 +1,15 @@
 """Puts the accuracy of a run beside that of the run before it.
 
 ``<results>/<data set>/last_accuracy.json`` has the result of the last ``cocon run``, and says which test
-clips were right. Clips count by their content there, so that moved ones are compared too.
+clips were right. Clips count by their content there, so that moved ones are compared too. Of
+recordings, it has the main figures in words.
 """
 
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import asdict, dataclass
 from pathlib import Path
+from pkgutil import resolve_name
 from statistics import mean
 
 from cocon.config.schema import Config
@@ -17,9 +20,11 @@ from cocon.evaluation.scores import hits_in, read_scores
 from cocon.evaluation.summary import read_summary
 from cocon.files import fingerprint, sha256_of, write_json
 from cocon.files.checked import as_type, read_object
+from cocon.registry.forms import form_named
 from cocon.text.words import counted
 from cocon.workflow.project import Paths
 from cocon.workflow.records.copies import Contents
+from cocon.workflow.records.store import read
 
 _FILE = "last_accuracy.json"
 
@@ -52,6 +57,8 @@ def note_first_accuracy(config: Config, name: str) -> None:
 def compare_accuracy(config: Config, name: str) -> str:
     """Note the result of a data set, and return a line that compares it with the last, if it is new."""
     file = config.results / name / _FILE
+    if headline := form_named(config.datasets[name].form).headline:
+        return _compare_headlines(file, resolve_name(headline))
     now = _outcome(config, name) if uses_unlabelled(config.datasets[name]) else None
     before = _read(file)
     if now is None or (before and before.results == now.results):
@@ -70,6 +77,22 @@ def compare_accuracy(config: Config, name: str) -> str:
         today, then = (_percent(mean(outcome.hits[clip] for clip in shared)) for outcome in (now, before))
         line += f"\n  on the {len(shared):,} that both runs have tested: {today}, previously {then}"
     return line
+
+
+def _compare_headlines(file: Path, headline_of: Callable[[Path], str]) -> str:
+    """Do what :func:`compare_accuracy` does, for a form of data sets that has figures of its own."""
+    results = file.parent
+    before = read(file)
+    try:
+        now = {"results": sha256_of(results / "manifest.csv"), "headline": headline_of(results)}
+        if now == before or not now["headline"]:
+            return ""
+        write_json(file, now)
+    except (CoConError, OSError):  # the results are incomplete, or read-only
+        return ""
+    if "headline" not in before:
+        return ""
+    return f"{now['headline']}\n  the previous run had {before['headline']}"
 
 
 def _read(file: Path) -> _Outcome | None:

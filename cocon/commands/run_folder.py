@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from cocon.commands.run_following import begin_to_follow
+from cocon.commands.run_following import begin_to_follow, has_lost_track, say_changes
 from cocon.commands.run_guide import Choices, Guide, guide_for
 from cocon.config import flat
 from cocon.config.editing import set_value
@@ -211,9 +211,10 @@ def _chosen_section(name: str, config: Config, choices: Choices) -> FolderDatase
 def _targets(name: str, config: Config, choices: Choices) -> list[str]:
     """Review the table, and return the targets: report, model and, without labels, exported encoders."""
     section = _chosen_section(name, config, choices)
-    if choices.follow_folders:
+    if choices.follow_folders or has_lost_track(section, name):
         begin_to_follow(section, name, config.results / name, dry_run=choices.dry_run)
     listing = listing_of(section)
+    say_changes(section, name, listing)
     guide = guide_for(config, name, section)
     with reading_of(section).applied():
         review_frame_folders(section, [video.location for video in listing.stored])

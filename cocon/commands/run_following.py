@@ -1,16 +1,21 @@
-"""What ``cocon run`` does with ``--follow-folders``, and what it says to a project that lacks it."""
+"""How ``cocon run`` follows the files of a project: the list of changes, and ``--follow-folders``."""
 
 from pathlib import Path
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.manifest import read_manifest
-from cocon.datasets.own.folder import path_below
+from cocon.datasets.known.comparison import Comparison
+from cocon.datasets.known.compat import from_results
+from cocon.datasets.known.refusals import refuse_former_names
+from cocon.datasets.known.store import knows_its_files, read_known_files
+from cocon.datasets.listing import Listing
 from cocon.datasets.own.followed_table import differences_from_folders, restore_rows, start_following
 from cocon.datasets.own.following import is_followed
-from cocon.datasets.own.known_clips import ClipFile, known_clips_file
+from cocon.datasets.own.known_clips import known_clips_file
+from cocon.datasets.recognition import SeenFile
 from cocon.errors import ConfigError
+from cocon.text.terminal import printable, say
 from cocon.text.words import counted
-from cocon.workflow.records.copies import noted_fingerprints
+from cocon.workflow.records.changes import changes_since_last_run
 
 
 def may_follow(section: FolderDataset, name: str) -> bool:
@@ -18,6 +23,22 @@ def may_follow(section: FolderDataset, name: str) -> bool:
     is_given = section.auto_split  # `cocon run` sets it for a table of the user's
     has_our_name = section.table is not None and section.table.resolve() == Path(f"{name}.csv").resolve()
     return has_our_name and not is_given and not section.untrimmed
+
+
+def say_changes(section: FolderDataset, name: str, listing: Listing) -> None:
+    """Say what has changed since the last run. Raises DatasetError if a user's table has former names."""
+    if not knows_its_files(section):
+        return
+    comparison = Comparison.of(section, listing)
+    if not may_follow(section, name):  # the run first says that our own table can follow its folders
+        refuse_former_names(comparison)
+    if changes := changes_since_last_run(comparison):
+        say("\n  ".join([f"Since the last run of {section.videos}:", *map(printable, changes)]))
+
+
+def has_lost_track(section: FolderDataset, name: str) -> bool:
+    """Return whether a table that follows its folders lacks its hidden file, as in a copy of the project."""
+    return section.follow_folders and may_follow(section, name) and not is_followed(section)
 
 
 def begin_to_follow(section: FolderDataset, name: str, results: Path, *, dry_run: bool) -> None:
@@ -55,16 +76,10 @@ def disagreement(section: FolderDataset, name: str) -> str:
     )
 
 
-def _files_of_last_run(section: FolderDataset, results: Path) -> dict[str, ClipFile]:
+def _files_of_last_run(section: FolderDataset, results: Path) -> dict[str, SeenFile]:
     """Return what the results know about the files, by their paths. Some may have moved since."""
-    if not (results / "manifest.csv").exists():
-        return {}
-    fingerprints = noted_fingerprints(results)
-    files = {}
-    for video in read_manifest(results / "manifest.csv"):
-        path = path_below(section.videos, str(video.path.absolute()))
-        if video.id in fingerprints or not video.path.exists():
-            files[path] = ClipFile(
-                path, video.source.size, video.source.modified, fingerprints.get(video.id, "")
-            )
-    return files
+    known = read_known_files(section) if knows_its_files(section) else from_results(section, results)
+    files = (former.file for former in known.last)
+    return {
+        file.video: file for file in files if file.fingerprint or not (section.videos / file.video).exists()
+    }

@@ -24,7 +24,6 @@ from cocon.datasets.own.unobeyed import refuse_unobeyed
 from cocon.errors import ConfigError, DatasetError
 from cocon.registry.forms import code_or, form_named
 from cocon.text.terminal import say
-from cocon.workflow.records.changes import changes_since_last_run
 from cocon.workflow.setup.chooser import refuse_motifs
 
 log = logging.getLogger(__name__)
@@ -115,9 +114,7 @@ class Guide:
             refuse_unobeyed(section)
 
     def describe_table(self, section: FolderDataset, listing: Listing) -> None:
-        """Say what has changed, which classes there are, and which videos and labels are not used."""
-        if uses_unlabelled(section) and (changes := changes_since_last_run(self.results, listing.videos)):
-            say("\n  ".join([f"Since the last run of {section.videos}:", *changes]))
+        """Say which classes there are, and which videos and labels are not used."""
         if classes := classes_by_split(listing.videos):
             say(classes)
         seconds = [

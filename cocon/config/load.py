@@ -29,7 +29,7 @@ from cocon.config.compat.demo import with_former_demo
 from cocon.config.compat.releases import release_of
 from cocon.config.problems import SectionT, validated
 from cocon.config.reading import parse, read_file
-from cocon.config.schema import AnyDataset, Config, Section, ViewExtraction
+from cocon.config.schema import AnyDataset, Config, FolderDataset, Section, ViewExtraction
 from cocon.config.typed import as_meant, expanded
 from cocon.config.under_snakemake import as_snakemake_reads, different
 from cocon.errors import CoConError, ConfigError
@@ -109,8 +109,18 @@ def load_config(
             except CoConError as error:
                 config.set_aside(f"datasets.{dataset}", error)
     apply_stored_backends(config, lenient=lenient)
+    for dataset, section in config.datasets.items():
+        if isinstance(section, FolderDataset):
+            config.datasets[dataset] = with_known_files(section, config.results / dataset)
     included = [file.path for path in paths for file in _read(path, _display_name(path)).included()]
     return with_kept_defaults(config, [*included, *paths], lenient=lenient)
+
+
+def with_known_files(section: FolderDataset, results: Path) -> FolderDataset:
+    """Fill in ``known_files``, given the data set's results. Its jobs get no other part of the settings."""
+    if section.known_files or not (section.use_unlabelled or section.untrimmed):
+        return section
+    return section.model_copy(update={"known_files": results / "known_files.json"})
 
 
 def _refuse_foreign(path: Path) -> None:

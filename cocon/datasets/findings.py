@@ -91,11 +91,12 @@ def check_videos(name: str, settings: Any, videos: Sequence[Video], max_failed_f
     if settings.in_place_of_videos:  # a table of videos may be used for a sensor that some of them lack
         max_failed_fraction = max(max_failed_fraction, 0.5)
     if len(missing) > max(max_failed_fraction, dataset_source.official.may_lack) * len(videos):
-        files = list(dict.fromkeys(video.location for video in missing))[:_EXAMPLES]
-        examples = "\n".join(f"    {with_likely_file(Path(file))}" for file in files)
+        files = list(dict.fromkeys(video.location for video in missing))
+        total = len({video.location for video in videos})
+        examples = "\n".join(f"    {with_likely_file(Path(file))}" for file in files[:_EXAMPLES])
         archives = archive_folder(settings) if hasattr(settings, "archives") else ""
         raise DatasetError(
-            f"{len(missing):,} of {len(videos):,} videos are missing, the first of them:\n{examples}",
+            f"{len(files):,} of {total:,} videos are missing, the first of them:\n{examples}",
             dataset_source.advice.format(name=name, videos=settings.videos, archives=archives),
         )
     for finding in _classes_without_files(videos, missing):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -39,6 +39,11 @@ class Listing:
     second_videos: Mapping[str, Mapping[Path, Path]] = field(default_factory=dict)
     namings: Mapping[str, Naming] = field(default_factory=dict)
     unfilmed: Mapping[str, set[str]] = field(default_factory=dict)
+
+    @property
+    def rows(self) -> Sequence[Video]:
+        """What the table says about the files, with a row for each file that it does not name."""
+        return self.videos
 
     @property
     def has_own_pretraining_list(self) -> bool:

@@ -42,7 +42,13 @@ def listing_of(settings: Any) -> Listing:
     """Return all lists of a data set, whatever its form. A faulty list raises DatasetError."""
     make_listing = code_or(form_named(settings.form).listing, list_clips)
     with reading_of(settings).applied():
-        return make_listing(settings)
+        try:
+            return make_listing(settings)
+        except DatasetError as error:
+            from cocon.datasets.known.refusals import name_moved_files  # it loads all readers
+
+            name_moved_files(error, settings)
+            raise
 
 
 def list_videos(settings: Any) -> list[Video]:

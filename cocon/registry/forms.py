@@ -31,6 +31,7 @@ class Form(NamedTuple):
         roles: counts its videos for a plan, like :func:`~cocon.planning.amount.count_clips`.
         plan: a :class:`~cocon.planning.stages.Plan`, which estimates the cost of its jobs.
         results: takes the folder of finished results, and returns their tables for the terminal.
+        headline: takes that folder too, and returns its main figures in a phrase; "" if it has none.
         rules: files with further rules, which the Snakefile includes.
         rows: what messages call the rows of its tables of videos.
     """
@@ -42,6 +43,7 @@ class Form(NamedTuple):
     roles: str = ""
     plan: str = ""
     results: str = ""
+    headline: str = ""
     rules: tuple[Path, ...] = ()
     rows: str = "videos"
 

@@ -57,6 +57,11 @@ class DamagedShardError(ShardError):
         super().__init__(message, hint)
 
 
+def name_in_size(path: Path) -> int:
+    """Return what :class:`FileState` adds to the size of a region, or of several files, for its name."""
+    return zlib.crc32(os.fsencode(path.name)) % 2**20
+
+
 class FileState(NamedTuple):
     """The size, time and hash of a video's file, by which a change of the file is detected.
 
@@ -122,7 +127,7 @@ class FileState(NamedTuple):
         states = [] if footage.is_file else list(map(cls.on_disk, footage.files))
         if not states or not all(state.known for state in states):
             return cls()
-        size = sum(state.size for state in states) + zlib.crc32(os.fsencode(path.name)) % 2**20
+        size = sum(state.size for state in states) + name_in_size(path)
         return cls(size, max(state.modified for state in states))
 
     @property

@@ -17,6 +17,7 @@ FORMS[RECORDINGS] = Form(
     roles="cocon.timelines.workflow.plan:count_recordings",
     plan="cocon.timelines.workflow.plan:RecordingsPlan",
     results="cocon.timelines.report.terminal:format_results",
+    headline="cocon.timelines.report.terminal:format_headline",
     rules=(Path(__file__).with_name("workflow") / "rules.smk",),
     rows="parts of recordings",
 )

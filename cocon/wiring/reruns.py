@@ -259,7 +259,7 @@ class Reruns:
         return any(planning.command_was_edited(self._workflow, node.rule, file) for file in node.output)
 
     def _explain(self, job: Job, reasons: list[str]) -> None:
-        if job.take_over and self._records.has_only_other_videos(job):
+        if not job.names_videos and self._records.has_only_other_videos(job):
             return  # the table of videos says it once for all shards and views
         self._say_once(f"{job.title}: {', '.join(reasons)}")
         if "videos" in job.depends and job.dataset not in self._datasets_with_named_files:

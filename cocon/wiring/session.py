@@ -9,6 +9,7 @@ from typing import Any
 
 from snakemake.logging import logger
 
+from cocon.config.advised_commands import run_command
 from cocon.config.backends import GPU_BACKENDS, store_backends
 from cocon.config.compat.defaults import kept_faults, kept_keys
 from cocon.config.compat.releases import keep_release, release_for
@@ -16,6 +17,7 @@ from cocon.config.ignored import notices
 from cocon.config.schema import FolderDataset
 from cocon.config.sweeps import add_variants
 from cocon.config.unread import unread_files, unread_loss_keys
+from cocon.datasets.known.refusals import refuse_likely_mistakes
 from cocon.datasets.own.followed_table import TableUpdate
 from cocon.datasets.own.following import is_followed
 from cocon.errors import OutputError
@@ -128,12 +130,13 @@ class Session:
         for line in (*notices(self.config), *self._unread_by_targets()):
             logger.warning(f"config: {line}")
         for dataset in self.config.datasets:
+            command = run_command(f"eval_{dataset} --new-defaults")
             if keys := kept_keys(self.config, dataset):
                 values = ", ".join(f"{key}: {kept} (now {today})" for key, (kept, today) in keys.items())
-                hint = f"`cocon run eval_{dataset} --new-defaults` switches to the current ones"
+                hint = f"`{command}` switches to the current ones"
                 logger.info(f"{dataset} keeps the defaults that it was made with: {values}; {hint}")
             for fault in kept_faults(self.config, dataset):
-                logger.warning(f"{dataset}: {fault}; `cocon run eval_{dataset} --new-defaults` corrects that")
+                logger.warning(f"{dataset}: {fault}; `{command}` corrects that")
 
     def _report_views(self) -> None:
         """Say which views the models of the targets use, and where borrowed encoders do not fit."""
@@ -185,6 +188,7 @@ class Session:
     @checked
     def _after_planning(self) -> None:
         self.downloads.after_planning()
+        self._check_changes()
         self.reruns.after_planning()
         self._check_plugins()
         self._check_trainings()
@@ -205,6 +209,13 @@ class Session:
             planning.after_replanning(self.workflow.dag, self._after_download)
         if self._is_part_of_another or self.workflow.execution_settings.no_hooks:
             self._prepare_results()  # on_start may never be called
+
+    def _check_changes(self) -> None:
+        """Stop at changes of the files that are seldom meant, unless the user has forced their listing."""
+        for dataset, comparison in sorted(self.project.lists.comparisons.items()):
+            is_meant = self.reruns.is_forced(["index"], [self.project.paths.manifest(dataset)])
+            if dataset in self.reruns.datasets and not is_meant:
+                refuse_likely_mistakes(comparison)
 
     def _update_tables(self) -> None:
         """Write the tables that follow their folders, as the plan has read them. A dry run only warns."""

@@ -49,6 +49,7 @@ class Job:
         take_over: hands work that other jobs have stored to this one, before any of them starts.
         leeway: says which changes of its videos are too small to repeat it.
         rows: what messages call the rows of its table of videos.
+        names_videos: whether a run says that its videos have changed. Otherwise only the manifest's job does.
     """
 
     results: tuple[str, ...]
@@ -65,6 +66,7 @@ class Job:
     take_over: Callable[[], None] | None = field(default=None, compare=False)
     leeway: Tolerance | None = field(default=None, compare=False)
     rows: str = "videos"
+    names_videos: bool = True
 
     @property
     def dataset(self) -> str:

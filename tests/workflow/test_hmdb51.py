@@ -37,7 +37,7 @@ def test_a_dry_run_in_a_fresh_clone_says_what_it_takes(workflow) -> None:
 def test_kinetics_is_asked_for_before_anything_is_downloaded(workflow) -> None:
     output = workflow.fail("-n", "eval_hmdb51_by_kinetics")
     assert "error: dataset 'kinetics400'" in output
-    assert "`cocon run get_kinetics400`" in output
+    assert "`cocon run get_kinetics400 " in output
     assert "Exception" not in output
     assert "File " not in output
 

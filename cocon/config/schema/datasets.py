@@ -401,13 +401,18 @@ class FolderDataset(OwnDataset):
     use_unlabelled: bool = Field(
         False,
         description="videos that the table does not list are trained on without a label, and a changed "
-        "label or split reruns neither pretraining nor features; the encoders are also kept until a quarter "
-        "of their clips is new or gone; cocon run FOLDER sets it",
+        "label reruns neither pretraining nor features; the encoders are kept until a quarter "
+        "of the training clips is new to them or gone; cocon run FOLDER sets it",
     )
     follow_folders: bool = Field(
         False,
         description="each run updates the table that cocon run FOLDER has written with the clips that were "
         "added, moved or deleted, and keeps your edits; `--follow-folders` sets it for an earlier project",
+    )
+    known_files: Place | None = Field(
+        None,
+        description="where runs note the files of a dataset with `use_unlabelled` or `untrimmed`, so that "
+        "moved ones keep their partners and splits; null: known_files.json among its results",
     )
     untrimmed: bool = Field(
         False,

@@ -60,6 +60,26 @@ class ClassNames:
             return self.renamed.get(clip.label, clip.label)
         return self.of_folder(clip.folder)
 
+    def label_before_merge(
+        self, clip: Labelled, earlier: Iterable[tuple[str, str]], returned: Collection[str]
+    ) -> str | None:
+        """Return the label that a clip gets back since a class has returned, or None if there is none.
+
+        Merged classes hide the edits between them: a clip of ``slide`` that was corrected to ``fall`` looks
+        like any other once both lie in ``day1``.
+
+        Args:
+            clip: the clip.
+            earlier: its earlier folders, each with its label there, the latest first.
+            returned: the folders that known clips have moved into, and that the last run has not had.
+        """
+        for folder, label in earlier:
+            if folder == clip.folder and (
+                label in returned or (folder in returned and not self.is_edited(clip))
+            ):
+                return label
+        return None
+
 
 def renamed_classes(moves: Iterable[tuple[str, str]], classes: Collection[str]) -> dict[str, str]:
     """Return the new name of each class that is gone, and most of whose clips have gone into one other.

@@ -27,6 +27,7 @@ from cocon.datasets.columns import (
     to_type,
     usual_column,
 )
+from cocon.datasets.known.kept import with_kept_split
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, role_of
 from cocon.datasets.own.folder_table import deal_splits, on_both_sides, table_from_folder
 from cocon.datasets.own.following import FollowedTable, follow_folders, is_followed
@@ -143,7 +144,7 @@ def with_dealt_roles(settings: FolderDataset, videos: Sequence[Video], grouped: 
     """
     if settings.folds:
         return _with_folds(settings, videos, grouped or any(video.span for video in videos))
-    return _with_auto_split(videos, grouped)
+    return with_kept_split(settings, videos) or _with_auto_split(videos, grouped)
 
 
 def unread_columns(settings: FolderDataset) -> str:
@@ -170,6 +171,8 @@ def in_table(settings: FolderDataset, path: Path) -> tuple[list[str], list[Row],
     with open_labels(settings, path) as table:
         _require_columns(settings, table)
         ranges = select_columns(settings, table)
+        if settings.follow_folders:
+            table.tell_unread_apart()
         return table.columns, read_rows(table, literal=settings.literal_labels), ranges
 
 

@@ -13,20 +13,19 @@ from cocon.datasets.own.folder import in_table, open_labels, path_below, table_a
 from cocon.datasets.own.folder_table import clips_below
 from cocon.datasets.own.following import places_of, role_in
 from cocon.datasets.own.known_clips import (
-    ClipFile,
     KnownClip,
     KnownClips,
-    look_at,
     read_known_clips,
     write_known_clips,
 )
 from cocon.datasets.own.levels import FolderLevels
 from cocon.datasets.own.observed import with_own_files
+from cocon.datasets.recognition import SeenFile, look_at
 from cocon.files import spreadsheet_cell
 from cocon.text.rewriting import SavedTable
 
 
-def start_following(settings: FolderDataset, seen: Mapping[str, ClipFile] | None = None) -> None:
+def start_following(settings: FolderDataset, seen: Mapping[str, SeenFile] | None = None) -> None:
     """Note the clips of a table that CoCon has written, so that later runs can follow its folders.
 
     Args:

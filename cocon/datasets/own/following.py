@@ -7,6 +7,7 @@ It is a merge of three sides: the folders, the table, and the :mod:`known clips
 * A moved clip keeps its split and its group, unless its new folder names others.
 * A :mod:`new clip <cocon.datasets.own.new_clips>` gets a row. A deleted clip loses its row, and gets it back
   if it returns.
+* A layout that is undone gives its clips their labels, groups and held-out splits back.
 * A test clip is trained on only after the user has moved it into a training folder, or edited its split.
 
 Nothing is written here, so a dry run sees the same videos as a run.
@@ -15,7 +16,7 @@ Nothing is written here, so a dry run sees the same videos as a run.
 import os
 import unicodedata
 from collections import defaultdict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import PurePosixPath
 
@@ -25,17 +26,17 @@ from cocon.datasets.manifest import TEST, TRAIN, UNUSED, role_of
 from cocon.datasets.own.class_names import ClassNames, Labelled
 from cocon.datasets.own.folder_table import clips_below, natural_key
 from cocon.datasets.own.known_clips import (
-    ClipFile,
     KnownClip,
     KnownClips,
+    Whereabouts,
     known_clips_file,
-    look_at,
     read_known_clips,
-    recognise,
 )
 from cocon.datasets.own.levels import FolderLevels, Place, role_in_name
 from cocon.datasets.own.new_clips import SplitClip, groups_of_names, named_group, place_new_clips
+from cocon.datasets.recognition import SeenFile, look_at
 from cocon.errors import DatasetError
+from cocon.files.videos import video_id
 from cocon.text.words import from_windows_1252
 
 
@@ -45,8 +46,8 @@ class FollowedTable:
 
     Attributes:
         rows: its rows. Those that it had already keep their file and line.
-        untrained: further rows that are not written. They keep test clips whose rows the user has deleted
-            out of the training.
+        untrained: further rows that are not written. They keep test clips and unused ones whose rows the
+            user has deleted out of the training.
         known: what the next run needs to know.
         notices: sentences on where the table and the folders contradict each other.
     """
@@ -68,18 +69,33 @@ class _Clip:
         rows: its row, or one for each of its ranges.
         split: the role that CoCon gives it today, whatever the user makes of that.
         group: likewise its group.
+        label_folder: the folder of a class that it was in when its rows got their labels.
+        labels: see :class:`KnownClip`; they begin with the row as it was read.
     """
 
-    file: ClipFile
+    file: SeenFile
     place: Place
     known: KnownClip
     rows: list[Row]
     split: str = field(init=False)
     group: str = field(init=False)
+    label_folder: str = field(init=False)
+    labels: tuple[tuple[str, str], ...] = field(init=False)
 
     def __post_init__(self) -> None:
         self.split = self.known.split
         self.group = self.known.group
+        self.label_folder = self.known.place.label
+        as_read = tuple((self.label_folder, cells["label"]) for _, cells in self.rows[:1])
+        is_edited = self.known.labels[:1] != as_read
+        self.labels = as_read if is_edited else self.known.labels
+
+    @property
+    def last_time_here(self) -> Whereabouts | None:
+        """What was known about it when it last lay in today's folders, if it has just returned to them."""
+        if self.place == self.known.place:
+            return None
+        return next((earlier for earlier in self.known.earlier if earlier.place == self.place), None)
 
     def as_split_clip(self) -> SplitClip:
         if not self.rows:
@@ -116,7 +132,7 @@ def follow_folders(
     known = read_known_clips(settings.table)
     videos = clips_below(folder, all_formats=settings.all_formats)
     files = look_at(folder, videos, (clip.file for clip in known.clips if not clip.is_gone))
-    recognised, lost = recognise(known.clips, files)
+    recognised, lost = known.among(files)
     levels = _levels_of(videos, known.levels, recognised)
     places = places_of(levels, videos)
 
@@ -141,7 +157,7 @@ def follow_folders(
     untrained = [
         (str(folder / clip.file.video), merge.cells_of(clip.file, "", "none", clip.known.group))
         for clip in clips
-        if clip.known.is_tested and not clip.rows
+        if (clip.known.is_tested or clip.known.is_left_out) and not clip.rows
     ]
     remembered = (*map(_remembered, clips), *gone)
     return FollowedTable(merged, untrained, KnownClips(levels, remembered), merge.notices)
@@ -268,7 +284,7 @@ class _Merge:
                 taken.append((self._rows_by_path.pop(path), clip.as_at(whereabouts)))
         return taken[0] if taken else ([], clip)
 
-    def clip_of(self, file: ClipFile, place: Place, known: KnownClip | None) -> _Clip:
+    def clip_of(self, file: SeenFile, place: Place, known: KnownClip | None) -> _Clip:
         """Return a file with its rows. One that the user has written for a new path comes first."""
         rows = [] if file.video in self._former_paths else self._rows_by_path.pop(file.video, [])
         if known is None:
@@ -306,9 +322,10 @@ class _Merge:
         new = [clip for clip in clips if clip.file.video not in recognised and not clip.rows]
         if has_first_classes:
             new += [clip for clip in known if clip.place.label and _is_untouched(clip)]
+        classes = {clip.place.label for clip in clips}
+        _undo_merged_classes(known, classes)
         names = ClassNames.of(
-            [_labelled(clip, cells) for clip in known for _, cells in clip.rows[:1]],
-            {clip.place.label for clip in clips},
+            [_labelled(clip, cells) for clip in known for _, cells in clip.rows[:1]], classes
         )
         stayed = (clip for clip in known if clip.place.group == clip.known.place.group)
         groups_by_name = groups_of_names(clip.as_split_clip() for clip in stayed)
@@ -317,7 +334,7 @@ class _Merge:
             self._update_label(clip, names)
             self._update_split(clip)
             if (clip.known.place.group, clip.place.group) not in renamed_parts:
-                self._update_group(clip, named_group(clip.place, groups_by_name))
+                self._update_group(clip, named_group(clip.place, groups_by_name), classes)
 
         new_paths = {clip.file.video for clip in new}
         settled = [clip.as_split_clip() for clip in clips if clip.file.video not in new_paths]
@@ -330,7 +347,7 @@ class _Merge:
             self._assign(clip, assigned)
 
     def _update_label(self, clip: _Clip, names: ClassNames) -> None:
-        former_folder = clip.known.place.label
+        former_folder = clip.label_folder
         has_changed_class = clip.place.label not in (former_folder, names.renamed.get(former_folder))
         for _, cells in clip.rows:
             cells["label"] = names.of_clip(_labelled(clip, cells))
@@ -343,18 +360,28 @@ class _Merge:
         # Its training folder is no news if it only counts since a test folder has been added.
         was_in_training_folder = TRAIN in map(role_in_name, former_folders)
         is_news = role != TRAIN or not was_in_training_folder or clip.known.place.role is not None
+        if role is None and clip.last_time_here and clip.known.split != TEST:
+            role = clip.last_time_here.split
         if role is None or role == clip.known.place.role or not is_news or not self._has_one_split:
             return
         for _, cells in clip.rows:
-            if role_in(cells) == clip.known.split:
+            is_left_out = role_of(cells["split"]) == UNUSED  # CoCon writes an empty cell, and never "none"
+            if role_in(cells) == clip.known.split and not is_left_out:
                 cells["split"] = role
             elif role_in(cells) != role:
                 self._notice_edit(clip, "split", cells["split"])
         clip.split = role
 
-    def _update_group(self, clip: _Clip, group: str) -> None:
+    def _update_group(self, clip: _Clip, group: str, classes: Collection[str]) -> None:
+        """Give a clip that has moved the ``group`` that its new path names, or the one that it had there."""
         has_moved = clip.file.video != clip.known.file.video
-        if not has_moved or clip.place.group in ("", clip.known.place.group) or "group" not in self._columns:
+        if not has_moved or clip.place.group == clip.known.place.group or "group" not in self._columns:
+            return
+        if clip.last_time_here:
+            group = clip.last_time_here.group
+        elif not clip.place.group and clip.known.place.group in classes:  # a class was taken for a group
+            group = video_id(PurePosixPath(clip.file.video), self._folder / clip.file.video)
+        elif not clip.place.group:
             return
         for _, cells in clip.rows:
             if cells["group"] == clip.known.group:
@@ -389,7 +416,7 @@ class _Merge:
         clip.split = assigned.role
         clip.group = assigned.group
 
-    def cells_of(self, file: ClipFile, label: str, role: str, group: str) -> dict[str, str]:
+    def cells_of(self, file: SeenFile, label: str, role: str, group: str) -> dict[str, str]:
         """Return a row for the table's columns. In several splits of the user's, a new clip is trained on."""
         values = {"video": file.video, "label": label, "group": group}
         if self._has_one_split:
@@ -397,7 +424,7 @@ class _Merge:
         values |= dict.fromkeys(filter(split_number, self._columns), TRAIN)
         return {column: values.get(column, "") for column in self._columns}
 
-    def _new_row(self, file: ClipFile, cells: dict[str, str]) -> Row:
+    def _new_row(self, file: SeenFile, cells: dict[str, str]) -> Row:
         return f"{self._table}, the new row of {file.video}", cells
 
 
@@ -417,8 +444,21 @@ def _renamed_parts_of_groups(clips: Sequence[_Clip]) -> set[tuple[str, str]]:
     return {(name, new_name) for name in renamed for new_name in new_names[name] if new_name not in new_names}
 
 
+def _undo_merged_classes(clips: Sequence[_Clip], classes: Collection[str]) -> None:
+    """Give the rows their former labels where the folders of classes have returned, in place."""
+    returned = {clip.place.label for clip in clips}
+    returned -= {clip.known.place.label for clip in clips if not clip.known.is_gone}
+    names = ClassNames.of([_labelled(clip, cells) for clip in clips for _, cells in clip.rows[:1]], classes)
+    for clip in (clip for clip in clips if len(clip.rows) == 1):
+        _, cells = clip.rows[0]
+        label = names.label_before_merge(_labelled(clip, cells), clip.labels[1:], returned)
+        if label is not None:
+            cells["label"] = label
+            clip.label_folder = clip.place.label
+
+
 def _labelled(clip: _Clip, cells: Mapping[str, str]) -> Labelled:
-    return Labelled(clip.known.place.label, clip.place.label, cells["label"])
+    return Labelled(clip.label_folder, clip.place.label, cells["label"])
 
 
 def _is_untouched(clip: _Clip) -> bool:
@@ -437,5 +477,16 @@ def _remembered(clip: _Clip) -> KnownClip:
     """Return what the next run will know about a file of the folder."""
     by_path = {whereabouts.video: whereabouts for whereabouts in clip.known.whereabouts}
     earlier = tuple(whereabouts for path, whereabouts in by_path.items() if path != clip.file.video)
-    is_tested = clip.as_split_clip().role == TEST
-    return KnownClip(clip.file, clip.place, clip.split, clip.group, is_tested, earlier)
+    role = clip.as_split_clip().role
+    as_written = [(clip.place.label, cells["label"]) for _, cells in clip.rows[:1]]
+    labels = tuple(dict.fromkeys([*as_written, *clip.labels]))
+    return KnownClip(
+        clip.file,
+        clip.place,
+        clip.split,
+        clip.group,
+        is_tested=role == TEST,
+        earlier=earlier,
+        is_left_out=role == UNUSED if clip.rows else clip.known.is_left_out,
+        labels=labels if len(labels) > 1 else (),
+    )

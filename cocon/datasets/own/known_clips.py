@@ -1,4 +1,4 @@
-"""Remembers the clips of a table that follows its folders, and recognises them after they have moved.
+"""Remembers the clips of a table that follows its folders.
 
 The hidden file ``.NAME.csv.json`` beside the table has the fingerprint of each clip, and what the folders had
 said about it. A cell that differs from that is an edit of the user's. The file lies beside the table and not
@@ -6,44 +6,21 @@ among the results, since the edits must outlast these.
 """
 
 import shutil
-from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from typing import Literal, NamedTuple, Self
 
 from pydantic import TypeAdapter
 
-from cocon.datasets.identity import fingerprint_of
 from cocon.datasets.own.levels import FolderLevels, Place
+from cocon.datasets.recognition import SeenFile, recognise
 from cocon.errors import DatasetError, OutputError
 from cocon.files import atomic_path, check_output, read_json, write_json
-from cocon.shards.format import FileState
+from cocon.system import ignore_unsupported
 
 Cells = dict[str, str]
 """The cells of a row, by column."""
-
-
-@dataclass(frozen=True)
-class ClipFile:
-    """The file of a clip.
-
-    Attributes:
-        video: its path below the folder, with ``/``.
-        size: its size in bytes; 0 if that is not known.
-        modified: its modification time, ns since 1970.
-        fingerprint: a hash of its content; empty if it has none, or if that is not known.
-    """
-
-    video: str
-    size: int = 0
-    modified: int = 0
-    fingerprint: str = ""
-
-    @property
-    def content(self) -> tuple[int, str] | None:
-        """The size and the fingerprint, which all copies of the file share; None without a fingerprint."""
-        return (self.size, self.fingerprint) if self.fingerprint else None
 
 
 class Whereabouts(NamedTuple):
@@ -68,9 +45,12 @@ class KnownClip:
         earlier: where it lay before. A spreadsheet that was open during a run saves these rows again.
         is_gone: whether its file has left the folder.
         last_rows: the rows of a clip that is gone, which it gets back if it returns.
+        is_left_out: whether its last row said that it is not used.
+        labels: the folders of classes that it has had since the user's last edit, each with the label in its
+            row, the latest first. They undo a layout that has merged classes.
     """
 
-    file: ClipFile
+    file: SeenFile
     place: Place
     split: str
     group: str
@@ -78,6 +58,8 @@ class KnownClip:
     earlier: tuple[Whereabouts, ...] = ()
     is_gone: bool = False
     last_rows: tuple[Cells, ...] = ()
+    is_left_out: bool = False
+    labels: tuple[tuple[str, str], ...] = ()
 
     @property
     def whereabouts(self) -> tuple[Whereabouts, ...]:
@@ -103,6 +85,15 @@ class KnownClips:
     levels: FolderLevels
     clips: tuple[KnownClip, ...]
     version: Literal[1] = 1
+
+    def among(self, files: Sequence[SeenFile]) -> tuple[dict[str, KnownClip], list[KnownClip]]:
+        """Return the clip of each file that is not new, by the file's path; and the clips without a file."""
+        last = [clip for clip in self.clips if not clip.is_gone]
+        gone = [clip for clip in self.clips if clip.is_gone]
+        positions = recognise(files, [clip.file for clip in last], [clip.file for clip in gone])
+        lost = dict(enumerate([*last, *gone]))
+        recognised = {path: lost.pop(position) for path, position in positions.items()}
+        return recognised, list(lost.values())
 
 
 _FORMAT = TypeAdapter(KnownClips)
@@ -140,7 +131,8 @@ def write_known_clips(table: Path, known: KnownClips, new_table: bytes | None = 
     check_output(table)
     with atomic_path(_upcoming_table(table)) as temporary:
         temporary.write_bytes(new_table)
-    shutil.copymode(table, _upcoming_table(table))
+    with ignore_unsupported():
+        shutil.copymode(table, _upcoming_table(table))
     write_json(_upcoming_file(table), _FORMAT.dump_python(known))
     try:
         _upcoming_table(table).replace(table.resolve())
@@ -167,54 +159,3 @@ def _upcoming_file(table: Path) -> Path:
 
 def _upcoming_table(table: Path) -> Path:
     return table.resolve().with_name(f".{table.name}.next")
-
-
-def look_at(folder: Path, videos: Iterable[PurePosixPath], known: Iterable[ClipFile] = ()) -> list[ClipFile]:
-    """Return the files of some videos. Only those with a new path, size or time are read."""
-    known_by_path = {file.video: file for file in known if file.fingerprint}
-    files = []
-    for video in map(str, videos):
-        state = FileState.on_disk(folder / video)
-        former = known_by_path.get(video)
-        if former and (not state.known or state.same_state(FileState(former.size, former.modified))):
-            files.append(former)
-        else:
-            fingerprint = fingerprint_of(folder / video) if state.size else ""
-            files.append(ClipFile(video, state.size, state.modified, fingerprint))
-    return files
-
-
-def recognise(
-    clips: Sequence[KnownClip], files: Sequence[ClipFile]
-) -> tuple[dict[str, KnownClip], list[KnownClip]]:
-    """Find the known clips among the files of the folder.
-
-    The content counts before the path, so that files may swap their names. A file with new content at a known
-    path is that clip, cut or coded anew.
-
-    Returns:
-        The clip of each file that is not new, by the file's path; and the clips that have no file.
-    """
-    recognised: dict[str, KnownClip] = {}
-    lost = dict(enumerate(clips))
-
-    def match(key_of: Callable[[ClipFile], Hashable], may_match: Callable[[KnownClip], bool]) -> None:
-        candidates = defaultdict(list)
-        for number, clip in sorted(lost.items(), key=lambda entry: entry[1].is_gone):
-            if may_match(clip) and (key := key_of(clip.file)):
-                candidates[key].append(number)
-        for file in files:
-            if file.video not in recognised and (numbers := candidates.get(key_of(file))):
-                recognised[file.video] = lost.pop(numbers.pop(0))
-
-    def name_of(file: ClipFile) -> str:
-        return file.video.rpartition("/")[2]
-
-    match(lambda file: (file.video, file.content), lambda clip: True)
-    match(lambda file: file.content and (name_of(file), file.content), lambda clip: True)
-    match(lambda file: file.content, lambda clip: True)
-    match(lambda file: file.video, lambda clip: not clip.is_gone)
-    match(lambda file: file.video.rpartition(".")[0], lambda clip: not clip.is_gone)
-    # The results of releases before 0.13.0 have no fingerprints.
-    match(lambda file: (name_of(file), file.size), lambda clip: not clip.file.content)
-    return recognised, list(lost.values())

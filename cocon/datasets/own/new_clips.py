@@ -9,8 +9,8 @@ from pathlib import Path, PurePosixPath
 
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED
 from cocon.datasets.own.folder_table import MAX_COMPARED, TEST_ONE_IN, natural_key
-from cocon.datasets.own.known_clips import ClipFile
 from cocon.datasets.own.levels import Place
+from cocon.datasets.recognition import SeenFile
 from cocon.files.videos import video_id
 from cocon.signals.recordings import signal_at
 
@@ -27,7 +27,7 @@ class SplitClip:
         group: its group.
     """
 
-    file: ClipFile
+    file: SeenFile
     place: Place
     label: str
     role: str = TRAIN
@@ -59,13 +59,22 @@ def place_new_clips(
     role_by_group = _roles_of_groups(known)
     undecided = [clip for clip in new if clip.place.role is None and clip.group not in role_by_group]
     new = [_with_role(clip, role_by_group.get(clip.group, TRAIN)) for clip in new]
-    tested = set() if are_split_by_folders else _groups_to_test(undecided, new, settled, preferred)
-    tested_contents = {clip.file.content for clip in known if clip.role == TEST} - {""}
-    tested_contents -= {clip.file.content for clip in known if clip.role == TRAIN}
-    return [
-        _with_role(clip, TEST) if clip.group in tested or clip.file.content in tested_contents else clip
-        for clip in new
-    ]
+    tested = set() if are_split_by_folders else groups_to_test(undecided, new, settled, preferred)
+    new = [_with_role(clip, TEST) if clip.group in tested else clip for clip in new]
+    held_out = _held_out_contents(known)
+    return [_with_role(clip, held_out.get(clip.file.content, clip.role)) for clip in new]
+
+
+def _held_out_contents(clips: Sequence[SplitClip]) -> dict[object, str]:
+    """Return the role that a copy gets, for each content that is not trained on."""
+    trained = {clip.file.content for clip in clips if clip.role == TRAIN}
+    # A clip that waits in an unused folder, or has no label, was not left out by the user.
+    held_out = [clip for clip in clips if clip.role or (clip.label and clip.place.role != UNUSED)]
+    return {
+        clip.file.content: clip.role
+        for clip in held_out
+        if clip.file.content and clip.file.content not in trained
+    }
 
 
 def _with_role(clip: SplitClip, role: str) -> SplitClip:
@@ -160,7 +169,7 @@ def _roles_of_groups(clips: Iterable[SplitClip]) -> dict[str, str]:
     }
 
 
-def _groups_to_test(
+def groups_to_test(
     undecided: Sequence[SplitClip],
     new: Sequence[SplitClip],
     settled: Sequence[SplitClip],
@@ -192,7 +201,12 @@ def _groups_to_test(
     ):
         sizes = sizes_by_group[group]
         is_wanted = any(size <= 2 * wanted[label] or not tested[label] for label, size in sizes.items())
-        if is_wanted and all(size < trained[label] for label, size in sizes.items()):
+        # A group that a frequent class wants must not take most clips of a rare one.
+        leaves_enough = all(
+            trained[label] - size >= (tested[label] + size if tested[label] else 1)
+            for label, size in sizes.items()
+        )
+        if is_wanted and leaves_enough:
             chosen.add(group)
             trained.subtract(sizes)
             tested.update(sizes)

@@ -4,11 +4,13 @@ import re
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple, Self
 
 from cocon.config.schema import Dataset, DemoDataset, FolderDataset
 from cocon.datasets.frame_folders import reading_of
+from cocon.datasets.known.kept import known_pairs
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.label_columns import label_columns
 from cocon.datasets.partners.offsets import Offsets, offset_in
@@ -129,7 +131,13 @@ def _find_partners(settings: Dataset, videos: Sequence[Video]) -> Partners:
     ]
     table = settings.table if isinstance(settings, FolderDataset) else None
     search = PartnerSearch(
-        videos, offset_of, home, table, strict=not are_clips, legacy=settings.legacy_pairing
+        videos,
+        offset_of,
+        home,
+        table,
+        strict=not are_clips,
+        legacy=settings.legacy_pairing,
+        known_pairs=partial(known_pairs, settings),
     )
     return search.find(sources)
 

@@ -1,8 +1,8 @@
 """Finds the files that videos have in their observed views."""
 
 import os
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path, PurePath
 from typing import NamedTuple
@@ -70,6 +70,7 @@ class PartnerSearch:
         table: their labels or events, which may lie among the files.
         strict: whether every file of a tracker or a sensor has to belong to a video.
         legacy: whether to pair as releases up to 0.12.0 did.
+        known_pairs: given a view's name, the videos and its files, returns the pairs of earlier runs.
     """
 
     videos: Sequence[Video]
@@ -78,6 +79,7 @@ class PartnerSearch:
     table: Path | None = None
     strict: bool = False
     legacy: bool = False
+    known_pairs: Callable[[str, Collection[Path], Collection[Path]], dict[Path, Path]] | None = None
 
     def find(self, sources: Sequence[ViewSource]) -> Partners:
         """Return the files of these views. Raises DatasetError for a wrong folder, offset or name."""
@@ -154,6 +156,29 @@ class PartnerSearch:
         return [file for file in files if os.path.abspath(file) not in videos]
 
     def _pair(self, source: ViewSource, folder: Path, files: Sequence[Path]) -> Pairs:
+        """Pair by the names and, where these no longer tell, as an earlier run has.
+
+        The names come first, since a user corrects a wrong pair by renaming its files.
+        """
+        try:
+            named, naming = self._pair_by_names(source, folder, files)
+        except DatasetError:  # walk/1.csv fits any 1.mp4 once the folders of the videos are renamed
+            if not (known := self._known(source, files)):
+                raise
+            others = replace(self, videos=[video for video in self.videos if video.path not in known])
+            named, naming = others._pair_by_names(source, folder, sorted(set(files) - set(known.values())))
+        if all(video.path in named for video in self.videos):
+            return Pairs(named, naming)
+        known = self._known(source, files)
+        given_away = {file for video, file in named.items() if known.get(video) != file}
+        kept = {video: file for video, file in known.items() if file not in given_away}
+        return Pairs(kept | named, naming)
+
+    def _known(self, source: ViewSource, files: Sequence[Path]) -> dict[Path, Path]:
+        whole_files = [video.path for video in self.videos if Footage.of(video.path).is_file]
+        return self.known_pairs(source.name, whole_files, files) if self.known_pairs else {}
+
+    def _pair_by_names(self, source: ViewSource, folder: Path, files: Sequence[Path]) -> Pairs:
         """Pair by the videos' own names, and then the remaining tracks and sensors by their other names."""
         names = {
             video.path: video.path if Footage.of(video.path).is_file else self._id_as_path(video)

@@ -15,6 +15,7 @@ def within_budget(
     recordings: Mapping[str, Recording],
     chunks: Mapping[str, Sequence[Video]],
     budget: float,
+    first_ids: Mapping[str, str],
     by_rows: bool = False,
 ) -> tuple[set[str], set[str]]:
     """Return the ids of the chunks that are pretrained on, and of all chunks that are stored.
@@ -26,6 +27,7 @@ def within_budget(
         recordings: the recordings by id.
         chunks: the chunks of each recording, in order.
         budget: the seconds that may be stored.
+        first_ids: the ids that known recordings had at first, so that a new name draws no other sample.
         by_rows: whether the class with the fewest rows gets all its chunks before the next gets any.
     """
     spans = {chunk.id: recordings[name].span_of(chunk) for name in chunks for chunk in chunks[name]}
@@ -45,7 +47,12 @@ def within_budget(
         fitting = np.cumsum([length(spans[chunk_id]) for chunk_id in ids]) <= seconds
         return ids[: max(1, int(fitting.sum()))]
 
-    shuffled = sorted(spans, key=fingerprint)
+    lots = {
+        chunk.id: fingerprint(first_ids.get(name, name) + chunk.id.removeprefix(name))
+        for name in chunks
+        for chunk in chunks[name]
+    }
+    shuffled = sorted(spans, key=lots.__getitem__)
     sample = filling(shuffled, budget / 2)
     turns: Counter[str] = Counter()
     ranks = {}

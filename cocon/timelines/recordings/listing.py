@@ -13,6 +13,7 @@ from cocon.config.schema import Columns, FolderDataset
 from cocon.config.schema.datasets import Dataset
 from cocon.datasets.chunks import chunks_of, range_id, stretches_of
 from cocon.datasets.frame_folders import reading_of
+from cocon.datasets.known.store import read_known_files
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, splits_of
 from cocon.datasets.own.folder import with_dealt_roles
@@ -57,6 +58,7 @@ class Untrimmed(Listing):
         groups: the group of each recording to which the table gives one.
         reading: how its folders of frames are read.
         rates: the rate that is given for each observed view, if any.
+        recordings: all recordings, each with its rows of the table.
     """
 
     ranges: list[Video]
@@ -69,6 +71,15 @@ class Untrimmed(Listing):
     groups: Mapping[str, str] = field(default_factory=dict)
     reading: Reading = field(default_factory=Reading)
     rates: Mapping[str, float | None] = field(default_factory=dict)
+    recordings: Sequence[Recording] = ()
+
+    @property
+    def rows(self) -> Sequence[Video]:
+        """The rows of the table. A recording that has none is trained on."""
+        rows: list[Video] = []
+        for recording in self.recordings:
+            rows += recording.rows or [replace(recording.video, splits={"1": TRAIN})]
+        return rows
 
     @property
     def signal_files(self) -> list[SignalFile]:
@@ -138,8 +149,11 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
             raise DatasetError(f"{settings.videos} has no videos", "put the recordings there")
         videos = [recording.video for recording in recordings.values()]
         observed, partners = observed_files(settings, videos, classes={row.label for row in table.rows})
+        known = read_known_files(settings).at(settings.videos, (video.path for video in videos))
+    first_ids = {video.id: known[video.path].first_id for video in videos if video.path in known}
     chunks = {name: chunks_of(recording.video, recording.extent) for name, recording in recordings.items()}
-    pretrained, stored = within_budget(recordings, chunks, 3600 * settings.max_hours, settings.budget_by_rows)
+    budget = 3600 * settings.max_hours
+    pretrained, stored = within_budget(recordings, chunks, budget, first_ids, settings.budget_by_rows)
     missing = {
         name: [recording.span_of(chunk) for chunk in chunks[name] if chunk.id not in stored]
         for name, recording in recordings.items()
@@ -171,6 +185,10 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
     )
     listed = [replace(chunk, splits=dict.fromkeys(splits, UNUSED)) for _, chunk in kept]
     summary = describe(settings, recordings, parts, events, seconds[1])
+    if table.without_split:
+        summary += (
+            f"; {counted(table.without_split, 'row')} with an empty split: taken as 'train', not 'none'"
+        )
     groups = {row.id: row.group for row in table.rows if row.group != row.id}
     by_id = attrgetter("id")
     listing = Untrimmed(
@@ -190,6 +208,7 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
         groups=groups,
         reading=reading_of(settings),
         rates={name: view.rate for name, view in settings.observed.items()},
+        recordings=list(recordings.values()),
     )
     trained = {stretch.group for stretch in stretches if TRAIN in stretch.splits.values()}
     for view in settings.observed:

@@ -1,6 +1,7 @@
 """Reads a table of events, or what an annotation tool has exported, as rows of recordings."""
 
 import math
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -8,7 +9,7 @@ from typing import NamedTuple
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.columns import Row, read_rows
-from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video, role_of
 from cocon.datasets.own import folder
 from cocon.datasets.own.labels import combined_labels
 from cocon.datasets.own.layout import layout_to_train, of_recordings
@@ -25,12 +26,16 @@ _WHOLE = Span(0.0, math.inf)
 
 
 class Rows(NamedTuple):
-    """The rows, with the ids of their recordings; and whether the table names splits, and groups."""
+    """The rows, with the ids of their recordings; and whether the table names splits, and groups.
+
+    ``without_split`` counts the rows whose split is empty, although others say "train".
+    """
 
     rows: list[Video]
     has_split: bool
     has_groups: bool
     second_opinions: Sequence[SecondOpinion] = ()
+    without_split: int = 0
 
 
 def read_table(settings: FolderDataset, *, needs_event: bool = False, reading: Reading | None = None) -> Rows:
@@ -78,7 +83,10 @@ def read_table(settings: FolderDataset, *, needs_event: bool = False, reading: R
     }
     rows = [replace(row, label=label) for row in rows for label in combined.get(row.label, [row.label])]
     opinions = reading.second_opinions if reading else ()
-    return Rows(rows, column_of["1"] in columns and not settings.folds, "group" in columns, opinions)
+    has_split = column_of["1"] in columns and not settings.folds
+    words = Counter(row.get(column_of["1"], "") for _, row in cells)
+    without_split = words[""] if has_split and TRAIN in map(role_of, words) else 0
+    return Rows(rows, has_split, "group" in columns, opinions, without_split)
 
 
 def has_times(settings: FolderDataset) -> bool:

@@ -2,9 +2,10 @@
 
 from pathlib import Path
 
+from cocon.text.words import counted
 from cocon.timelines.classifier.files import EVALUATION
 from cocon.timelines.evaluation.result import read_evaluation
-from cocon.timelines.evaluation.summary import format_evaluation
+from cocon.timelines.evaluation.summary import figures_table, format_evaluation
 from cocon.timelines.motifs.result import current_motifs, format_motifs
 
 
@@ -13,3 +14,15 @@ def format_results(results: Path) -> str:
     if motifs := current_motifs(results):
         return format_motifs(motifs)
     return format_evaluation(read_evaluation(results / "events" / EVALUATION))
+
+
+def format_headline(results: Path) -> str:
+    """Return the first two figures of the timelines in a folder of results, or "" if it has motifs."""
+    if current_motifs(results):
+        return ""
+    evaluation = read_evaluation(results / "events" / EVALUATION)
+    headings, cells = figures_table({"": evaluation.delivered.figures})
+    figures = ", ".join(f"{heading} {cell}" for heading, cell in zip(headings[1:3], cells[1:3], strict=True))
+    events = counted(sum(row.events for row in evaluation.delivered.figures.classes), "event")
+    kind = "test" if evaluation.held_out == "test" else "cross-validated"
+    return f"{figures}, on {events} of {counted(len(evaluation.timelines), f'{kind} recording')}"

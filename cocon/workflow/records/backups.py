@@ -13,6 +13,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from cocon.files import fingerprint, write_json
+from cocon.system import copy_file, ignore_unsupported
 from cocon.workflow.jobs import Job
 from cocon.workflow.records.store import Records, read, write_record
 
@@ -85,12 +86,16 @@ def _restore_unless_replaced(records: Records, backup: Path) -> list[Path]:
 def _duplicate(source: Path | str, target: Path | str) -> None:
     """Link a file or the files of a folder; where the file system cannot, copy them with their times."""
     if os.path.isdir(source):
-        shutil.copytree(source, target, copy_function=_duplicate)
+        os.makedirs(target)
+        for name in os.listdir(source):
+            _duplicate(Path(source, name), Path(target, name))
+        with ignore_unsupported():
+            shutil.copystat(source, target)
         return
     try:
         os.link(source, target)
     except OSError:
-        shutil.copy2(source, target)
+        copy_file(source, target)
 
 
 def _remove(path: Path) -> None:

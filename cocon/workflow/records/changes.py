@@ -1,102 +1,92 @@
-"""Says what has happened to the clips of a data set since its last run."""
+"""Says what has happened to the files of a data set since its last run."""
 
-from collections import Counter, defaultdict
-from collections.abc import Callable, Hashable, Iterator, Sequence
-from pathlib import Path
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
 
 from cocon.datasets.findings import named
-from cocon.datasets.manifest import TEST, TRAIN, VALIDATION, Video, read_manifest
+from cocon.datasets.known.comparison import Comparison, Pair
+from cocon.datasets.known.files import KnownFile
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION
 from cocon.datasets.own.class_names import renamed_classes
-from cocon.errors import DatasetError
+from cocon.datasets.recognition import SeenFile
 from cocon.text.words import counted
-from cocon.workflow.records.copies import Contents
 
-_PURPOSES = {TRAIN: "to train", VALIDATION: "to validate", TEST: "to test", "": "unused"}
+_PURPOSES = {TRAIN: "to train", VALIDATION: "to validate", TEST: "to test", UNUSED: "unused"}
 
-Pair = tuple[Video, Video]
-"""A clip in the last run, and today."""
+_Change = tuple[str, Sequence[str]]
+"""What has happened, and to which clips or recordings."""
 
 
-def changes_since_last_run(folder: Path, videos: Sequence[Video]) -> list[str]:
-    """Return a phrase for each kind of change, given the folder of a data set's results and today's clips."""
-    try:
-        former = read_manifest(folder / "manifest.csv")
-    except DatasetError:  # this is the first run
+def changes_since_last_run(comparison: Comparison) -> list[str]:
+    """Return a phrase for each kind of change; none in a first run."""
+    if not comparison.former.last:
         return []
-    contents = Contents(folder)
-    pairs, gone, new = _paired(former, videos, contents)
-    renamed = renamed_classes(
-        ((then.label, now.label) for then, now in pairs), {video.label for video in videos}
-    )
-    return [*_of_files(pairs, gone, new, renamed, contents), *_of_cells(pairs, renamed)]
-
-
-def _paired(
-    former: Sequence[Video], videos: Sequence[Video], contents: Contents
-) -> tuple[list[Pair], list[Video], list[Video]]:
-    """Return the clips that both lists have, those that are gone, and those that are new."""
-    then = {video.id: contents.as_stored(video.id, video.source) for video in former}
-    now = {video.id: contents.today(video) for video in videos}
-    gone = {video.id: video for video in former}
-    new = {video.id: video for video in videos}
-    pairs = []
-
-    def pair_by(key_of: Callable[[str, str], Hashable]) -> None:
-        candidates = defaultdict(list)
-        for video_id in gone:
-            candidates[key_of(video_id, then[video_id])].append(video_id)
-        for video_id in list(new):
-            key = key_of(video_id, now[video_id])
-            if key and candidates[key]:
-                pairs.append((gone.pop(candidates[key].pop(0)), new.pop(video_id)))
-
-    pair_by(lambda video_id, content: (video_id, content))
-    pair_by(lambda video_id, content: content and (video_id.rpartition("/")[2], content))  # before any copy
-    pair_by(lambda video_id, content: content)
-    pair_by(lambda video_id, content: video_id)
-    return pairs, list(gone.values()), list(new.values())
-
-
-def _of_files(
-    pairs: Sequence[Pair],
-    gone: Sequence[Video],
-    new: Sequence[Video],
-    renamed: dict[str, str],
-    contents: Contents,
-) -> Iterator[str]:
-    if new:
-        roles = Counter(_role(video) for video in new)
+    settings = comparison.settings
+    pairs = comparison.pairs
+    noun = "recording" if settings.untrimmed else "clip"
+    phrases = []
+    if new := comparison.new:
+        roles = Counter(known.use.role for known in new)
         purposes = ", ".join(f"{roles[role]:,} {text}" for role, text in _PURPOSES.items() if roles[role])
-        yield f"{counted(len(new), 'new clip')} ({purposes}): {named(video.id for video in new)}"
-    if gone:
-        yield f"{counted(len(gone), 'clip')} gone: {named(video.id for video in gone)}"
-    for label, new_label in renamed.items():
-        yield f"the class '{label}' is now '{new_label}'"
-    moved = [(then, now) for then, now in pairs if then.id != now.id and renamed.get(then.label) != now.label]
-    if moved:
-        examples = named(f"{then.id} to {now.id}" for then, now in moved)
-        yield f"{counted(len(moved), 'clip')} moved or renamed: {examples}"
-    replaced = [
-        now.id
-        for then, now in pairs
-        if contents.as_stored(then.id, then.source) not in ("", contents.today(now))
-    ]
-    if replaced:
-        yield f"{counted(len(replaced), 'clip')} with new content: {named(replaced)}"
+        phrases.append(f"{counted(len(new), f'new {noun}')} ({purposes}): {named(known.id for known in new)}")
+    if gone := comparison.gone:
+        phrases.append(f"{counted(len(gone), noun)} gone: {named(known.id for known in gone)}")
+    classes = set(map(_label, comparison.today.last))
+    renamed = renamed_classes(((_label(then), _label(now)) for then, now in pairs), classes)
+    phrases += [f"the class '{label}' is now '{new_label}'" for label, new_label in renamed.items()]
+
+    changes = list(_of_files(pairs, renamed))
+    if comparison.knows_former_rows:
+        changes += _of_rows(pairs, renamed)
+    for name, view in settings.observed.items():
+        if view.files and comparison.former.partners_in(name):
+            changes += _of_partners(pairs, name)
+    return phrases + [f"{counted(len(ids), noun)} {change}: {named(ids)}" for change, ids in changes if ids]
 
 
-def _of_cells(pairs: Sequence[Pair], renamed: dict[str, str]) -> Iterator[str]:
-    relabelled = [now for then, now in pairs if renamed.get(then.label, then.label) != now.label]
-    if relabelled:
-        examples = named(f"{video.id} ({video.label or 'none'})" for video in relabelled)
-        yield f"{counted(len(relabelled), 'clip')} with a different label: {examples}"
-    if resplit := [now for then, now in pairs if then.splits != now.splits]:
-        examples = named(f"{video.id} ({_role(video) or 'unused'})" for video in resplit)
-        yield f"{counted(len(resplit), 'clip')} with a different split: {examples}"
-    if regrouped := [now.id for then, now in pairs if now.group not in (then.group, now.id)]:
-        yield f"{counted(len(regrouped), 'clip')} with a different group: {named(regrouped)}"
+def _label(known: KnownFile) -> str:
+    """Return the label of a whole file, or "" if it has none, or has events."""
+    return "" if known.use.times else ", ".join(known.use.labels)
 
 
-def _role(video: Video) -> str:
-    """Return the role of a clip in the first split."""
-    return next(iter(video.splits.values()), "")
+def _has_new_content(then: SeenFile, now: SeenFile) -> bool:
+    return then.content != now.content and (
+        bool(then.content) or bool(then.modified and then.size != now.size)
+    )
+
+
+def _of_files(pairs: Sequence[Pair], renamed: Mapping[str, str]) -> Iterator[_Change]:
+    moved = []
+    for then, now in pairs:
+        if then.file.video != now.file.video and renamed.get(_label(then)) != _label(now):
+            old, new = (then.file.video, now.file.video) if then.id == now.id else (then.id, now.id)
+            moved.append(f"{old} to {new}")
+    yield "moved or renamed", moved
+    yield "with new content", [now.id for then, now in pairs if _has_new_content(then.file, now.file)]
+
+
+def _of_rows(pairs: Sequence[Pair], renamed: Mapping[str, str]) -> Iterator[_Change]:
+    relabelled = [now for then, now in pairs if renamed.get(_label(then), _label(then)) != _label(now)]
+    yield "with a different label", [f"{now.id} ({_label(now) or 'none'})" for now in relabelled]
+    resplit = [now for then, now in pairs if then.use.roles != now.use.roles]
+    yield "with a different split", [f"{now.id} ({now.use.role or 'unused'})" for now in resplit]
+    yield "with different events", [now.id for then, now in pairs if then.use.times != now.use.times]
+    regrouped = [now.id for then, now in pairs if now.use.group not in (then.use.group, now.id)]
+    yield "with a different group", regrouped
+
+
+def _of_partners(pairs: Sequence[Pair], view: str) -> Iterator[_Change]:
+    files = [(now.id, then.partners.get(view), now.partners.get(view)) for then, now in pairs]
+    yield f"with a first file of {view}", [name for name, then, now in files if now and not then]
+    yield f"whose file of {view} is gone", [name for name, then, now in files if then and not now]
+    replaced = []
+    moved = []
+    for name, then, now in files:
+        if not then or not now or not then.content:
+            continue
+        if then.content != now.content:
+            replaced.append(name)
+        elif then.video != now.video:
+            moved.append(f"{then.video} to {now.video}")
+    yield f"whose file of {view} was moved or renamed", moved
+    yield f"with new content in {view}", replaced

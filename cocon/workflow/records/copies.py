@@ -7,6 +7,7 @@ with the same fingerprint counts with its :mod:`original time <cocon.files.origi
 import logging
 import os
 import re
+from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -19,7 +20,9 @@ from cocon.errors import CoConError
 from cocon.files import original_times, write_json
 from cocon.registry.views import SECOND_VIDEO
 from cocon.shards import ShardSet
-from cocon.shards.format import FileState
+from cocon.shards.format import FileState, name_in_size
+from cocon.video import Footage
+from cocon.workflow.records.known import note_known_files
 from cocon.workflow.records.lists import VideoLists
 from cocon.workflow.records.store import read
 
@@ -55,7 +58,9 @@ class Fingerprints:
         self._file = self._folder / _FILE
 
     def note_new_files(self) -> None:
-        """Store the fingerprints of the files that are new or have changed since the last run."""
+        """Store the known files, and the fingerprints of those that are new or have changed."""
+        if comparison := self._lists.comparisons.get(self._dataset):
+            note_known_files(self._folder, comparison, self._lists.listing(self._dataset))
         stored = self._read()
         notes = dict(stored)
         for key, path, state in self._files():
@@ -152,21 +157,47 @@ class Contents:
 
     def __init__(self, folder: Path) -> None:
         self._notes = _read_notes(folder)
+        # The stretches of a recording have no notes of their own.
+        self._notes_of_files: dict[str, set[_Note]] = defaultdict(set)
+        for key, note in self._notes.items():
+            if note.fingerprint:
+                self._notes_of_files[_RANGE.sub("", key)].add(note)
 
     def today(self, video: Video, origin: str = "") -> str:
         """Return the content of a video. Its file is read only if it is new or has changed."""
         state = FileState.on_disk(video.path)
-        note = self._notes.get(f"{origin}:{video.id}")
-        if note and note.fingerprint and note.describes(state):
-            return _content(video.id, state.size, note.fingerprint)
-        return _content(video.id, state.size, fingerprint_of(video.path))
+        notes = self._notes_of(video.id, origin)
+        noted = next((note.fingerprint for note in notes if note.describes(state)), "")
+        return _content(
+            video.id, _size_by_content(video.path, state.size), noted or fingerprint_of(video.path)
+        )
 
     def as_stored(self, video_id: str, source: FileState, origin: str = "") -> str:
         """Return the content of a video in a shard or a manifest, or "" if no run has noted it."""
-        note = self._notes.get(f"{origin}:{video_id}")
-        if note and note.fingerprint and source.same_state(FileState(note.size, note.original_time)):
-            return _content(video_id, note.size, note.fingerprint)
+        for note in self._notes_of(video_id, origin):
+            if source.same_state(FileState(note.size, note.original_time)):
+                return _content(video_id, _size_by_content(Path(note.path), note.size), note.fingerprint)
         return ""
+
+    def renamed(self) -> dict[str, str]:
+        """Return today's names of the contents that release 0.14.0 has named after their paths too."""
+        names = {}
+        for key, note in self._notes.items():
+            if (size := _size_by_content(Path(note.path), note.size)) != note.size:
+                names[_content(key, note.size, note.fingerprint)] = _content(key, size, note.fingerprint)
+        return names
+
+    def _notes_of(self, video_id: str, origin: str) -> set[_Note]:
+        return self._notes_of_files[_RANGE.sub("", f"{origin}:{video_id}")]
+
+
+def _size_by_content(path: Path, size: int) -> int:
+    """Take the names of the files out of the size in a ``FileState``; a region and an offset stay in it."""
+    footage = Footage.of(path)
+    if footage.is_file or not size:
+        return size
+    nameless = footage._replace(files=(Path("video"),))
+    return size - name_in_size(path) + name_in_size(nameless.path)
 
 
 def _content(video_id: str, size: int, fingerprint: str) -> str:

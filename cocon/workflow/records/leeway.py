@@ -1,8 +1,9 @@
 """Keeps the encoders of a growing folder until about a quarter of their training clips is new or gone.
 
 The record of a training only tells whether its videos have changed, and not by how much. So the contents of
-these videos are kept in ``<results>/<data set>/.pretrained_on/``, in a file that is named after what the
-record says about them. Names do not count there: a moved clip is the same clip.
+these videos are kept in ``<results>/<data set>/pretrained_on/``, in a file that is named after what the
+record says about them. Names do not count there: a moved clip is the same clip. The clips of
+recordings are their stretches of a few seconds.
 """
 
 import math
@@ -16,12 +17,16 @@ from typing import Any, NamedTuple
 from cocon.config.keys_read import Document
 from cocon.errors import CoConError
 from cocon.files import fingerprint, write_json
+from cocon.text.words import listed
 from cocon.workflow.records.store import read
 
 #: With this share of new and gone clips, the encoders are pretrained again. It is a compromise between hours
 #: of training and stale encoders; the classifier learns from all clips in any case.
 LIMIT = 0.25
-_FOLDER = ".pretrained_on"
+_FOLDER = "pretrained_on"
+#: Release 0.14.0 hid the folder, so a copy of the project could lack it.
+_FORMER_FOLDER = ".pretrained_on"
+_STORED_SETS = ("trained", "listed", "trained_ids")
 
 
 class Clips(NamedTuple):
@@ -29,29 +34,49 @@ class Clips(NamedTuple):
 
     Attributes:
         trained: those of the training clips.
-        listed: those of all clips. One that only changes its split is neither new nor gone.
+        listed: those of all clips. One that only leaves the training is not gone.
         form: a fingerprint of all else that the encoders must fit, such as the channels of a sensor.
+        trained_ids: the ids of the files that the training clips are from.
+        held_out: the id and the content of each other clip. It is not stored.
     """
 
     trained: frozenset[str]
     listed: frozenset[str]
     form: str = ""
+    trained_ids: frozenset[str] = frozenset()
+    held_out: frozenset[tuple[str, str]] = frozenset()
+
+    def has_trained_on(self, name: str, content: str) -> bool:
+        """Return whether a later clip was trained on: under any name, or before its file was replaced."""
+        return content in self.trained or (name in self.trained_ids and content not in self.listed)
 
 
 class Drift(NamedTuple):
-    """How many training clips are new or gone, and how many the encoders have learned from."""
+    """How the training clips differ from those that the encoders have seen.
+
+    Attributes:
+        changed: the number of those that are new to the encoders, or gone.
+        learned: the number that the encoders have learned from.
+        leaked: the ids of the files that they have seen, and must not have by today's split.
+        noun: what a clip is called.
+    """
 
     changed: int
     learned: int
+    leaked: tuple[str, ...] = ()
+    noun: str = "clip"
 
     @property
     def share(self) -> float:
-        """The changed clips as a fraction of the learned ones."""
-        return self.changed / max(self.learned, 1)
+        """The changed clips as a fraction of the learned ones. A leak counts as a change of all."""
+        return 1.0 if self.leaked else self.changed / max(self.learned, 1)
 
     def decision(self, kept_rule: str) -> str:
         """Say what follows for the encoders. ``kept_rule`` is the first that stays, or "" if none does."""
-        clips = "training clip is" if self.changed == 1 else "training clips are"
+        if self.leaked:
+            names = listed(self.leaked, 3)
+            return f"The encoders are pretrained again: they have seen {names}, now held out."
+        clips = f"training {self.noun} is" if self.changed == 1 else f"training {self.noun}s are"
         percent = math.floor(100 * self.share)  # just below the limit, it must not read as the limit
         share = f"{percent or 'under 1'} % of the {self.learned:,} they learned from"
         amount = f"{self.changed:,} {clips} new or gone, {share}"
@@ -59,8 +84,10 @@ class Drift(NamedTuple):
             return f"The encoders are pretrained again: {amount}."
         if not kept_rule:  # another reason has been given
             return ""
+        if not self.changed:
+            amount = f"no training {self.noun} is new or gone"
         return (
-            f"The encoders are kept: {amount if self.changed else 'no training clip is new or gone'}.\n"
+            f"The encoders are kept: {amount}.\n"
             f"  They are pretrained again at {100 * LIMIT:.0f} %, or with `--forcerun {kept_rule}`."
         )
 
@@ -75,6 +102,11 @@ class Leeway:
         today: returns the clips behind one of these entries.
         recover: returns the clips behind the recorded value of an entry where no run has noted them, or None.
         is_waived: whether the user has asked for a pretraining on today's clips.
+        may_test_seen: whether a clip that the encoders have seen may be held out. The summary then says so.
+        is_inherited: whether the training clips are those that an earlier release has left. Its decision
+            stands, for which a clip that had only changed its split was not new.
+        renamed: returns today's names of contents that an earlier release has noted under others.
+        noun: what a clip is called.
     """
 
     folder: Path
@@ -82,6 +114,10 @@ class Leeway:
     today: Callable[[str], Clips]
     recover: Callable[[str, Any], Clips | None]
     is_waived: bool = False
+    may_test_seen: bool = True
+    is_inherited: bool = False
+    renamed: Callable[[], Mapping[str, str]] = dict
+    noun: str = "clip"
 
     def excused(self, recorded: Document) -> Collection[str]:
         """Return the entries that differ from a training's record, but too little to repeat it."""
@@ -92,9 +128,9 @@ class Leeway:
         return max(self._drifts(recorded).values(), key=lambda drift: drift.share, default=None)
 
     def learned(self, recorded: Document) -> Collection[str]:
-        """Return the contents of the videos that a finished training has learned from, as far as known."""
+        """Return the contents that a finished training has learned from, if they may be tested by now."""
         clips = self._then("videos", recorded.get("videos"))
-        return clips.trained if clips else ()
+        return clips.trained if clips and self.may_test_seen else ()
 
     def note(self, recorded: Document, *, will_run: bool) -> None:
         """Store the clips of a training that is about to run, or that an earlier release has finished."""
@@ -102,10 +138,10 @@ class Leeway:
             if not will_run:
                 value = recorded.get(key)
             if not self._file(key, value).exists():
-                clips = self.today(key) if value == self.depends[key] else self.recover(key, value)
+                clips = self.today(key) if value == self.depends[key] else self._then(key, value)
                 with suppress(CoConError, OSError):  # results may be read-only
                     if clips:
-                        lists = {"trained": sorted(clips.trained), "listed": sorted(clips.listed)}
+                        lists = {name: sorted(getattr(clips, name)) for name in _STORED_SETS}
                         write_json(self._file(key, value), {**lists, "form": clips.form})
 
     def _drifts(self, recorded: Document) -> dict[str, Drift]:
@@ -115,19 +151,33 @@ class Leeway:
                 continue
             now = self.today(key)
             if now.form == then.form:
-                changed = len(now.trained - then.listed) + len(then.trained - now.listed)
-                drifts[key] = Drift(changed, len(then.trained))
+                drifts[key] = self._between(then, now)
         return drifts
+
+    def _between(self, then: Clips, now: Clips) -> Drift:
+        new = now.trained - (then.listed if self.is_inherited else then.trained)
+        gone = then.trained - now.listed
+        held_out = () if self.may_test_seen else now.held_out
+        leaked = {name for name, content in held_out if then.has_trained_on(name, content)}
+        return Drift(len(new) + len(gone), len(then.trained), tuple(sorted(leaked)), self.noun)
 
     def _then(self, key: str, value: Any) -> Clips | None:
         if noted := read(self._file(key, value)):
-            return Clips(frozenset(noted["trained"]), frozenset(noted["listed"]), noted["form"])
+            trained, every, ids = (frozenset(noted[name]) for name in _STORED_SETS)
+            return Clips(trained, every, noted["form"], ids)
+        if noted := read(self._file(key, value, _FORMER_FOLDER)):
+            renamed = self.renamed()
+            trained = frozenset(renamed.get(content, content) for content in noted["trained"])
+            every = frozenset(renamed.get(content, content) for content in noted["listed"])
+            return Clips(trained, every, noted["form"])
         return self.recover(key, value)
 
-    def _file(self, key: str, value: Any) -> Path:
-        return self.folder / _FOLDER / f"{fingerprint([key, value])}.json"
+    def _file(self, key: str, value: Any, folder: str = _FOLDER) -> Path:
+        return self.folder / folder / f"{fingerprint([key, value])}.json"
 
 
 def forget_pretrained_clips(folder: Path) -> None:
-    """Let every change of the training clips count, for the finished trainings in a data set's results."""
-    shutil.rmtree(folder / _FOLDER, ignore_errors=True)
+    """Let every change of the training clips count, if a data set's results have no table of them."""
+    if not any(folder.glob("pretraining*.csv")):
+        for name in (_FOLDER, _FORMER_FOLDER):
+            shutil.rmtree(folder / name, ignore_errors=True)

@@ -12,9 +12,9 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from cocon.config.schema import Config, Dataset, Pretraining
+from cocon.config.advised_commands import run_command
+from cocon.config.schema import Config, Dataset
 from cocon.config.schema.extraction import DECODING, Extraction
-from cocon.data.training_videos import check_batches
 from cocon.datasets.findings import check_videos
 from cocon.datasets.frame_folders import reading_of, review_frame_folders, review_numbering
 from cocon.datasets.identity import (
@@ -28,6 +28,9 @@ from cocon.datasets.identity import (
     tracked,
     training_of,
 )
+from cocon.datasets.known.comparison import Comparison
+from cocon.datasets.known.refusals import refuse_former_names
+from cocon.datasets.known.store import knows_its_files
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
 from cocon.datasets.precomputed import review_precomputed, with_precomputed
@@ -36,7 +39,6 @@ from cocon.datasets.splits import (
     ANY,
     evaluated_splits,
     limited_to,
-    pretraining_splits,
     pretraining_videos,
     seen_in_pretraining,
     stand_apart,
@@ -50,7 +52,7 @@ from cocon.shards.format import FileState
 from cocon.text.messages import report
 from cocon.text.terminal import printable
 from cocon.video.reading import READING, Reading
-from cocon.workflow.records.rounds import as_pretrained, has_kept_encoders
+from cocon.workflow.records.rounds import as_pretrained
 
 log = logging.getLogger(__name__)
 
@@ -72,6 +74,8 @@ class VideoLists:
         self.look = look
         #: the data sets whose files have been identified by their sizes and times
         self.identified: set[str] = set()
+        #: for each listed data set that notes its files, how these have changed since its last run
+        self.comparisons: dict[str, Comparison] = {}
         self._with_current_roles: set[str] = set()
         self.listing = cache(self._listing)
         self.pretrained = cache(self._pretrained)
@@ -84,7 +88,6 @@ class VideoLists:
         self.splits = cache(self._splits)
         self.splits_independent = cache(self._splits_independent)
         self.check_labels = cache(self._check_labels)
-        self.check_batches = cache(self._check_batches)
         self.files = cache(self._states)
 
     def videos(self, dataset: str) -> list[Video]:
@@ -102,6 +105,8 @@ class VideoLists:
         settings = self.config.datasets[dataset]
         with _named(dataset), reading_of(settings).applied():
             listing = listing_of(settings)
+            if self.look:
+                self._compare(dataset, listing)
             if not settings.rendered and self.look:
                 check_videos(dataset, settings, listing.videos, self.config.max_failed_fraction(dataset))
             if settings.own and self.look:
@@ -115,6 +120,13 @@ class VideoLists:
         # They stay until the end: the garbage collector need not scan them while jobs are planned.
         gc.freeze()
         return listing
+
+    def _compare(self, dataset: str, listing: Listing) -> None:
+        settings = self.config.datasets[dataset]
+        if knows_its_files(settings):
+            comparison = Comparison.of(settings, listing)
+            refuse_former_names(comparison)
+            self.comparisons[dataset] = comparison
 
     def use_current_roles(self, dataset: str) -> None:
         """Pretrain on today's training videos, even where a round of labelling keeps former ones."""
@@ -305,37 +317,6 @@ class VideoLists:
         with _named(dataset):
             listing.check_labels(self.config.datasets[dataset])
 
-    def _check_batches(self, dataset: str) -> Pretraining:
-        """Check that the videos of a data set fill the batches of its trainings, with the labels they need.
-
-        Returns:
-            The settings to train with. They lack the default global batch if the videos do not fill it.
-
-        Raises:
-            CoConError: there are too few of them.
-        """
-        pretraining = self.config.recipe_of(dataset).pretraining
-        try:
-            self.check_pretraining(dataset, pretraining)
-        except CoConError as error:
-            pretraining = pretraining.without_default_global_batch()
-            if has_kept_encoders(self.config, dataset):  # they may stay; a planned training is checked again
-                return pretraining
-            self.check_pretraining(dataset, pretraining)
-            log.warning(f"{error.message}, so each process contributes only batch_size clips")
-        return pretraining
-
-    def check_pretraining(self, dataset: str, pretraining: Pretraining) -> None:
-        """Raise a ``CoConError`` unless a data set has enough videos to pretrain with these settings."""
-        settings = self.config.datasets[dataset]
-        jobs = self.config.jobs
-        processes = {"stage1": jobs.pretrain_stage1.processes, "stage2": jobs.pretrain_stage2.processes}
-        videos = self.videos(dataset)
-        with _named(dataset):
-            for split in pretraining_splits(settings, videos):
-                table = self._for_pretraining(dataset, split if self.splits_independent(dataset) else "")
-                check_batches(table, split, pretraining, self.config.seed, processes)
-
 
 def _review_observed_views(settings: Dataset, listing: Listing) -> None:
     from cocon.datasets.partners.review import describe_pairing, doubts_about_pairing  # it loads all readers
@@ -365,6 +346,7 @@ def _named(dataset: str) -> Iterator[None]:
         yield
     except CoConError as error:
         hint = error.hint.replace("get_NAME", f"get_{dataset}")
+        hint = hint.replace(f"`cocon run get_{dataset}`", f"`{run_command(f'get_{dataset}')}`")
         raise CoConError(f"dataset '{dataset}': {error.message}", hint) from error
 
 

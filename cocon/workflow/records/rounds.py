@@ -5,8 +5,10 @@ from dataclasses import replace
 from typing import Any
 
 from cocon.config.schema import Config
-from cocon.datasets.manifest import Video, read_manifest
-from cocon.datasets.own.unlabelled import uses_unlabelled
+from cocon.datasets.identity import tracked
+from cocon.datasets.known.store import is_inherited
+from cocon.datasets.manifest import TRAIN, Video, read_manifest
+from cocon.datasets.own.unlabelled import takes_any_table, uses_unlabelled
 from cocon.errors import DatasetError
 from cocon.workflow.records.store import Records, read
 
@@ -15,7 +17,7 @@ _TABLE = "pretraining.csv"
 
 def has_kept_encoders(config: Config, dataset: str) -> bool:
     """Return whether a data set has finished a pretraining that may outlast a change of its table."""
-    if not uses_unlabelled(config.datasets[dataset]) or config.recipe_of(dataset).pretraining.reads_labels:
+    if not takes_any_table(config.datasets[dataset]) or config.recipe_of(dataset).pretraining.reads_labels:
         return False
     folder = Records(config.results).path(f"{dataset}/pretrain").with_suffix("")
     return any(folder.glob("*/*log.jsonl.json"))
@@ -30,8 +32,8 @@ def as_pretrained(
     """Return the videos with the splits and groups that they had during the pretraining.
 
     They stay as they are without ``use_unlabelled``, before a pretraining has ended, where labels choose
-    the encoders, and once a video is added, removed or changed. From then on, the :mod:`leeway
-    <cocon.workflow.records.leeway>` of each training decides.
+    the encoders, and once a video is added, removed or changed, or enters the training. From then on, the
+    :mod:`leeway <cocon.workflow.records.leeway>` of each training decides.
 
     Args:
         config: the configuration.
@@ -41,11 +43,16 @@ def as_pretrained(
     """
     records = Records(config.results)
     table = config.results / dataset / _TABLE
-    if not has_kept_encoders(config, dataset):
+    settings = config.datasets[dataset]
+    if not uses_unlabelled(settings) or not has_kept_encoders(config, dataset):
         return videos
     try:
         former = {video.id: video for video in read_manifest(table)}
     except DatasetError:  # it was deleted, to pretrain on the training videos of today
+        return videos
+    trained = {name for name, video in former.items() if TRAIN in video.splits.values()}
+    has_unseen = any(TRAIN in video.splits.values() and video.id not in trained for video in videos)
+    if has_unseen and tracked(settings) and not is_inherited(settings, videos):
         return videos
     kept = [
         replace(video, splits=former[video.id].splits, group=former[video.id].group)

@@ -24,6 +24,7 @@ from cocon.config.compat.defaults import unrecorded
 from cocon.config.compat.releases import release_of
 from cocon.config.keys_read import Document, differences
 from cocon.files import full_disk_named
+from cocon.system import ignore_unsupported
 from cocon.training.source_code import edited_folders
 from cocon.workflow.jobs import GIVEN_ENCODERS, Job
 
@@ -79,7 +80,7 @@ class Records:
         reasons = [in_words(key, *changes[key], job.rows) for key in _keys_to_name(changes, recorded)]
         if self.repeats_edited_code:
             reasons += [f"{folder} was edited" for folder in self.edited_code(job)]
-        return reasons
+        return list(dict.fromkeys(reasons))
 
     def has_only_other_videos(self, job: Job) -> bool:
         """Return whether a job has finished before, and has nothing but other videos to run again for."""
@@ -208,7 +209,8 @@ def write_record(path: Path, record: Mapping[str, Any], time: float) -> None:
     temporary = path.with_name(f".{path.name}.part")
     with full_disk_named(path, temporary):
         temporary.write_text(json.dumps(record, sort_keys=True, ensure_ascii=False) + "\n", encoding="utf-8")
-    os.utime(temporary, (time, time))
+    with ignore_unsupported():
+        os.utime(temporary, (time, time))
     temporary.replace(path)
 
 

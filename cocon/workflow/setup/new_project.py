@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import Any
 
 from cocon.config.compat.releases import is_chosen
+from cocon.config.load import with_known_files
 from cocon.config.schema import Columns, Config, FolderDataset
 from cocon.datasets.frame_folders import are_named_by_time, reading_of
 from cocon.datasets.given_views import GivenViews
@@ -148,7 +149,7 @@ def start_project(
     if not writes_settings:
         return []
 
-    listing = listing_of(new.section)
+    listing = listing_of(with_known_files(new.section, results))
     with_precomputed(listing.stored, new.section.precomputed)  # a wrong folder must not get into the settings
     with reading_of(new.section).applied():
         chooser.choose_training(listing, given)

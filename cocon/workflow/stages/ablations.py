@@ -138,7 +138,7 @@ def _settings(config: Config, ablation: str) -> Document:
         "seed": config.seed,
         "views": list(config.views_of(section.dataset)),
         "ablations": {ablation: section.model_dump(mode="json")},
-        "datasets": {name: changed_keys(config.datasets[name]) for name in datasets},
+        "datasets": {name: changed_keys(config.datasets[name], {"known_files"}) for name in datasets},
         "recipes": {
             config.datasets[name].recipe: config.recipe_of(name).model_dump(mode="json", by_alias=True)
             for name in datasets

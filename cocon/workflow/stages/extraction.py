@@ -17,7 +17,7 @@ from cocon.config.schema import Config, Recipe
 from cocon.config.schema.extraction import DECODING
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.identity import as_text, identity_of_table
-from cocon.datasets.own.unlabelled import uses_unlabelled
+from cocon.datasets.own.unlabelled import takes_any_table
 from cocon.datasets.splits import ANY
 from cocon.errors import CoConError, ConfigError
 from cocon.files import weights
@@ -32,6 +32,7 @@ from cocon.workflow.jobs import Job, as_json, changed_keys, chosen_keys, cli_opt
 from cocon.workflow.project import Project, split_of_suffix
 from cocon.workflow.records.lists import said_by_shard
 from cocon.workflow.records.moved import hand_over_frames
+from cocon.workflow.records.rounds import has_kept_encoders
 from cocon.workflow.setup.backend_choice import uses_conda
 from cocon.workflow.stages.readings import reading_options, reading_settings
 
@@ -105,7 +106,8 @@ def index_for_pretraining(project: Project, dataset: str, suffix: str = "") -> J
     job = _table(project, path, dataset, split, labels=False, for_pretraining=differs)
     if project.config.recipe_of(dataset).pretraining.reads_labels:
         job.depends["labels"] = project.lists.training_labels(dataset, split)
-    return job
+    # Beside kept encoders it may be many runs old, and would report the changes of all these.
+    return replace(job, names_videos=not has_kept_encoders(project.config, dataset))
 
 
 def _table(project: Project, path: str, dataset: str, split: str, *, labels: bool, **options: Any) -> Job:
@@ -197,8 +199,9 @@ def extract(project: Project, dataset: str, shard: str, view: str = "") -> Job:
         {name: getattr(recipe.extraction, name).in_use() for name in views if name in VIEWS}
     )
     job = replace(job, code=code, caches=[previous_shard(Path(path)) for path in paths])
-    if uses_unlabelled(project.config.datasets[dataset]):
-        return replace(job, take_over=partial(_take_over_moved, project, dataset, int(shard), origin, paths))
+    if takes_any_table(project.config.datasets[dataset]):
+        take_over = partial(_take_over_moved, project, dataset, int(shard), origin, paths)
+        return replace(job, take_over=take_over, names_videos=False)
     return job
 
 

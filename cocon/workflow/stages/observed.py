@@ -18,11 +18,9 @@ from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
 from cocon.workflow.records.store import read
 from cocon.workflow.stages.scales import TrainedEncoder, given_encoder, kept_encoder
+from cocon.workflow.stages.time_step import time_step
 
 log = logging.getLogger(__name__)
-
-#: The assumed frame rate of videos that are stored with all their frames.
-_USUAL_FPS = 30
 
 
 def extract_signals(project: Project, dataset: str, view: str) -> Job:
@@ -120,11 +118,3 @@ def identity(project: Project, dataset: str, view: str, split: str = "") -> str:
     names = files.keys() & listed.pretrained_on(split) if split else files
     contents = {name: files[name].identity() for name in names}
     return fingerprint([contents, layout, time_step(project, dataset)])
-
-
-def time_step(project: Project, dataset: str) -> float:
-    """Return the seconds between two time steps. Those of clips take the place of stored frames."""
-    recipe = project.config.recipe_of(dataset)
-    if project.config.datasets[dataset].form == CLIPS:
-        return 1 / (recipe.extraction.fps or _USUAL_FPS)
-    return recipe.evaluation.time_step

@@ -9,13 +9,16 @@ from typing import Any
 from cocon.config.keys_read import Document
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.identity import identity_of_training, tracked
-from cocon.datasets.manifest import TRAIN, Video, read_manifest
-from cocon.datasets.own.unlabelled import uses_unlabelled
+from cocon.datasets.known.files import whole_id
+from cocon.datasets.known.store import is_inherited
+from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
+from cocon.datasets.own.unlabelled import is_untrimmed, takes_any_table
 from cocon.datasets.splits import role_in
 from cocon.files import fingerprint
+from cocon.signals.clock import SignalFile
 from cocon.workflow.project import Project
 from cocon.workflow.records.leeway import Clips, Leeway
-from cocon.workflow.stages.observed import time_step
+from cocon.workflow.stages.time_step import time_step
 
 #: The entries of a training's record that identify files. The last two end with the name of a view.
 _VIDEOS = "videos"
@@ -27,14 +30,11 @@ _PICTURES = "pictures of "
 def has_leeway(project: Project, dataset: str) -> bool:
     """Return whether the encoders of a data set may outlast a small change of its training clips.
 
-    That holds for a folder with one split, unless labels choose the encoders. Folds are dealt anew after any
-    change, so the encoders of one would have seen its test clips.
+    That holds for a folder of clips or recordings, unless labels choose the encoders.
     """
     section = project.config.datasets[dataset]
-    if not uses_unlabelled(section) or not tracked(section):
-        return False
     reads_labels = project.config.recipe_of(dataset).pretraining.reads_labels
-    return not reads_labels and not project.lists.splits_independent(dataset)
+    return takes_any_table(section) and tracked(section) and not reads_labels
 
 
 def leeway_of(project: Project, dataset: str, split: str, depends: Document) -> Leeway | None:
@@ -42,19 +42,29 @@ def leeway_of(project: Project, dataset: str, split: str, depends: Document) -> 
     if not has_leeway(project, dataset):
         return None
     of_files = (_VIDEOS, _SIGNALS, _SECOND_VIDEOS, _PICTURES)
+    are_recordings = is_untrimmed(project.config.datasets[dataset])
     return Leeway(
         project.config.results / project.config.original_of(dataset),
         {key: value for key, value in depends.items() if key.startswith(of_files)},
         today=partial(_clips_of_today, project, dataset, split),
         recover=partial(_recovered, project, dataset, split),
-        is_waived=not os.path.exists(_table(project, dataset)),
+        is_waived=not os.path.exists(_table(project, dataset, split)),
+        may_test_seen=not are_recordings and not project.lists.splits_independent(dataset),
+        is_inherited=_is_inherited(project, dataset),
+        renamed=project.contents(dataset).renamed,
+        noun="excerpt" if are_recordings else "clip",
     )
+
+
+@lru_cache
+def _is_inherited(project: Project, dataset: str) -> bool:
+    return is_inherited(project.config.datasets[dataset], project.lists.listing(dataset).pretrained)
 
 
 @lru_cache
 def contents_of_videos(project: Project, dataset: str, origin: str = "") -> dict[str, str]:
     """Return the content of each clip's video, or of its file of a second camera, by the clip's id."""
-    videos = project.lists.videos(dataset)
+    videos = project.lists.listing(dataset).pretrained
     if origin:
         videos = project.lists.listing(dataset).second_videos_of(origin, videos)
     with reading_of(project.config.datasets[dataset], origin).applied():
@@ -74,12 +84,22 @@ def _clips_of_today(project: Project, dataset: str, split: str, key: str) -> Cli
         contents = {name: f"{contents[name]} {state.size}" for name, state in states.items()}
     elif key == _SIGNALS:
         observed = sorted(project.lists.listing(dataset).observed.items())
-        contents = {
-            name: fingerprint([files[name].identity() for _, (files, _) in observed if name in files])
-            for name in contents
-        }
+        contents = _contents_of_signals(videos, [files for _, (files, _) in observed])
         form = fingerprint([[(view, layout) for view, (_, layout) in observed], time_step(project, dataset)])
     return _clips(videos, split, contents, form)
+
+
+def _contents_of_signals(
+    videos: Sequence[Video], views: Sequence[Mapping[str, SignalFile]]
+) -> dict[str, str]:
+    """Return the content of all tracks and sensors of each clip by its id, given the files of each view."""
+    contents = {}
+    for video in videos:
+        is_clip = any(video.id in files for files in views)
+        name = video.id if is_clip else whole_id(video)  # a stretch has the files of its recording
+        identities = [files[name].identity() for files in views if name in files]
+        contents[video.id] = fingerprint(identities) + (video.id.removeprefix(name) if identities else "")
+    return contents
 
 
 def _recovered(project: Project, dataset: str, split: str, key: str, identity: Any) -> Clips | None:
@@ -93,7 +113,7 @@ def _recovered(project: Project, dataset: str, split: str, key: str, identity: A
 @lru_cache
 def _in_table(project: Project, dataset: str, split: str) -> tuple[Document, Clips | None]:
     """Return the identity and the clips of the table that the last pretraining has read."""
-    table = _table(project, dataset)
+    table = _table(project, dataset, split)
     if not table.exists():
         return {}, None
     videos = read_manifest(table)
@@ -101,16 +121,22 @@ def _in_table(project: Project, dataset: str, split: str) -> tuple[Document, Cli
     today = contents_of_videos(project, dataset)
     contents = {}
     for video in videos:
-        is_unchanged = video.id in states and video.source.same_state(states[video.id])
+        is_unchanged = video.id in today and video.source.same_state(states[video.id])
         noted = project.contents(dataset).as_stored(video.id, video.source)
         contents[video.id] = today[video.id] if is_unchanged else noted or video.id
     return identity_of_training(table, split), _clips(videos, split, contents)
 
 
-def _table(project: Project, dataset: str) -> Path:
-    return Path(project.paths.training_videos(dataset))
+def _table(project: Project, dataset: str, split: str) -> Path:
+    return Path(project.paths.training_videos(dataset, project.table_suffix(dataset, split)))
 
 
 def _clips(videos: Sequence[Video], split: str, contents: Mapping[str, str], form: str = "") -> Clips:
-    trained = (video.id for video in videos if role_in(video, split) == TRAIN and video.id in contents)
-    return Clips(frozenset(contents[name] for name in trained), frozenset(contents.values()), form)
+    videos = [video for video in videos if video.id in contents]
+    training = [video for video in videos if role_in(video, split) == TRAIN]
+    trained = frozenset(contents[video.id] for video in training)
+    # The chunks of a training recording have no role, and are not held out.
+    trained_ids = frozenset(map(whole_id, training))
+    parts = (video for video in videos if whole_id(video) not in trained_ids or role_in(video, split) == TEST)
+    held_out = {(whole_id(video), contents[video.id]) for video in parts if contents[video.id] not in trained}
+    return Clips(trained, frozenset(contents.values()), form, trained_ids, frozenset(held_out))

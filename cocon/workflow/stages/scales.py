@@ -16,6 +16,7 @@ from cocon.registry.views import view_named
 from cocon.workflow.project import Project
 from cocon.workflow.records.store import FOLDER, read
 from cocon.workflow.stages.given_encoders import read_metadata
+from cocon.workflow.stages.pretrained_clips import leeway_of
 
 
 class TrainedEncoder(NamedTuple):
@@ -44,7 +45,7 @@ def given_encoder(project: Project, dataset: str, origin: str) -> TrainedEncoder
 def kept_encoder(
     project: Project, dataset: str, origin: str, training_files: Callable[[str], Document]
 ) -> TrainedEncoder | None:
-    """Return an encoder that was trained here, on files that have not changed since.
+    """Return an encoder that was trained here, on files that have changed too little to train it again.
 
     Args:
         project: the project.
@@ -54,15 +55,24 @@ def kept_encoder(
     """
     root = project.config.results / dataset
     for record in training_records(project, dataset):
-        recorded = flat(read(record).get("with", {}))
+        recorded = read(record).get("with", {})
         try:
-            current = flat(training_files(recorded.get("split", "")))
+            current = training_files(recorded.get("split", ""))
         except DatasetError:  # that split is gone
             continue
-        if all(recorded.get(key) == value for key, value in current.items()):
+        if _has_same_files(project, dataset, recorded, current):
             for encoder in _encoders_in(root / record.parent.relative_to(root / FOLDER), origin):
                 return encoder
     return None
+
+
+def _has_same_files(project: Project, dataset: str, recorded: Document, current: Document) -> bool:
+    """Return whether some entries of a training's record hold today, exactly or within its leeway."""
+    values = flat(recorded)
+    if all(values.get(key) == value for key, value in flat(current).items()):
+        return True
+    leeway = leeway_of(project, dataset, recorded.get("split", ""), current)
+    return leeway is not None and set(leeway.excused(recorded)) == current.keys()
 
 
 def training_records(project: Project, dataset: str) -> list[Path]:

@@ -260,3 +260,53 @@ def test_clips_that_are_out_of_reach_stop_the_run() -> None:
     Path("elsewhere").replace(VIDEOS)
     Path("unmounted").rename("disk")
     assert run() == before
+
+
+def test_a_clip_that_is_left_out_stays_so_after_a_move_and_without_its_row() -> None:
+    first_run(f"{split}/{name}" for split in ("train", "test") for name in TWO_CLASSES)
+    edit("train/run/r0.mp4,run,train", "train/run/r0.mp4,run,none")
+    move("train/run/r0.mp4", "incoming/run/r0.mp4")
+    run()
+    move("incoming/run/r0.mp4", "train/run/r0.mp4")
+    assert run()["train/run/r0"][1] == ""
+    edit("train/run/r0.mp4,run,none,train/run/r0\n", "")
+    assert run()["train/run/r0"][1] == ""
+
+
+def test_a_copy_of_a_clip_that_is_left_out_is_left_out() -> None:
+    first_run()
+    edit("run/r0.mp4,run,train", "run/r0.mp4,run,none")
+    shutil.copy(VIDEOS / "run/r0.mp4", VIDEOS / "run/copy.mp4")
+    assert run()["run/copy"][1] == ""
+
+
+def test_empty_files_are_no_copies_of_an_empty_test_file() -> None:
+    before = first_run()
+    tested = next(name for name in before if before[name][1] == "test")
+    (VIDEOS / f"{tested}.mp4").write_bytes(b"")
+    for number in range(4):
+        (VIDEOS / f"run/empty{number}.mp4").touch()
+    assert Counter(row[1] for name, row in run().items() if "empty" in name) == {"train": 3, "test": 1}
+
+
+def test_a_new_group_takes_at_most_half_of_a_rare_class_into_the_test() -> None:
+    first_run([*(f"run/{person}/{n}" for person in "abcd" for n in "12"), "sit/a/1", "sit/b/1", "sit/d/1"])
+    add(*(f"run/{person}/{n}" for person in "efgh" for n in "12"), "sit/h/1", "sit/h/2")
+    after = run()
+    assert (after["sit/d/1"][1], after["sit/h/1"][1], after["run/g/1"][1]) == ("test", "train", "test")
+
+
+def test_a_name_from_the_table_outlasts_a_wrong_layout_and_no_class_stays_a_group() -> None:
+    first_run()
+    edit(".mp4,walk,", ".mp4,Walking,")
+    before = run()
+    for label in ("run", "walk"):
+        move(label, f"day1/{label}")
+        add(f"day2/{label}/late")
+    run()
+    for label in ("run", "walk"):
+        move(f"day1/{label}", label)
+        move(f"day2/{label}/late.mp4", f"{label}/late.mp4")
+    after = run()
+    assert after.items() > before.items()
+    assert after["walk/late"][::2] == ("Walking", "walk/late")

@@ -34,6 +34,7 @@ from cocon.errors import DatasetError
 T = TypeVar("T")
 ANY = st.integers(0, 10**6)
 ROLES = ("train", "test")
+UNUSED_FOLDER = "incoming"
 
 
 @dataclass
@@ -148,6 +149,8 @@ class Week(RuleBasedStateMachine):
     def swap_names(self, which: int, other: int) -> None:
         first = pick(self.movable(), which)
         second = pick([clip for clip in self.movable() if clip is not first], other)
+        if not first.listed_as or not second.listed_as:
+            return  # a new clip at the path of one that is then deleted counts as that clip, coded anew
         places = [
             {key: getattr(clip, key) for key in ("folder", "name", "split_folder")}
             for clip in (first, second)
@@ -183,24 +186,55 @@ class Week(RuleBasedStateMachine):
         self.clips[content].is_present = True
         self.write(content)
 
+    @precondition(lambda self: self.split_folders == ROLES and self.movable())
+    @rule(which=ANY)
+    def set_aside(self, which: int) -> None:
+        self.relocate(pick(self.movable(), which), split_folder=UNUSED_FOLDER)
+
+    @rule(which=ANY, layout=st.sampled_from(["day{day}/{folder}", "", "{folder}/day{day}", "all"]))
+    def undo_wrong_layout(self, which: int, layout: str) -> None:
+        """Correct a label to another class, run on a wrong layout, and move all clips back."""
+        if self.is_stopped():
+            return
+        self.run()
+        corrected = pick([self.clips[content] for content in sorted(self.fixed)], which)
+        # A folder whose clips all have the label of another counts as merged with it.
+        if not any(clip.edited_label in ("run", "walk") for clip in self.clips.values()):
+            corrected.edited_label = "run" if corrected.folder == "walk" else "walk"
+            self.write_cell(corrected, "label", corrected.edited_label)
+        present = [clip for clip in self.clips.values() if clip.is_present]
+        folders = [clip.folder for clip in present]
+        for number, clip in enumerate(present):
+            self.relocate(clip, folder=layout.format(day=int(number % 4 == 0), folder=clip.folder))
+        TableUpdate(self.section).write()
+        for clip, folder in zip(present, folders, strict=True):
+            self.relocate(clip, folder=folder)
+        self.run()
+
     # ---- the table
 
     def rows(self) -> list[dict[str, str]]:
         with self.table.open(newline="") as file:
             return list(csv.DictReader(file))
 
-    @rule(which=ANY, column=st.sampled_from(["label", "split", "group"]))
-    def edit(self, which: int, column: str) -> None:
-        rows = self.rows()
+    @rule(which=ANY, edit=st.sampled_from(["label", "group", "validation", "none"]))
+    def edit(self, which: int, edit: str) -> None:
         clip = pick([clip for clip in self.clips.values() if clip.listed_as], which)
-        (row,) = (row for row in rows if row["video"] == clip.listed_as)
-        if column == "label":
-            row["label"] = clip.edited_label = f"own{next(self.numbers)}"
-        elif column == "group":
-            row["group"] = clip.group = f"person{next(self.numbers)}"
+        if edit == "label":
+            clip.edited_label = f"own{next(self.numbers)}"
+            self.write_cell(clip, "label", clip.edited_label)
+        elif edit == "group":
+            clip.group = f"person{next(self.numbers)}"
+            self.write_cell(clip, "group", clip.group)
         else:
-            row["split"] = clip.split = "validation"
+            clip.split = "" if edit == "none" else edit
             clip.is_split_edited = True
+            self.write_cell(clip, "split", edit)
+
+    def write_cell(self, clip: Clip, column: str, text: str) -> None:
+        rows = self.rows()
+        (row,) = (row for row in rows if row["video"] == clip.listed_as)
+        row[column] = text
         with self.table.open("w", newline="") as file:
             writer = csv.DictWriter(file, list(row))
             writer.writeheader()
@@ -250,12 +284,13 @@ class Week(RuleBasedStateMachine):
         present = {content: clip for content, clip in self.clips.items() if clip.is_present}
         assert videos.keys() == present.keys()
         assert sorted(row["video"] for row in self.rows()) == sorted(clip.path for clip in present.values())
-        learned = {clip.folder for clip in present.values() if clip.split_folder != "test"}
+        learned = {clip.folder for clip in present.values() if clip.split_folder in ("", "train")}
         for content, clip in present.items():
             video = videos[content]
             assert video.label == (clip.edited_label or (clip.folder if clip.folder in learned else ""))
             if clip.split_folder and not clip.is_split_edited:
-                clip.split = clip.split_folder if clip.folder in learned else ""
+                is_used = clip.folder in learned and clip.split_folder != UNUSED_FOLDER
+                clip.split = clip.split_folder if is_used else ""
             assert video.splits["1"] in (ROLES if clip.split is None else [clip.split])
             assert clip.group in (None, video.group)
             clip.split = video.splits["1"]

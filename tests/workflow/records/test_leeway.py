@@ -96,7 +96,8 @@ def test_a_folder_that_grows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
     [
         ("abcdefghX", "abcdefghtX", "", True),
         ("abcdefgX", "abcdefgtX", "", False),
-        ("abcdt", "abcdefght", "", True),  # only splits have changed
+        ("abcdt", "abcdefght", "", True),  # most have only left the training
+        ("abcdefghtX", "abcdefghtX", "", False),  # t was listed, but never seen
         ("abcdef", "abcdeft", "", False),
         ("abcdefgh", "abcdefght", "another channel", False),
     ],

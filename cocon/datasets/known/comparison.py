@@ -1,0 +1,134 @@
+"""Puts the files that a data set lists today beside those of its last run."""
+
+import os
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Self
+
+from cocon.config.schema import FolderDataset
+from cocon.datasets.frame_folders import reading_of
+from cocon.datasets.known.files import KnownFile, KnownFiles, Use, path_from, training_digest, whole_id
+from cocon.datasets.known.store import read_known_files
+from cocon.datasets.listing import Listing
+from cocon.datasets.manifest import Video
+from cocon.datasets.recognition import SeenFile, look_at
+from cocon.video import Footage
+
+_RowsByPath = dict[str, list[Video]]
+Pair = tuple[KnownFile, KnownFile]
+"""A file in the last run, and today."""
+
+
+@dataclass(frozen=True)
+class Comparison:
+    """The files of a data set in its last run and today. Paths are from the folder of the videos.
+
+    Attributes:
+        settings: the data set.
+        former: what the last run has noted.
+        today: what this run has to note.
+        pairs: the files that both runs have.
+        new: those that the last run has not had. Some may have returned.
+        gone: those that only the last run has had.
+        missing: by the path of each listed file that does not exist, the place of its first row.
+        unlisted: the paths of the files that have no row.
+    """
+
+    settings: FolderDataset
+    former: KnownFiles
+    today: KnownFiles
+    pairs: list[Pair]
+    new: list[KnownFile]
+    gone: list[KnownFile]
+    missing: dict[str, str]
+    unlisted: set[str]
+
+    @classmethod
+    def of(cls, settings: FolderDataset, listing: Listing) -> Self:
+        """Compare today's listing with the known files. Only new and changed files are read."""
+        former = read_known_files(settings)
+        rows_by_path, missing = _rows_by_path(settings.videos, listing.rows)
+        with reading_of(settings).applied():
+            files = former.look_at(settings.videos, rows_by_path)
+        recognised = former.among(files)
+        partners = _partners(settings, listing, former, rows_by_path)
+        paired = {file.content for by_view in partners.values() for file in by_view.values()}
+        present = []
+        for file in files:
+            rows = rows_by_path[file.video]
+            now = KnownFile(file, whole_id(rows[0]), whole_id(rows[0]), Use.of(rows), partners[file.video])
+            if then := recognised.get(file.video):
+                lost = {
+                    view: partner
+                    for view, partner in then.last_partners.items()
+                    if view not in now.partners and partner.content and partner.content not in paired
+                }
+                now = replace(now, first_id=then.first_id, lost_partners=lost)
+            present.append(now)
+
+        last_files = {known.file for known in former.last}
+        stayed = {path: known for path, known in recognised.items() if known.file in last_files}
+        found_files = {known.file for known in recognised.values()}
+        absent = [known for known in (*former.last, *former.gone) if known.file not in found_files]
+        inherited = former.inherited if former.inherited == training_digest(listing.pretrained) else ""
+        uses = {path: Use.of(rows) for path, rows in missing.items()}
+        today = KnownFiles(tuple(present), tuple(absent), str(settings.videos), inherited, uses)
+        return cls(
+            settings,
+            former,
+            today,
+            pairs=[(stayed[now.file.video], now) for now in present if now.file.video in stayed],
+            new=[now for now in present if now.file.video not in stayed],
+            gone=[known for known in absent if known.file in last_files],
+            missing={path: rows[0].origin for path, rows in missing.items()},
+            # What stands in for a row has no place in the table.
+            unlisted={path for path, (row, *_) in rows_by_path.items() if row.origin in ("", str(row.path))},
+        )
+
+    @property
+    def knows_former_rows(self) -> bool:
+        """Whether the uses of both runs can be compared; earlier releases left none of recordings."""
+        return bool(self.former.folder) or not self.settings.untrimmed
+
+
+def _rows_by_path(folder: Path, rows: Sequence[Video]) -> tuple[_RowsByPath, _RowsByPath]:
+    """Return the rows of each file that exists, and of each that does not."""
+    by_location = defaultdict(list)
+    for row in rows:
+        by_location[row.location].append(row)
+    present: _RowsByPath = defaultdict(list)
+    missing: _RowsByPath = defaultdict(list)
+    for location, own_rows in by_location.items():
+        for file in Footage.of(location).files:
+            by_path = present if os.path.exists(file) else missing
+            by_path[path_from(folder, file)] += own_rows
+    return present, missing
+
+
+def _partners(
+    settings: FolderDataset, listing: Listing, former: KnownFiles, rows_by_path: _RowsByPath
+) -> dict[str, dict[str, SeenFile]]:
+    """Return, by the path of each video, its file in each observed view that has a folder of its own."""
+    partners: dict[str, dict[str, SeenFile]] = {path: {} for path in rows_by_path}
+    for name, view in settings.observed.items():
+        if not view.files:
+            continue
+        paths = {}
+        for path, rows in rows_by_path.items():
+            if file := _partner_of(rows[0], name, listing):
+                paths[path] = path_from(view.files, file)
+        with reading_of(settings).applied():
+            files = look_at(view.files, paths.values(), former.partners_in(name))
+        for path, seen in zip(paths, files, strict=True):
+            partners[path][name] = seen
+    return partners
+
+
+def _partner_of(video: Video, view: str, listing: Listing) -> Path | None:
+    if view in listing.observed:
+        signal = listing.observed[view].files.get(video.id)
+        return signal.path if signal else None
+    second = listing.second_videos.get(view, {}).get(video.path)
+    return Footage.of(second).files[0] if second else None

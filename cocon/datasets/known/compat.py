@@ -1,0 +1,77 @@
+"""Recovers the known files from the results of releases up to 0.14.0, which did not note them."""
+
+from collections import Counter, defaultdict
+from collections.abc import Mapping
+from contextlib import suppress
+from pathlib import Path
+
+from cocon.config.schema import FolderDataset
+from cocon.datasets.known.files import KnownFile, KnownFiles, Use, path_from, training_digest, whole_id
+from cocon.datasets.manifest import Video, read_manifest
+from cocon.datasets.recognition import SeenFile
+from cocon.errors import CoConError
+from cocon.files import read_json
+from cocon.shards import ShardSet
+from cocon.shards.ranges import range_of
+from cocon.video import Footage
+
+
+def from_results(settings: FolderDataset, results: Path) -> KnownFiles:
+    """Return the files of the run that has made a data set's results.
+
+    Of a recording's use, they only tell whether it was pretrained on.
+    """
+    try:
+        videos = read_manifest(results / ("pretraining.csv" if settings.untrimmed else "manifest.csv"))
+    except CoConError:
+        return KnownFiles()
+    fingerprints = _fingerprints(results)
+    partners = {
+        name: _partners(results / "shards" / settings.stored_view(name)) for name in settings.observed
+    }
+    rows_by_path = defaultdict(list)
+    for video in videos:
+        for path in Footage.of(video.path).files:
+            rows_by_path[path].append(video)
+    files = []
+    missing = {}
+    for path, rows in rows_by_path.items():
+        name = whole_id(rows[0])
+        file = _file(settings.videos, path, rows[0], fingerprints)
+        own_partners = {view: by_id[name] for view, by_id in partners.items() if name in by_id}
+        if rows[0].there is False:
+            missing[file.video] = Use.of(rows)
+        else:
+            files.append(KnownFile(file, name, name, Use.of(rows), own_partners))
+    return KnownFiles(tuple(files), inherited=training_digest(videos), missing=missing)
+
+
+def _file(folder: Path, path: Path, row: Video, fingerprints: Mapping[tuple[str, int], str]) -> SeenFile:
+    name = path_from(folder, path)
+    if name.startswith("../") and not row.id.startswith(("../", "/")):  # the whole folder has moved
+        name = "/".join(path.parts[-1 - row.id.count("/") :])
+    if path != row.path:  # the row has the state of a region, or of several files
+        return SeenFile(name)
+    size, modified, _ = row.source
+    return SeenFile(name, size, modified, fingerprints.get((whole_id(row), size), ""))
+
+
+def _fingerprints(results: Path) -> dict[tuple[str, int], str]:
+    """Return the fingerprints that releases from 0.13.0 on have noted, by the id and the size of a video."""
+    fingerprints = {}
+    with suppress(OSError, ValueError, KeyError, TypeError):
+        for key, (_, size, _, _, fingerprint) in read_json(results / "fingerprints.json")["videos"].items():
+            if key.startswith(":"):  # the others are of second cameras
+                fingerprints[range_of(key[1:])[0], size] = fingerprint
+    return fingerprints
+
+
+def _partners(shards: Path) -> dict[str, SeenFile]:
+    """Return the files of an observed view by id. Shards have their sizes and times, but not their paths."""
+    try:
+        rows = ShardSet.of_folder(shards).videos.values()
+    except (CoConError, OSError):
+        return {}
+    files = {range_of(row.id)[0]: SeenFile("", row.source.size, row.source.modified) for row in rows}
+    counts = Counter(files.values())
+    return {name: file if counts[file] == 1 else SeenFile("") for name, file in files.items()}

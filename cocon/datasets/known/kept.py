@@ -1,0 +1,89 @@
+"""What known files keep where their new names would give them something else: partners, and a dealt split."""
+
+from collections import defaultdict
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from cocon.config.schema import Dataset, FolderDataset
+from cocon.datasets.known.files import path_from
+from cocon.datasets.known.store import knows_its_files, read_known_files
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
+from cocon.datasets.own.levels import Place
+from cocon.datasets.own.new_clips import SplitClip, groups_to_test
+from cocon.datasets.recognition import SeenFile, look_at, recognise
+
+
+def known_pairs(
+    settings: Dataset, view: str, videos: Collection[Path], files: Collection[Path]
+) -> dict[Path, Path]:
+    """Return the file of an observed view that each video has had before, under today's paths of both.
+
+    Args:
+        settings: the data set.
+        view: the name of the view.
+        videos: the files of its clips or recordings.
+        files: all files of the view.
+    """
+    folder = settings.observed[view].files
+    known = read_known_files(settings)
+    former = known.partners_in(view)
+    if not former or not folder or not knows_its_files(settings):
+        return {}
+    by_name = {path_from(folder, file): file for file in files}
+    positions = recognise(look_at(folder, by_name, former), former)
+    today = {former[position]: by_name[name] for name, position in positions.items()}
+    return {
+        path: today[video.last_partners[view]]
+        for path, video in known.at(settings.videos, videos).items()
+        if video.last_partners.get(view) in today
+    }
+
+
+def with_kept_split(settings: FolderDataset, videos: Sequence[Video]) -> list[Video] | None:
+    """Give the clips of a table without splits the roles of the last run, and test a quarter of new groups.
+
+    Returns:
+        The clips, or None if they have to be split anew: none was tested, a group has got clips of both
+        sides, or a class would have none to train on.
+    """
+    if settings.untrimmed or any(video.span for video in videos):
+        return None
+    roles_by_group = _former_sides(settings, videos)
+    if {TEST} not in roles_by_group.values() or {TRAIN, TEST} in roles_by_group.values():
+        return None
+
+    tested = {group for group, roles in roles_by_group.items() if TEST in roles}
+    clips = [
+        SplitClip(SeenFile(video.id), Place(), video.label, _role(video, tested), video.group)
+        for video in videos
+    ]
+    new = [clip for clip in clips if clip.group not in roles_by_group]
+    settled = [clip for clip in clips if clip.group in roles_by_group]
+    tested |= groups_to_test(new, new, settled, preferred=())
+    learned = {video.label for video in videos if video.group not in tested}
+    tested_classes = {video.label for video in videos if video.group in tested} - {""}
+    if not tested_classes or not tested_classes <= learned:
+        return None
+    return [replace(video, splits={"1": _role(video, tested)}) for video in videos]
+
+
+def _former_sides(settings: FolderDataset, videos: Sequence[Video]) -> dict[str, set[str]]:
+    """Return whether the clips of each known group were on the side of the training, of the test, or both."""
+    known = read_known_files(settings)
+    recognised = known.at(settings.videos, (video.path for video in videos))
+    sides = defaultdict(set)
+    for video in videos if known.last else ():
+        former = recognised.get(video.path)
+        use = known.missing.get(path_from(settings.videos, video.path)) or (former.use if former else None)
+        if use and use.labels and use.role in (TRAIN, TEST):
+            sides[video.group].add(use.role)
+        elif use and not use.labels and use.role == UNUSED:  # only its lack of a label kept it from the test
+            sides[video.group].add(TEST)
+    return sides
+
+
+def _role(video: Video, tested_groups: Collection[str]) -> str:
+    if video.group not in tested_groups:
+        return TRAIN
+    return TEST if video.label else UNUSED
