@@ -153,6 +153,7 @@ def read_npz(path: Path) -> dict[str, np.ndarray]:
     """
     with Path(path).open("rb") as handle, np.lib.npyio.NpzFile(handle, allow_pickle=False) as file:
         arrays = dict(file)
+    arrays.pop("allow_pickle", None)  # before 2.2, NumPy stores this option of savez as one more array
     if CHECKSUM in arrays and str(arrays[CHECKSUM]) != checksum_of_arrays(arrays):
         raise ValueError("its checksum is wrong")
     return arrays

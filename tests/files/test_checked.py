@@ -1,4 +1,5 @@
 import pickle
+import zipfile
 from pathlib import Path
 
 import numpy as np
@@ -101,3 +102,10 @@ def test_the_first_video_that_is_not_finite_is_named() -> None:
         DatasetError, match="the features are not finite numbers for 1 of 3 videos, for example 'b'"
     ):
         check_finite("the features", ["a", "b", "c"], x, "look")
+
+
+def test_the_option_that_an_old_numpy_stores_is_no_array(tmp_path: Path) -> None:
+    np.savez(tmp_path / "a.npz", scores=np.ones(2))
+    with zipfile.ZipFile(tmp_path / "a.npz", "a") as archive, archive.open("allow_pickle.npy", "w") as file:
+        np.save(file, False)
+    assert list(read_npz(tmp_path / "a.npz")) == ["scores"]
