@@ -27,6 +27,14 @@ _OPTION_ERROR = re.compile(
 )
 #: the failure to create the environment of a backend that a light one can replace
 _NO_ENVIRONMENT = re.compile(r"Could not create conda environment from [^\n]*(detectron2|mmpose)\.yml")
+#: EPERM, ENOSYS or EOPNOTSUPP from the chmod that Snakemake calls on each of its records
+_NO_PERMISSIONS = re.compile(
+    r"Error recording metadata .*(Operation not (permitted|supported)|Function not implemented)"
+)
+_OTHER_DRIVE = (
+    "Snakemake sets the permissions of its files, which a share or an exFAT disk may refuse; mount the "
+    "drive as your own (the option uid), or work on another one and leave only the videos here"
+)
 _PREFIX = "error: "
 
 
@@ -67,6 +75,8 @@ class PlainErrors(logging.Filter):
             record.msg = _PREFIX + _NO_RULE.sub(self._with_nearest, sentence(text))
             if _NO_ENVIRONMENT.search(text):
                 record.msg += f"\n  hint: {_without_conda()}"
+            if _NO_PERMISSIONS.search(text):
+                record.msg += f"\n  hint: {_OTHER_DRIVE}"
             record.args = ()
         elif match := _OPTION_ERROR.match(text):
             hint = "an option takes all words up to the next one as its values, so name the targets first"

@@ -57,3 +57,9 @@ def test_an_option_that_has_taken_the_target(workflow) -> None:
     assert "error: Invalid config definition" in output
     assert "name the targets first" in output
     assert "Traceback" not in output
+
+
+def test_a_drive_without_permissions_is_named() -> None:
+    logged = "WorkflowError:\nError recording metadata for finished job ({}). Please ensure write permissions"
+    assert "exFAT" in shown(logged.format("[Errno 1] Operation not permitted"))
+    assert "exFAT" not in shown(logged.format("[Errno 28] No space left on device"))
