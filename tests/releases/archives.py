@@ -35,6 +35,9 @@
 0.13.0
     The project of clips alone, with a model of format 7 and the fingerprints of its videos. ``labels.csv`` is
     what its model gave.
+0.14.0
+    The same clips, with ``--model-views rgb`` and a fine-tuned model of format 8. Its table follows the
+    folders and has a column of notes; ``wave/4.mp4`` has left for ``aside/``.
 
 The landmarks of a classifier of recordings would be most of an archive. So their number was lowered in the
 code of 0.7.0, 0.8.0 and 0.12.0 before it made these projects, as were the steps of the temporal network's
@@ -43,17 +46,38 @@ training. That changes no format.
 
 import atexit
 import functools
+import os
 import shutil
 import tarfile
+from collections.abc import Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from typing import TypeVar
 
 RELEASES = (
     *("0.1.0", "0.2.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"),
-    *("0.10.0", "0.12.0", "0.13.0"),
+    *("0.10.0", "0.12.0", "0.13.0", "0.14.0"),
 )
 #: the arguments that name the paired clips of 0.12.0
 PAIRED = "paired/ --view side=side/ --view imu=imu/"
+
+Case = TypeVar("Case", str, tuple[str, ...])
+
+
+def oldest_and_newest(cases: Sequence[Case]) -> list[Case]:
+    """Return the first and the last release of a test; under `make test-all-releases`, all of them.
+
+    A case is a release, or a tuple of a release, a command and anything else. Commands count apart if their
+    first folders differ, so that each kind of project is still tested.
+    """
+    if os.environ.get("COCON_ALL_RELEASES"):
+        return list(cases)
+    by_kind: dict[str, list[Case]] = {}
+    for case in cases:
+        kind = "" if isinstance(case, str) else case[1].partition("/")[0]
+        by_kind.setdefault(kind, []).append(case)
+    ends = {case for of_kind in by_kind.values() for case in (of_kind[0], of_kind[-1])}
+    return [case for case in cases if case in ends]
 
 
 def unpacked(release: str, folder: Path) -> Path:

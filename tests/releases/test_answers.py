@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 
 from tests import warm
-from tests.releases.archives import PAIRED, unpacked
+from tests.releases.archives import PAIRED, oldest_and_newest, unpacked
 
 pytestmark = pytest.mark.usefixtures("warm_python")
 
@@ -20,6 +20,7 @@ TOLERANCE = 0.005
 OF_A_STEP = 0.015
 #: of the times at which scores cross a threshold, in seconds: less than half a frame
 SECONDS = 0.04
+WITH_RECORDINGS = oldest_and_newest(["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.12.0"])
 _TIMES = ("start", "end", "total_duration", "mean_duration", "latency")
 
 
@@ -76,19 +77,22 @@ def test_fine_tuned_classifiers_give_the_same_labels(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(
     ("release", "command", "then"),
-    [
-        ("0.5.0", "predict clips/ --model results/clips/model", "labels.csv"),
-        ("0.5.0", "search clips/wave/1.mp4 --in results/clips -k 3", "found.csv"),
-        ("0.6.0", "predict flat/ --model results/flat/model", "predicted.csv"),
-        ("0.6.0", "predict scores.npz --timeline", "timeline.csv"),
-        ("0.7.0", "predict scores.npz --timeline", "timeline.csv"),
-        ("0.8.0", "predict scores.npz --timeline", "timeline.csv"),
-        ("0.9.0", "predict scores.npz --timeline", "timeline.csv"),
-        ("0.10.0", "predict scores.npz --timeline", "timeline.csv"),
-        ("0.12.0", "predict scores.npz --timeline", "timeline.csv"),
-        ("0.12.0", "predict unmarked/ --model results/unmarked/model --timeline", "motifs.csv"),
-        ("0.13.0", "predict clips/ --model results/clips/model", "labels.csv"),
-    ],
+    oldest_and_newest(
+        [
+            ("0.5.0", "predict clips/ --model results/clips/model", "labels.csv"),
+            ("0.5.0", "search clips/wave/1.mp4 --in results/clips -k 3", "found.csv"),
+            ("0.6.0", "predict flat/ --model results/flat/model", "predicted.csv"),
+            ("0.6.0", "predict scores.npz --timeline", "timeline.csv"),
+            ("0.7.0", "predict scores.npz --timeline", "timeline.csv"),
+            ("0.8.0", "predict scores.npz --timeline", "timeline.csv"),
+            ("0.9.0", "predict scores.npz --timeline", "timeline.csv"),
+            ("0.10.0", "predict scores.npz --timeline", "timeline.csv"),
+            ("0.12.0", "predict scores.npz --timeline", "timeline.csv"),
+            ("0.12.0", "predict unmarked/ --model results/unmarked/model --timeline", "motifs.csv"),
+            ("0.13.0", "predict clips/ --model results/clips/model", "labels.csv"),
+            ("0.14.0", "predict clips/squat clips/wave/1.mp4 --model results/clips/model", "labels.csv"),
+        ]
+    ),
 )
 def test_a_model_gives_the_same_table(tmp_path: Path, release: str, command: str, then: str) -> None:
     folder = unpacked(release, tmp_path)
@@ -110,7 +114,7 @@ def test_a_model_of_ranges_gives_the_same_timeline(tmp_path: Path) -> None:
     assert_the_same_table(folder / "today.csv", folder / "timeline.csv", "score")
 
 
-@pytest.mark.parametrize("release", ["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.12.0"])
+@pytest.mark.parametrize("release", WITH_RECORDINGS)
 def test_a_model_of_recordings_gives_the_same_scores_timeline_and_bouts(tmp_path: Path, release: str) -> None:
     folder = unpacked(release, tmp_path)
     video = "new/day5.mp4" if release == "0.6.0" else "new/day.mp4"
@@ -126,7 +130,7 @@ def test_a_model_of_recordings_gives_the_same_scores_timeline_and_bouts(tmp_path
         assert_the_same_table(folder / "summary.csv", folder / "bouts.csv", "share", seconds=seconds)
 
 
-@pytest.mark.parametrize("release", ["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.12.0"])
+@pytest.mark.parametrize("release", WITH_RECORDINGS)
 def test_a_program_that_annotates_recordings_prints_the_same(release: str, tmp_path: Path) -> None:
     """It has a process of its own, since it may load a plugin."""
     folder = unpacked(release, tmp_path)

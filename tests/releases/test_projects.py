@@ -17,7 +17,7 @@ from cocon.shards import Shard
 from cocon.workflow.compat.records import take_over
 from cocon.workflow.records.store import Records
 from tests import warm
-from tests.releases.archives import PAIRED, RELEASES, unpacked
+from tests.releases.archives import PAIRED, RELEASES, oldest_and_newest, unpacked
 from tests.workflow.conftest import Workflow, jobs_in, runs
 
 TRAINING = {
@@ -104,7 +104,7 @@ def test_every_archive_is_tested() -> None:
     assert sorted(path.stem.removesuffix(".tar") for path in archives) == sorted(RELEASES)
 
 
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", oldest_and_newest(RELEASES))
 def test_nothing_is_to_be_done(project: Callable[[str], Project], release: str) -> None:
     finished = project(release)
     target = f"eval_{finished.name}"
@@ -117,7 +117,7 @@ def test_nothing_is_to_be_done(project: Callable[[str], Project], release: str) 
     assert finished.plan(target) == {}
 
 
-@pytest.mark.parametrize("release", RELEASES[:3])  # later archives have none to begin with
+@pytest.mark.parametrize("release", oldest_and_newest(RELEASES[:3]))  # later archives have none
 def test_nothing_is_to_be_done_without_snakemake_s_folder(
     project: Callable[[str], Project], release: str
 ) -> None:
@@ -128,29 +128,32 @@ def test_nothing_is_to_be_done_without_snakemake_s_folder(
 
 @pytest.mark.parametrize(
     ("release", "command"),
-    [
-        ("0.5.0", "clips/ --published-models none"),
-        ("0.5.0", "rec/ --table events.csv --published-models dinov2"),
-        ("0.6.0", "flat/ --table labels.csv --published-models none"),
-        ("0.6.0", "rec/ --table events.csv --published-models none"),
-        ("0.7.0", "clips/ --published-models none"),
-        ("0.7.0", "rec/ --table events.csv --recipe recordings"),
-        ("0.8.0", "clips/ --published-models none"),
-        ("0.8.0", "rec/ --table events.csv --recipe recordings"),
-        ("0.9.0", "clips/ --published-models none"),
-        ("0.9.0", "rec/ --table events.csv --recipe recordings"),
-        ("0.9.0", "tracks/ --table events.csv --rate 10"),
-        ("0.10.0", "clips/ --published-models none"),
-        ("0.10.0", "rec/ --table events.csv --recipe recordings"),
-        ("0.10.0", "tracks/ --table events.csv --rate 10"),
-        ("0.10.0", "unmarked/ --rate 10 --motifs 4"),
-        ("0.12.0", "clips/ --published-models none"),
-        ("0.12.0", "rec/ --table events.csv --recipe recordings"),
-        ("0.12.0", "tracks/ --table events.csv --rate 10"),
-        ("0.12.0", "unmarked/ --rate 10 --motifs 4"),
-        ("0.12.0", f"{PAIRED} --published-models none --configfile paired_short.yaml"),
-        ("0.13.0", "clips/ --published-models none"),
-    ],
+    oldest_and_newest(
+        [
+            ("0.5.0", "clips/ --published-models none"),
+            ("0.5.0", "rec/ --table events.csv --published-models dinov2"),
+            ("0.6.0", "flat/ --table labels.csv --published-models none"),
+            ("0.6.0", "rec/ --table events.csv --published-models none"),
+            ("0.7.0", "clips/ --published-models none"),
+            ("0.7.0", "rec/ --table events.csv --recipe recordings"),
+            ("0.8.0", "clips/ --published-models none"),
+            ("0.8.0", "rec/ --table events.csv --recipe recordings"),
+            ("0.9.0", "clips/ --published-models none"),
+            ("0.9.0", "rec/ --table events.csv --recipe recordings"),
+            ("0.9.0", "tracks/ --table events.csv --rate 10"),
+            ("0.10.0", "clips/ --published-models none"),
+            ("0.10.0", "rec/ --table events.csv --recipe recordings"),
+            ("0.10.0", "tracks/ --table events.csv --rate 10"),
+            ("0.10.0", "unmarked/ --rate 10 --motifs 4"),
+            ("0.12.0", "clips/ --published-models none"),
+            ("0.12.0", "rec/ --table events.csv --recipe recordings"),
+            ("0.12.0", "tracks/ --table events.csv --rate 10"),
+            ("0.12.0", "unmarked/ --rate 10 --motifs 4"),
+            ("0.12.0", f"{PAIRED} --published-models none --configfile paired_short.yaml"),
+            ("0.13.0", "clips/ --published-models none"),
+            ("0.14.0", "clips/ --published-models none --model-views rgb"),
+        ]
+    ),
 )
 def test_the_command_that_made_a_project_with_a_model_has_nothing_to_do(
     project: Callable[[str], Project],
@@ -168,7 +171,7 @@ def test_the_command_that_made_a_project_with_a_model_has_nothing_to_do(
     assert finished.plan(*command.split()) == {}
 
 
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", oldest_and_newest(RELEASES))
 def test_a_new_video_is_extracted_like_its_neighbours(
     project: Callable[[str], Project], release: str
 ) -> None:
@@ -191,13 +194,24 @@ def test_a_new_video_is_extracted_like_its_neighbours(
     assert grown.plan(target) == {}
 
 
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", oldest_and_newest(RELEASES))
 def test_a_new_test_video_trains_nothing(project: Callable[[str], Project], release: str) -> None:
     grown = project(release)
     grown.add_video("test")
     planned = grown.plan(f"eval_{grown.name}")
     assert "extract" in planned
     assert not [rule for rule in planned if rule.startswith("pretrain")]
+
+
+def test_a_followed_table_remembers_the_row_of_a_clip_that_has_left(
+    project: Callable[[str], Project],
+) -> None:
+    finished = project("0.14.0")
+    table = finished.folder / finished.table
+    before = table.read_text().splitlines()
+    shutil.move(finished.folder / "aside/4.mp4", finished.folder / "clips/wave/back.mp4")
+    finished.run("clips/", "--until", "index")
+    assert set(table.read_text().splitlines()) == {*before, "wave/back.mp4,wave,train,wave/4,seen"}
 
 
 def test_a_project_of_cocon_run_gains_a_model_and_nothing_else(project: Callable[[str], Project]) -> None:
