@@ -7,11 +7,12 @@ from importlib import metadata
 from pathlib import Path
 from typing import Any
 
-from cocon.errors import AssetError, CheckpointError
+from cocon.errors import AssetError, CheckpointError, ConfigError
 from cocon.export.parameters import settings_of
 from cocon.export.write import replaced_folder
 from cocon.features.text import prepare
 from cocon.files import assets, weights, write_json, write_text
+from cocon.files.checked import read_object
 from cocon.files.hub import LEFT_OUT, model_files
 from cocon.inference.saved_model.config import CARD, FOLDER, NAME, ModelConfig, read_config
 from cocon.inference.saved_model.networks import NETWORKS, Network, networks_of, place_of
@@ -20,6 +21,7 @@ from cocon.inference.saved_model.onnx_files import kinds_of, onnx_names
 from cocon.registry.backends import BACKENDS
 from cocon.registry.published_models import PINNED
 from cocon.registry.views import view_named
+from cocon.text.words import listed
 
 log = logging.getLogger(__name__)
 
@@ -54,13 +56,14 @@ def write_bundle(model: Path, output: Path) -> list[Network]:
 
     Args:
         model: the folder of a model of any release. It is only read.
-        output: the folder to write; an earlier model is replaced.
+        output: the folder to write; an earlier bundle of the same project is replaced.
 
     Raises:
         CoConError: the model is damaged, a network is out of reach, or ``output`` is something else.
     """
     config = read_config(model)
     FOLDER.check_replaceable(output)
+    _check_same_project(config, output)
     _warn_of_plugins(config)
     with replaced_folder(output) as folder:
         for name in (*config.files, *onnx_names(model, config), NAME, CARD):
@@ -78,6 +81,28 @@ def write_bundle(model: Path, output: Path) -> list[Network]:
         ]
         _write_licences(folder / NETWORKS, networks)
     return networks
+
+
+def _check_same_project(config: ModelConfig, output: Path) -> None:
+    """Raise ConfigError if a folder has another model, unless that is a bundle of an earlier training.
+
+    Many data sets are called ``videos``, so an earlier training must also share most of its classes.
+    """
+    try:
+        former = read_object(output / NAME)
+    except (OSError, ValueError, TypeError):  # there is none, or it is damaged
+        return
+    if former.get("checksum") == config.checksum:
+        return
+    classes = former.get("classes", [])
+    shares_classes = not classes or 2 * len(set(classes) & set(config.classes)) > len(classes)
+    if not ((output / NETWORKS).is_dir() and former.get("dataset") == config.dataset and shares_classes):
+        of_classes = f", with the classes {listed(classes, 3)}" if classes else ""
+        raise ConfigError(
+            f"{output} has another model, of the dataset {former.get('dataset')}{of_classes}",
+            "give another --output, or delete that folder first",
+        )
+    log.warning("%s has a bundle of another training on %s, which is replaced", output, config.dataset)
 
 
 def _warn_of_plugins(config: ModelConfig) -> None:

@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 
 import cocon
-from cocon.errors import AssetError
+from cocon.errors import AssetError, ConfigError
 from cocon.files import hub
 from cocon.files.hub import model_files
 from cocon.inference.saved_model.bundle import write_bundle
@@ -61,6 +61,12 @@ def test_a_bundle_predicts_without_torch_and_without_a_cache(
 
     write_bundle(shipped, tmp_path / "again")
     assert [path.name for path in sorted((tmp_path / "again").rglob("*"))] == [path.name for path in before]
+
+    for other in ({"dataset": "other"}, {"classes": tuple(f"not {name}" for name in config.classes)}):
+        write_config(model, config.model_copy(update=other))
+        with pytest.raises(ConfigError, match="shipped has another model"):
+            write_bundle(model, shipped)
+    assert sorted(shipped.rglob("*")) == before
 
 
 def test_the_card_names_the_network_that_places_the_crops(folder: Path) -> None:
