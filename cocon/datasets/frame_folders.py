@@ -9,6 +9,7 @@ from itertools import islice, pairwise
 from pathlib import Path
 
 from cocon.config.schema.datasets import Dataset, FolderDataset, OwnDataset
+from cocon.datasets.joined_clips import doubt_about_clips
 from cocon.errors import DatasetError
 from cocon.files.videos import videos_below
 from cocon.text.terminal import printable
@@ -142,6 +143,8 @@ def _assumptions(folder: Path, settings: Dataset) -> Iterator[str]:
             f"image folders are assumed to have {USUAL_FPS:g} frames per second; if that is wrong, so "
             f"are all times: give the rate, as `{option}` or `frame_rate: 30`"
         )
+    if not settings.observed and (doubt := doubt_about_clips(folder)):
+        yield f"{doubt}; give each clip a folder of its own"
     series = series_in(folder)
     examples = {pattern: min(names) for pattern, names in sorted(series.items()) if len(names) > 1}
     chosen = chosen_pattern(series, reading.series)

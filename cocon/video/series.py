@@ -139,6 +139,11 @@ def chosen_pattern(series: Series, wanted: str | None) -> str:
     )
 
 
+def names_medium(pattern: str) -> bool:
+    """Return whether the names of a series say which camera or medium it is, such as depth."""
+    return "/" in pattern or any(words.search(pattern) for words in (_CAMERA, _COLOUR, _OTHER_MEDIUM))
+
+
 def has_word(pattern: str, word: str) -> bool:
     """Return whether the names of a series have a word, or all parts of one such as ``left_depth``."""
     camera = pattern.partition("/")[2]
