@@ -213,6 +213,7 @@ def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
     subprocess.run([*script, interactions / "videos", "--output", interactions], check=True)
     stand_in_videos(folder, ["ucf101", "hmdb51", "kinetics400"])
     subprocess.run([warm.folder() / "cocon", "run", "-n", "videos/"], cwd=folder, check=True)
+    (folder / ".videos.yaml.json").unlink()  # or each dry run would keep its options for the next
     written = folder / "videos.csv"
     written.write_text(written.read_text().replace(",a,train", ",a,validation", 1))
     written.write_text(written.read_text().replace(",b,train", ",b,validation", 1))

@@ -30,10 +30,11 @@ from cocon.commands.arguments import (
     views_of,
 )
 from cocon.commands.plugin_option import plugin_options
+from cocon.commands.run_account import account_for_files
 from cocon.commands.run_comparison import compare_accuracy, note_first_accuracy
 from cocon.commands.run_folder import chosen_keys, describe_folder, stored_settings
 from cocon.commands.run_guide import Choices, guide_for
-from cocon.commands.run_progress import Progress, errors_held_back, register
+from cocon.commands.run_progress import Progress, errors_held_back, register, single_jobs_held_back
 from cocon.commands.summary import say_results
 from cocon.config import PROGRAM
 from cocon.config.compat.releases import FILE, keep_release
@@ -48,6 +49,7 @@ from cocon.installation import require_training
 from cocon.machine.preloader import preload_jobs
 from cocon.machine.storage import keep_cache_in_reach
 from cocon.registry.forms import CLIPS
+from cocon.system import ignore_unsupported
 from cocon.text.messages import level
 from cocon.text.terminal import say
 from cocon.workflow.setup.recipe_choice import PUBLISHED_MODELS
@@ -63,7 +65,7 @@ _EPILOG = """targets, for a dataset NAME of the settings:
   get_NAME           download a public dataset
 
 options of Snakemake (`snakemake --help` lists all):
-  -n                 dry run: list what would be computed, and why
+  -n                 dry run: say what has changed, and count the jobs; with -v, list each and its reason
   --debug            train in the foreground, where a plugin's breakpoint() works
   --cores N          CPU cores to use; default: all
   --configfile FILE  settings on top of those of the program
@@ -230,6 +232,8 @@ def run(args: argparse.Namespace) -> None:
         # What Snakemake itself says is wanted; our display would also draw over a debugger.
         if not runs_jobs or level() == logging.DEBUG or options.debug:
             errors = [] if level() == logging.DEBUG else running.enter_context(errors_held_back())
+            if options.dryrun and level() != logging.DEBUG and not options.printshellcmds:
+                running.enter_context(single_jobs_held_back())
             if not _run_snakemake(snakemake, options, parser):
                 raise _error("\n".join(errors) or "Snakemake ended with the error above", options.targets)
             return
@@ -243,6 +247,8 @@ def run(args: argparse.Namespace) -> None:
         raise CoConError(fault, "fix the cause; the same command resumes the run")
     if not done:
         raise _error("\n".join(progress.errors or progress.said), options.targets)
+    for name in _data_sets_of(config, options.targets):
+        _say_unused_files(config, name)
     if options.until or options.omit_from or options.touch:  # the targets may be missing, or out of date
         say("done")
     else:
@@ -257,6 +263,14 @@ def _run_snakemake(snakemake: Any, options: argparse.Namespace, parser: Any) -> 
         return bool(snakemake.args_to_api(options, parser))
     except (snakemake.CliException, InvalidPluginException, WorkflowError) as error:
         raise ConfigError(str(error), _OPTIONS) from None
+
+
+def _say_unused_files(config: Config, name: str) -> None:
+    try:
+        if account := account_for_files(config, name):
+            say(f"\n{account}")
+    except (CoConError, OSError) as error:  # the files may have changed meanwhile, and the results are there
+        log.warning("the unused files of %s cannot be listed: %s", name, error)
 
 
 def _say_outcome(config: Config, targets: Sequence[str], progress: Progress) -> None:
@@ -340,7 +354,8 @@ def new_defaults(config: Config, targets: Sequence[str], *, keep: bool) -> Itera
             if file in former:
                 content, state = former[file]
                 file.write_bytes(content)
-                os.utime(file, ns=(state.st_atime_ns, state.st_mtime_ns))
+                with ignore_unsupported():
+                    os.utime(file, ns=(state.st_atime_ns, state.st_mtime_ns))
             else:
                 file.unlink()
 
@@ -396,7 +411,11 @@ def _with_settings_of_targets(snakemake: Any, options: argparse.Namespace, choic
             settings_files = [Path(f"{name}.yaml")]  # for a folder, by an earlier run
         targets += resolved_targets
         if settings_files:
-            options.configfile = [*settings_files, *options.configfile]
+            stored = [Path(file.name) for file in settings_files]  # a dry run may have a changed copy
+            options.configfile = [
+                *settings_files,
+                *(file for file in options.configfile if file not in stored),
+            ]
             config = configuration()
     options.targets = targets
     if overrides := _differing_choices(config, targets, choices):

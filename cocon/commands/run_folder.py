@@ -3,16 +3,17 @@
 import json
 import os
 import re
+import shutil
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from cocon.commands.run_draft import amended_choices, forget_draft, note_draft
 from cocon.commands.run_following import begin_to_follow, has_lost_track, say_changes
 from cocon.commands.run_guide import Choices, Guide, guide_for
-from cocon.config import flat
+from cocon.commands.run_moved import folder_in, point_to, project_of
 from cocon.config.editing import set_value
 from cocon.config.load import load_config
-from cocon.config.reading import read_file
 from cocon.config.schema import Config, FolderDataset
 from cocon.datasets.frame_folders import reading_of, review_frame_folders
 from cocon.datasets.manifest import VALIDATION
@@ -31,8 +32,9 @@ def describe_folder(
 ) -> tuple[list[str], list[Path]]:
     """Write ``NAME.csv`` and ``NAME.yaml`` into the working folder, unless they are there.
 
-    NAME is the folder's. With a table of the user's, only the settings are written; where they exist and have
-    ``use_unlabelled``, that table takes the place of the one that they name.
+    NAME is the folder's, or the one that it had before it was renamed. With a table of the user's, only the
+    settings are written; where they exist and have ``use_unlabelled``, that table takes the place of the one
+    that they name.
 
     Args:
         folder: the folder of the videos.
@@ -51,49 +53,100 @@ def describe_folder(
     if name := _data_set_of(folder, config):
         return _targets(name, config, choices), []
     name = _name_of(folder, config)
-    table = Path(f"{name}.csv")
     settings = Path(f"{name}.yaml")
+    if known_name := project_of(folder, name, config.results):
+        name = known_name
+        files = [file for file in files if file != Path(f"{name}.yaml")]
+        settings = _settings_after_move(folder, name, dry_run=choices.dry_run)
+    elif settings.exists() and _data_set_of(folder, _with(settings, files)) != name:
+        raise _of_another_folder(settings, folder)
+    is_begun = (config.results / name).exists()
+
+    table = Path(f"{name}.csv")
     own_table = choices.table or _has_own_table(files, settings, name, table)
-    missing_files = [path for path in ([settings] if own_table else [table, settings]) if not path.exists()]
-    if missing_files:
-        start_project(
-            config,
-            name,
-            folder,
-            settings,
-            say,
-            table=choices.table,
-            columns=choices.columns,
-            recipe=choices.recipe,
-            published_models=choices.published_models,
-            model_views=choices.model_views or (),
-            subjects=choices.subjects,
-            views=choices.views,
-            motifs=choices.motifs,
-            download=not choices.dry_run,
-        )
-        written = " and ".join(str(path) for path in missing_files if path.exists())
-        say(f"You can edit {written}; the same command then uses your changes.\n")
-    config = load_config(files[0], settings, *files[1:], lenient=True)
+    amended = None if is_begun else amended_choices(settings, choices)
+    new_files = [] if own_table or table.exists() else [table]
+    if amended or not settings.exists():
+        new_files.append(settings)
+    if new_files:
+        _write_new(new_files, name, folder, amended or choices, config)
+    config = _with(settings, files)
     if _data_set_of(folder, config) != name:
-        raise ConfigError(
-            f"{settings} has no dataset for the folder {folder}",
-            "rename it, or work in another folder: it is never overwritten",
-        )
+        raise _of_another_folder(settings, folder)
     if choices.new_defaults and not choices.dry_run:
         section = _chosen_section(name, config, choices)
         guide_for(config, name, section).renew_settings(settings, section)
-        config = load_config(files[0], settings, *files[1:], lenient=True)
+        config = _with(settings, files)
     targets = _targets(name, config, choices)
     if not choices.dry_run:
-        _keep(settings, name, chosen_keys(config, name, choices))
+        keys = chosen_keys(config, name, choices)
+        models = choices.published_models
+        if not is_begun and models is not None and tuple(models) != config.datasets[name].published_models:
+            keys["published_models"] = list(models)
+        _keep(settings, name, keys)
+        forget_draft(settings)
     return targets, [settings]
+
+
+def _with(settings: Path, files: Sequence[Path]) -> Config:
+    """Load the files of a configuration, with a project's settings on top of the first."""
+    return load_config(files[0], settings, *files[1:], lenient=True)
+
+
+def _of_another_folder(settings: Path, folder: Path) -> ConfigError:
+    return ConfigError(
+        f"{settings} has no dataset for the folder {folder}",
+        f"if these are the same videos, write `videos: {folder}` there, which keeps the results; "
+        "for a new project, work in another folder",
+    )
+
+
+def _settings_after_move(folder: Path, name: str, *, dry_run: bool) -> Path:
+    """Return the settings of a project, with the new paths if its folder has moved. A dry run gets a copy."""
+    settings = Path(f"{name}.yaml")
+    former = folder_in(settings)
+    if former is None or former.resolve() == folder.resolve():
+        return settings
+    if dry_run:
+        Path(".snakemake").mkdir(exist_ok=True)
+        settings = shutil.copyfile(settings, ".snakemake" / settings)
+    paths = ", ".join(f"`{key}: {path}`" for key, path in point_to(folder, settings).items())
+    say(f"{former} has moved, and keeps its project: {name}.yaml {'will get' if dry_run else 'gets'} {paths}")
+    return settings
+
+
+def _write_new(paths: Sequence[Path], name: str, folder: Path, choices: Choices, config: Config) -> None:
+    """Write the table or the settings of a folder, or both, as ``paths`` says."""
+    settings = Path(f"{name}.yaml")
+    start_project(
+        config,
+        name,
+        folder,
+        settings,
+        say,
+        table=choices.table,
+        columns=choices.columns,
+        recipe=choices.recipe,
+        published_models=choices.published_models,
+        model_views=choices.model_views or (),
+        choose_again=settings in paths,
+        subjects=choices.subjects,
+        views=choices.views,
+        motifs=choices.motifs,
+        download=not choices.dry_run,
+    )
+    if choices.dry_run and settings in paths:
+        note_draft(settings, choices)
+    written = " and ".join(str(path) for path in paths if path.exists())
+    say(f"You can edit {written}; the same command then uses your changes.\n")
 
 
 def stored_settings(target: str) -> Path:
     """Return where an earlier run has written the settings of a folder, or of a target such as eval_NAME."""
-    name = _as_name(os.path.abspath(target)) if os.path.isdir(target) else target.partition("_")[2]
-    return Path(f"{name}.yaml")
+    if not os.path.isdir(target):
+        return Path(f"{target.partition('_')[2]}.yaml")
+    name = _as_name(os.path.abspath(target))
+    return Path(f"{project_of(Path(target), name, Config.model_fields['results'].default) or name}.yaml")
 
 
 def _name_of(folder: Path, config: Config) -> str:
@@ -119,8 +172,8 @@ def _was_begun(name: str, folder: Path, config: Config) -> bool:
     """Return whether the settings of this name are for the folder, or were deleted and left results."""
     if not (settings := Path(f"{name}.yaml")).exists():
         return (config.results / name).exists()
-    videos = flat(read_file(settings, str(settings))[0] or {}).get(f"datasets.{name}.videos")
-    return isinstance(videos, str) and Path(videos).resolve() == folder.resolve()
+    videos = folder_in(settings)
+    return videos is not None and videos.resolve() == folder.resolve()
 
 
 def chosen_keys(config: Config, name: str, choices: Choices) -> dict[str, Any]:
@@ -185,7 +238,7 @@ def _has_own_table(files: Sequence[Path], settings: Path, name: str, usual: Path
     """Return whether existing settings need no generated table, which would have the ``usual`` path."""
     if not settings.exists():
         return False
-    section = load_config(files[0], settings, *files[1:], lenient=True).listed_datasets.get(name)
+    section = _with(settings, files).listed_datasets.get(name)
     return isinstance(section, FolderDataset) and (
         section.table not in (None, usual) or bool(section.in_place_of_videos)
     )
@@ -219,6 +272,7 @@ def _targets(name: str, config: Config, choices: Choices) -> list[str]:
     with reading_of(section).applied():
         review_frame_folders(section, [video.location for video in listing.stored])
         guide.check_table(section, listing, choices)
+        guide.check_classes_stay(section, listing, choices)
         if section.evaluate_on == VALIDATION:
             say(ON_VALIDATION)
         guide.describe_table(section, listing)

@@ -24,6 +24,8 @@ from cocon.datasets.own.unobeyed import refuse_unobeyed
 from cocon.errors import ConfigError, DatasetError
 from cocon.registry.forms import code_or, form_named
 from cocon.text.terminal import say
+from cocon.text.words import listed
+from cocon.workflow.records.store import read
 from cocon.workflow.setup.chooser import refuse_motifs
 
 log = logging.getLogger(__name__)
@@ -112,6 +114,20 @@ class Guide:
             _check_new_rows(listing.videos, self.results / "manifest.csv")
         if not (self.results / "shards").exists():  # what was learned without them stays
             refuse_unobeyed(section)
+
+    def check_classes_stay(self, section: FolderDataset, listing: Listing, choices: Choices) -> None:
+        """Raise DatasetError if a model of the user's classes would be replaced by one without any."""
+        model = self.results / "model"
+        if choices.motifs or not takes_any_table(section) or not self.lacks_labels(section, listing):
+            return
+        description = read(model / "model.json")
+        is_of_motifs = section.motifs and not description.get("timelines")
+        if description.get("classes") and not is_of_motifs:
+            raise DatasetError(
+                f"{section.table or section.videos} gives no classes to learn any more, and the model of "
+                f"{listed(description['classes'], 3)} would be lost",
+                f"correct the labels and splits, or the folders; to go on without classes, move {model} away",
+            )
 
     def describe_table(self, section: FolderDataset, listing: Listing) -> None:
         """Say which classes there are, and which videos and labels are not used."""

@@ -283,6 +283,31 @@ def errors_held_back() -> Iterator[list[str]]:
         logger.removeFilter(passes)
 
 
+@contextlib.contextmanager
+def single_jobs_held_back() -> Iterator[None]:
+    """Let a dry run print its table of jobs once, and nothing about each job."""
+    from snakemake.logging import logger
+
+    tables: set[str] = set()
+
+    def passes(record: logging.LogRecord) -> bool:
+        event = str(getattr(record, "event", None))
+        text = str(record.msg)
+        if event == "run_info":
+            is_new = text not in tables
+            tables.add(text)
+            return is_new
+        if text.startswith("This was a dry-run"):
+            record.msg = "This was a dry-run (flag -n). With -v, it lists each job and its reason."
+        return event not in ("job_info", "group_info", "shellcmd") and not text.startswith("Reasons:")
+
+    logger.addFilter(passes)
+    try:
+        yield
+    finally:
+        logger.removeFilter(passes)
+
+
 def register(progress: Progress) -> str:
     """Register a progress display as a logger of Snakemake, and return its name for ``--logger``."""
     from snakemake_interface_logger_plugins.base import LogHandlerBase

@@ -34,6 +34,8 @@ def set_value(file: Path, keys: Sequence[str], value: Any) -> bool:
     if key in values:
         start = values[key].start_mark.index
         end = _end_offset(values[key])
+        if isinstance(values[key], yaml.SequenceNode) and text[start] == "-":  # it need not be indented
+            written = "  " + written
         if start == end:  # an empty value begins right after the colon
             written = " " + written
     else:

@@ -273,10 +273,13 @@ def test_without_a_network_one_option_goes_without_published_models(
 def test_options_that_differ_from_the_settings_are_named(clips: Path) -> None:
     put(clips, [*WALKING, *RUNNING])
     described(clips)
+    keep_release(Path("results/my_clips"))
     output = cocon_run(str(clips), "--published-models", "none", "--recipe", "large", "-n")
     assert "--recipe large is ignored: the settings of my_clips have `recipe: small`" in output
     assert "write `published_models: []` into the settings of my_clips" in output
     assert "download" not in jobs_in(output)
+    assert output.count("Job stats:") == 1
+    assert "Reason" not in output, "single jobs are shown only with -v"
 
 
 @pytest.mark.parametrize("options", [["-n"], []])

@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from benchmarks.video_files import moving, write
+from cocon.commands.run_draft import forget_draft
 from cocon.commands.run_folder import describe_folder
 from cocon.commands.run_guide import Choices
 from cocon.config.load import load_config
@@ -55,6 +56,7 @@ def test_whole_recordings_are_tested_and_the_table_stays_the_users() -> None:
     assert len(ids_under_test()) == 8, "the table's own split counts"
 
     write_table("1234")
+    forget_draft(Path("recordings.yaml"))
     Path("other.csv").write_bytes(Path("actions.csv").read_bytes())
     assert "eval_recordings" in cocon_run("recordings", "--table", "other.csv", "-n")
     settings = Path("recordings.yaml")  # as of a project of 0.5.0

@@ -9,6 +9,7 @@ from cocon.config.load import with_known_files
 from cocon.config.schema import Columns, Config, FolderDataset
 from cocon.datasets.frame_folders import are_named_by_time, reading_of
 from cocon.datasets.given_views import GivenViews
+from cocon.datasets.joined_clips import refuse_joined_clips
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.folder_table import table_from_videos
@@ -44,6 +45,7 @@ def start_project(
     model_views: Sequence[str] = (),
     overrides: Mapping[str, Any] | None = None,
     overwrite: bool = False,
+    choose_again: bool = False,
     subjects: Subjects | None = None,
     download: bool = True,
     views: GivenViews | None = None,
@@ -66,6 +68,7 @@ def start_project(
         overrides: changes of the configuration, which are written into the settings.
         overwrite: whether existing files are replaced, except for a table that follows the same folder.
             Otherwise only missing ones are written.
+        choose_again: whether existing settings are replaced, while an existing table stays.
         subjects: what the videos show; None decides by a few frames.
         download: whether networks may be downloaded or looked up online.
         views: tracks and sensors beside the videos. A folder without videos may hold such files itself.
@@ -93,7 +96,7 @@ def start_project(
 
     generated_path = settings.with_suffix(".csv")
     user_gave_table = table is not None
-    writes_settings = overwrite or not settings.exists()
+    writes_settings = overwrite or choose_again or not settings.exists()
     writes_table = False
     if not user_gave_table and not is_signals:
         table = generated_path
@@ -111,6 +114,8 @@ def start_project(
         names_recipe=bool(recipe),
     )
     results = settings.parent / config.results / name
+    if writes_table and isinstance(videos, Path) and not (motifs or views.views or results.exists()):
+        refuse_joined_clips(folder)
     # These choices can fail. They come before anything is written, so that corrected options still count.
     if writes_settings:
         if new.recipe not in config.recipes:

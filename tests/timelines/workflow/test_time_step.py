@@ -108,7 +108,7 @@ def test_a_second_fit_keeps_the_step_of_the_stored_frames(tables: tuple[str, str
             overwrite=True,
             subjects="other",
         )
-        recipes.append(yaml.safe_load(settings.read_text())["recipes"])
+        recipes.append(yaml.safe_load(settings.read_text()).get("recipes"))
         Path("results/rec/shards").mkdir(parents=True, exist_ok=True)
         keep_release(Path("results/rec"))
     assert recipes[0] == recipes[1]
