@@ -17,6 +17,7 @@ import sys
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from pathlib import Path
+from pkgutil import resolve_name
 from typing import Any
 
 from cocon.commands.arguments import (
@@ -42,16 +43,19 @@ from cocon.config.load import first_file, load_settings
 from cocon.config.schema import Config
 from cocon.config.schema.datasets import USUAL_MOTIFS
 from cocon.config.under_snakemake import with_joined_options
+from cocon.datasets.own.unlabelled import takes_any_table
 from cocon.errors import CoConError, ConfigError
+from cocon.evaluation.summary import read_summary
 from cocon.files import read_json
 from cocon.files.read_once import read_once
 from cocon.installation import require_training
 from cocon.machine.preloader import preload_jobs
 from cocon.machine.storage import keep_cache_in_reach
-from cocon.registry.forms import CLIPS
+from cocon.registry.forms import CLIPS, form_named
 from cocon.system import ignore_unsupported
 from cocon.text.messages import level
 from cocon.text.terminal import say
+from cocon.text.words import counted
 from cocon.workflow.setup.recipe_choice import PUBLISHED_MODELS
 
 log = logging.getLogger(__name__)
@@ -251,6 +255,10 @@ def run(args: argparse.Namespace) -> None:
         _say_unused_files(config, name)
     if options.until or options.omit_from or options.touch:  # the targets may be missing, or out of date
         say("done")
+    elif not progress.total and (reported := _own_reports(config, options.targets)):
+        say("\nNothing to be done: all results are up to date.")
+        for name in reported:
+            _say_where_results_are(config, name, options.targets)
     else:
         _say_outcome(config, options.targets, progress)
 
@@ -271,6 +279,29 @@ def _say_unused_files(config: Config, name: str) -> None:
             say(f"\n{account}")
     except (CoConError, OSError) as error:  # the files may have changed meanwhile, and the results are there
         log.warning("the unused files of %s cannot be listed: %s", name, error)
+
+
+def _own_reports(config: Config, targets: Sequence[str]) -> list[str]:
+    """Return the data sets of some targets if each is a user's folder with a report, and otherwise none."""
+    names = _data_sets_of(config, targets)
+    are_own = all(takes_any_table(config.datasets[name]) and f"eval_{name}" in targets for name in names)
+    has_ablation = any(target.startswith("ablation_") for target in targets)
+    return names if are_own and not has_ablation else []
+
+
+def _say_where_results_are(config: Config, name: str, targets: Sequence[str]) -> None:
+    """Print the main figure of a finished data set, and the paths of its report and its model."""
+    folder = config.results / name
+    if of_form := form_named(config.datasets[name].form).headline:
+        with contextlib.suppress(CoConError, OSError):  # motifs have no accuracy
+            say(resolve_name(of_form)(folder))
+    elif (summary := read_summary(folder / "summary.json")).results:
+        headline = summary.headline()
+        warnings = f"; the report has {counted(len(summary.warnings), 'warning')}" if summary.warnings else ""
+        say(f"{headline.title}: {100 * headline.accuracy.value:.1f} %{warnings}")
+    say(f"report: {(folder / 'report.html').absolute()}")
+    if f"model_{name}" in targets:
+        say(f"model: {(folder / 'model').absolute()}")
 
 
 def _say_outcome(config: Config, targets: Sequence[str], progress: Progress) -> None:

@@ -84,7 +84,7 @@ def _damaged(config: Config, name: str, listing: Listing) -> Iterator[_Unused]:
         for row in (row for row in rows if row.status != "ok"):
             file = files[row.id]
             if file in readable:
-                reason = "damaged, and used as far as possible"
+                reason = "incomplete, and used as far as they go"
             elif not Footage.of(file).files[0].exists():
                 reason = "missing"
             else:

@@ -180,7 +180,8 @@ def test_from_a_folder_of_videos_to_the_report(forked: Path, tmp_path: Path) -> 
     assert f"model: {report.with_name('model')}\n" in first
 
     second = ended(*command, folder=tmp_path)
-    assert "Writing" not in second
+    assert "Nothing to be done" in second
+    assert "cocon predict" not in second
     assert f"report: {report}\n" in second
 
 
