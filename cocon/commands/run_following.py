@@ -27,7 +27,7 @@ def may_follow(section: FolderDataset, name: str) -> bool:
 
 def say_changes(section: FolderDataset, name: str, listing: Listing) -> None:
     """Say what has changed since the last run. Raises DatasetError if a user's table has former names."""
-    if not knows_its_files(section):
+    if not read_known_files(section).last:
         return
     comparison = Comparison.of(section, listing)
     if not may_follow(section, name):  # the run first says that our own table can follow its folders

@@ -18,9 +18,7 @@ _Change = tuple[str, Sequence[str]]
 
 
 def changes_since_last_run(comparison: Comparison) -> list[str]:
-    """Return a phrase for each kind of change; none in a first run."""
-    if not comparison.former.last:
-        return []
+    """Return a phrase for each kind of change."""
     settings = comparison.settings
     pairs = comparison.pairs
     noun = "recording" if settings.untrimmed else "clip"

@@ -15,6 +15,8 @@ from typing import NamedTuple
 
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.identity import fingerprint_of, tracked
+from cocon.datasets.known.comparison import Comparison
+from cocon.datasets.known.store import knows_its_files
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import CoConError
 from cocon.files import original_times, write_json
@@ -59,8 +61,10 @@ class Fingerprints:
 
     def note_new_files(self) -> None:
         """Store the known files, and the fingerprints of those that are new or have changed."""
-        if comparison := self._lists.comparisons.get(self._dataset):
-            note_known_files(self._folder, comparison, self._lists.listing(self._dataset))
+        if knows_its_files(self._settings):
+            listing = self._lists.listing(self._dataset)
+            comparison = self._lists.comparisons.get(self._dataset) or Comparison.of(self._settings, listing)
+            note_known_files(self._folder, comparison, listing)
         stored = self._read()
         notes = dict(stored)
         for key, path, state in self._files():

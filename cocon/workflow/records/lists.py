@@ -30,7 +30,7 @@ from cocon.datasets.identity import (
 )
 from cocon.datasets.known.comparison import Comparison
 from cocon.datasets.known.refusals import refuse_former_names
-from cocon.datasets.known.store import knows_its_files
+from cocon.datasets.known.store import knows_its_files, read_known_files
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
 from cocon.datasets.precomputed import review_precomputed, with_precomputed
@@ -74,7 +74,7 @@ class VideoLists:
         self.look = look
         #: the data sets whose files have been identified by their sizes and times
         self.identified: set[str] = set()
-        #: for each listed data set that notes its files, how these have changed since its last run
+        #: for each listed data set that has noted its files, how these have changed since its last run
         self.comparisons: dict[str, Comparison] = {}
         self._with_current_roles: set[str] = set()
         self.listing = cache(self._listing)
@@ -123,7 +123,7 @@ class VideoLists:
 
     def _compare(self, dataset: str, listing: Listing) -> None:
         settings = self.config.datasets[dataset]
-        if knows_its_files(settings):
+        if knows_its_files(settings) and read_known_files(settings).last:  # a first dry run reads no file
             comparison = Comparison.of(settings, listing)
             refuse_former_names(comparison)
             self.comparisons[dataset] = comparison

@@ -25,6 +25,8 @@ _VIDEOS = "videos"
 _SIGNALS = "training signals"
 _SECOND_VIDEOS = "training videos of "
 _PICTURES = "pictures of "
+#: The content of a clip that has no file of a tracker or a sensor.
+_NO_SIGNALS = fingerprint([])
 
 
 def has_leeway(project: Project, dataset: str) -> bool:
@@ -98,7 +100,9 @@ def _contents_of_signals(
         is_clip = any(video.id in files for files in views)
         name = video.id if is_clip else whole_id(video)  # a stretch has the files of its recording
         identities = [files[name].identity() for files in views if name in files]
-        contents[video.id] = fingerprint(identities) + (video.id.removeprefix(name) if identities else "")
+        contents[video.id] = (
+            fingerprint(identities) + video.id.removeprefix(name) if identities else _NO_SIGNALS
+        )
     return contents
 
 
@@ -138,5 +142,8 @@ def _clips(videos: Sequence[Video], split: str, contents: Mapping[str, str], for
     # The chunks of a training recording have no role, and are not held out.
     trained_ids = frozenset(map(whole_id, training))
     parts = (video for video in videos if whole_id(video) not in trained_ids or role_in(video, split) == TEST)
-    held_out = {(whole_id(video), contents[video.id]) for video in parts if contents[video.id] not in trained}
+    harmless = trained | {_NO_SIGNALS}
+    held_out = {
+        (whole_id(video), contents[video.id]) for video in parts if contents[video.id] not in harmless
+    }
     return Clips(trained, frozenset(contents.values()), form, trained_ids, frozenset(held_out))
