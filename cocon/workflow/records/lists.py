@@ -182,7 +182,8 @@ class VideoLists:
 
     def changed_files(self, dataset: str) -> str:
         """Describe the videos whose size or time differs from the manifest; "" if there are none."""
-        changes = [f"{path} {_difference(then, now)}" for path, then, now in self._changes(dataset)]
+        by_file = {path: _difference(then, now) for path, then, now in self._changes(dataset)}
+        changes = [f"{path} {difference}" for path, difference in by_file.items()]
         more = [f"and {len(changes) - _NAMED:,} more"] if len(changes) > _NAMED else []
         return ", ".join(changes[:_NAMED] + more)
 
