@@ -38,7 +38,7 @@ class SavedTable:
         lines = io.StringIO(self._text, newline="").readlines()
         starts = [*(line - 1 for line in cells_by_line), len(lines)]
         self._heading = "".join(lines[: starts[0]])
-        self._line_end = ["\r\n", *_LINE_END.findall(self._heading)][-1]
+        self._line_end: str = ["\r\n", *_LINE_END.findall(self._heading)][-1]
         self._texts = {
             tuple(cells): "".join(lines[start:end])
             for cells, (start, end) in zip(self.rows, pairwise(starts), strict=True)
