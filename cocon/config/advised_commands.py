@@ -42,9 +42,8 @@ def run_command(arguments: str) -> str:
     return shlex.join(["cocon", "run", *words])
 
 
-def plan_command(arguments: str) -> str:
-    """Return ``cocon plan`` with some arguments, and with the settings files of the present run."""
-    command = f"cocon plan {arguments}"
+def with_settings_files(command: str) -> str:
+    """Add the settings files of the present run to another command, such as ``cocon plan``."""
     if files := _users_options().get("--configfile"):
         command += f" --configfile {shlex.join(files)}"
     return command

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
 
-from cocon.config.advised_commands import plan_command
+from cocon.config.advised_commands import with_settings_files
 from cocon.config.schema import Config, Recipe
 from cocon.datasets.listing import Listing
 from cocon.datasets.public.get import room_needed
@@ -201,7 +201,7 @@ class Notice:
 
     def _time(self) -> str:
         if self.verb == "ablation" or (self.cores and self._hours is None):
-            command = plan_command(f"{self.dataset} --cpus N --gpus N")
+            command = with_settings_files(f"cocon plan {self.dataset} --cpus N --gpus N")
             return f"`{command}` measures that of eval_{self.dataset}"
         speed = f" ({GPU_TFLOPS:g} TFLOP/s a GPU)" if self._has_gpu else ""
         if self._hours is None:
@@ -209,10 +209,10 @@ class Notice:
         typical = f"roughly {roughly(3600 * self._hours)} at typical speeds{speed}"
         if self.config.jobs.extract.trial:
             return f"{typical}; a smoke test of every stage measures yours first"
-        measure = f"{self.dataset} --cpus {self.cores}"
+        measure = f"cocon plan {self.dataset} --cpus {self.cores}"
         if self.gpus:
             measure += f" --gpus {self.gpus}"
-        return f"{typical}; `{plan_command(measure)}` measures yours"
+        return f"{typical}; `{with_settings_files(measure)}` measures yours"
 
     def _time_on_cluster(self) -> str:
         """Return the time of each stage's longest job in turn, and the work of all jobs."""

@@ -2,7 +2,7 @@ import shlex
 
 import pytest
 
-from cocon.config.advised_commands import plan_command, run_command
+from cocon.config.advised_commands import run_command, with_settings_files
 
 
 @pytest.mark.parametrize("program", ["/bin/snakemake", "/bin/cocon run"])
@@ -12,7 +12,7 @@ def test_profile_cores_and_settings_are_kept(monkeypatch: pytest.MonkeyPatch, pr
     assert run_command("eval_b --sdm conda --configfile more.yaml") == (
         "cocon run eval_b --workflow-profile slurm --cores 8 --sdm conda --configfile 'my own.yaml' more.yaml"
     )
-    assert plan_command("b --cpus 8") == "cocon plan b --cpus 8 --configfile 'my own.yaml'"
+    assert with_settings_files("cocon plan b") == "cocon plan b --configfile 'my own.yaml'"
 
 
 def test_the_options_of_another_program_are_not(monkeypatch: pytest.MonkeyPatch) -> None:
