@@ -1,6 +1,6 @@
 """CoCon (Rai et al. 2021, arXiv 2104.14764) in plain PyTorch, from shards to a linear probe.
 
-    cocon run extract_demo
+    cocon run extract_demo results/demo/manifest.csv
     python examples/cocon_in_one_file.py results/demo
 
 Each view has its own network. It encodes the N blocks of a clip to features z, and makes predictions p of the

@@ -24,7 +24,7 @@ class ShardDataset(Dataset[dict[str, Any]]):
     normalised ``inputs``, float32 (N, C, K, H, W): N blocks of K frames.
 
     Args:
-        results: the folder ``results/<name>`` of a data set whose views are extracted.
+        results: the folder ``results/<name>`` of a data set with its shards and its ``manifest.csv``.
         views: stored views, such as ``rgb`` and ``flow``, or ``imu.signal`` for a sensor of clips.
         role: which videos of the split: ``train``, ``validation`` or ``test``.
         split: the name of the split.
