@@ -95,7 +95,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
     __metadata_request__fit: ClassVar = dict.fromkeys(
         ("videos", "columns", "views", "training_views", "rate"), UNUSED
     )
-    __metadata_request__predict: ClassVar = dict.fromkeys(("videos", "views", "rate"), UNUSED)
+    __metadata_request__predict: ClassVar = dict.fromkeys(("videos", "threshold", "views", "rate"), UNUSED)
     __metadata_request__predict_proba: ClassVar = dict.fromkeys(("videos", "views", "rate"), UNUSED)
 
     def __init__(
@@ -197,11 +197,16 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             return self._open(folder, labels, used)
 
     def predict(
-        self, videos: AnyVideos, *, views: Folders | None = None, rate: Rates | None = None
+        self,
+        videos: AnyVideos,
+        *,
+        threshold: float | None = None,
+        views: Folders | None = None,
+        rate: Rates | None = None,
     ) -> np.ndarray:
         """Return the likeliest class of each video, (N,); an unreadable one gets None and a warning.
 
-        The arguments are those of :meth:`annotate`.
+        The arguments are those of :meth:`annotate`. A video below the ``threshold`` gets None as well.
 
         Examples:
             >>> cocon.load("run/results/videos/model").predict("new/a.mp4").tolist()
@@ -209,13 +214,15 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             >>> cocon.load("run/results/videos/model").predict(Path("new/b.mp4").read_bytes()).tolist()
             ['walk']
         """
-        return self._likeliest(self.predict_proba(videos, views=views, rate=rate))
+        check_decoding(threshold, None)
+        return self._likeliest(self.predict_proba(videos, views=views, rate=rate), threshold or 0.0)
 
-    def _likeliest(self, p_NC: np.ndarray) -> np.ndarray:
+    def _likeliest(self, p_NC: np.ndarray, threshold: float = 0.0) -> np.ndarray:
         labels_N: np.ndarray = self.classes_[p_NC.argmax(1)]
-        unreadable_N = np.isnan(p_NC[:, 0])
-        if unreadable_N.any():
-            return np.where(unreadable_N, np.array(None), labels_N.astype(object))
+        scores_N = p_NC.max(1).astype(float)
+        has_no_class_N = np.isnan(scores_N) | (scores_N < threshold)
+        if has_no_class_N.any():
+            return np.where(has_no_class_N, np.array(None), labels_N.astype(object))
         return labels_N
 
     def predict_proba(
@@ -375,7 +382,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         Args:
             videos: any number of files, folders or tables, or of videos in memory.
             timeline: segments along each video, instead of a label of the whole.
-            threshold: the score below which a segment has no class; None: the model's.
+            threshold: the score below which the label is None, "none of the classes". None: no threshold
+                for whole videos, and the model's own for timelines.
             min_duration: the shortest segment, s; None: the model's.
             fast: use the model's second classifier, of cheaper views.
             views: the folders of observed views, as for :meth:`timeline`.
@@ -677,8 +685,8 @@ def _results(
 ) -> Results:
     """Return a result for each video, also for a repeated one; ``labels`` maps names to classes."""
     check_decoding(threshold, min_duration)
-    if not timeline and (threshold is not None or min_duration is not None):
-        raise ConfigError("threshold and min_duration are options of a timeline", "add timeline=True")
+    if not timeline and min_duration is not None:
+        raise ConfigError("min_duration is an option of a timeline", "add timeline=True")
     with own_files(videos):
         results = list(predictor(model, timeline, fast)(unique_videos(videos)))
     by_video = {result.video: result.renamed(labels).decoded(threshold, min_duration) for result in results}

@@ -14,6 +14,7 @@ from cocon.datasets.manifest import Video
 from cocon.datasets.own.levels import group_in_name
 from cocon.errors import DatasetError
 from cocon.evaluation.intervals import interval_of, too_few_groups
+from cocon.inference.outputs.result import Result
 from cocon.inference.saved_model.learned import Learned
 from cocon.text.terminal import aligned, printable
 from cocon.text.words import counted
@@ -180,6 +181,23 @@ def describe(metrics: dict[str, Any]) -> str:
     if metrics["learned"] and metrics["others"]:
         heading = f"without the {counted(metrics['learned'], 'video')} that the model was trained on:"
         return f"{text}\n\n{heading}\n{_table_and_accuracy(metrics['others'])}"
+    return text
+
+
+def describe_refusals(true: Sequence[Any], results: Sequence[Result], classes: Collection[Any]) -> str:
+    """Say how many readable videos a threshold has refused, of the model's classes and of other ones."""
+    pairs = zip(true, results, strict=True)
+    answers = [(label, result.label) for label, result in pairs if label is not None and result.usable]
+    known = [(label, predicted) for label, predicted in answers if label in classes]
+    hits = [label == predicted for label, predicted in known if predicted is not None]
+    refused = len(known) - len(hits)
+    text = f"the threshold refuses {refused:,} of {counted(len(known), 'video')} of the model's classes"
+    if refused:
+        text += ", counted as wrong above"
+    if refused and hits:
+        text += f"; the accuracy on the rest is {100 * np.mean(hits):.1f} %"
+    if unknown := [predicted for label, predicted in answers if label not in classes]:
+        text += f"\nit refuses {unknown.count(None):,} of {counted(len(unknown), 'video')} of other classes"
     return text
 
 

@@ -283,7 +283,7 @@ def test_the_advised_columns_are_read(command: str, table: str, capfd: pytest.Ca
     assert re.search(r"a.mp4@(f2-f10|0.200-1.000)", Path("x.csv").read_text())
 
 
-@pytest.mark.parametrize("options", ["--threshold 0.5", "--bin-duration 1", "--summary s.csv"])
+@pytest.mark.parametrize("options", ["--min-duration 1", "--bin-duration 1", "--summary s.csv"])
 def test_the_advised_timeline_is_written(options: str, capfd: pytest.CaptureFixture[str]) -> None:
     words = "predict", "new/a.mp4", "--model", "model", *options.split()
     assert cocon(*words) == 2
@@ -313,7 +313,7 @@ def test_names_of_published_models_may_be_separated_by_spaces() -> None:
         ("new --model model --summary x.csv", "add --timeline"),
         ("new --model model --output x.vtt", "unknown format"),
         ("new --model model --timeline --output x.html", "x.html holds one video, not 3"),
-        ("new --model model --threshold 0.5", "add --timeline"),
+        ("new --model model --min-duration 1", "add --timeline"),
         ("new --model model --timeline --threshold 5 --output x.csv", "not between 0 and 1"),
         ("new --model model --bin-duration 60", "add --timeline"),
         ("new --model model --timeline --bin-duration 0", "a time bin cannot last 0 s"),

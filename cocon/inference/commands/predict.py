@@ -46,6 +46,7 @@ log = logging.getLogger(__name__)
 
 _EXAMPLES = """examples:
   cocon predict new/ --model results/videos/model --output labels.csv
+  cocon predict new/ --model results/videos/model --threshold 0.7   # or 'none of the classes'
   cocon predict match.mp4 --model results/videos/model --timeline --output match.html --output match.npz
   cocon predict match.npz --timeline --threshold 0.8 --output match.vtt   # from the kept scores
   cocon predict new/ --model results/videos/model --timeline --view tracks=new_dlc/
@@ -62,6 +63,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--labels", nargs="+", metavar="TEXT", help="zero-shot: names of classes, for a pretrained model")
     add("--fast", action="store_true", help="use the model's second classifier, of cheaper views")
     add("-k", "--top-k", type=int, metavar="K", help="a row for each of the K likeliest classes (default: 1)")
+    about = (
+        "score from 0 to 1 below which the label is 'none of the classes'; default: no threshold for whole"
+    )
+    about += " videos, and the model's own for timelines"
+    add("--threshold", type=float, help=about)
     about = ".csv, or .npz to keep all scores; for timelines also .json (Label Studio), and of one video"
     about += " .eaf (ELAN), .vtt and .html; may be repeated. Default: the terminal"
     add("--output", type=output_file, action="append", default=[], metavar="FILE", help=about)
@@ -70,11 +76,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--evaluate", action="store_true", help=about)
     add = parser.add_argument_group("timelines").add_argument
     add("--timeline", action="store_true", help="rows of start, end, label and score along each video")
-    add(
-        "--threshold",
-        type=float,
-        help="score below which it says 'none of the classes'; default: the model's",
-    )
     add("--min-duration", type=float, metavar="S", help="seconds of a segment; default: the model's")
     add("--table", type=Path, metavar="FILE", help="for --evaluate: the folder's events, as for `cocon run`")
     about = "what the unmarked time of --table is; default: as in the model's training"
@@ -121,10 +122,9 @@ def _check(args: argparse.Namespace) -> None:
         )
     if args.top_k is not None and (args.top_k < 1 or args.timeline):
         raise ConfigError("--top-k must be at least 1, and does not apply to a timeline")
-    if not args.timeline and {args.threshold, args.min_duration, args.summary, args.bin_duration} != {None}:
+    if not args.timeline and {args.min_duration, args.summary, args.bin_duration} != {None}:
         raise ConfigError(
-            "--threshold, --min-duration, --summary and --bin-duration are options of a timeline",
-            "add --timeline",
+            "--min-duration, --summary and --bin-duration are options of a timeline", "add --timeline"
         )
     check_decoding(args.threshold, args.min_duration)
     check_bins(args.bin_duration)
@@ -254,8 +254,8 @@ def _text_model(machine: Machine) -> FeatureExtractor:
 
 
 def _decoded(args: argparse.Namespace, results: Results) -> Results:
-    """Return the results, with their segments if they are timelines."""
-    return results.decode(args.threshold, args.min_duration) if args.timeline else results
+    """Return the results, with the labels or segments that the options give."""
+    return results.decode(args.threshold, args.min_duration)
 
 
 def _evaluation(
@@ -265,6 +265,7 @@ def _evaluation(
     from cocon.inference.metrics import (
         classification_metrics,
         describe,
+        describe_refusals,
         true_groups,
         true_labels,
         warn_if_unknown,
@@ -285,7 +286,10 @@ def _evaluation(
         predicted = [result.label for result in results]
         is_learned = learned.among(videos) if learned else None
         groups = true_groups(videos, true)
-        return describe(classification_metrics(true, predicted, classes, is_learned, groups))
+        text = describe(classification_metrics(true, predicted, classes, is_learned, groups))
+        if args.threshold:
+            text += f"\n{describe_refusals(true, results, classes)}"
+        return text
 
     return accuracies
 

@@ -22,6 +22,7 @@ class Result:
         segments: a timeline's segments, ordered by start.
         cells: the further columns of its row in a table of videos, such as animal or treatment.
         signals: its files of tracks and sensors, by the name of their view.
+        threshold: the score that the likeliest class of a whole video needs to be its label.
     """
 
     video: str
@@ -32,11 +33,14 @@ class Result:
     segments: Sequence[Segment] = ()
     cells: Mapping[str, str] = field(default_factory=dict)
     signals: Mapping[str, SignalFile] = field(default_factory=dict, repr=False)
+    threshold: float = field(default=0.0, repr=False)
 
     @property
     def label(self) -> Any:
-        """The likeliest class of the whole video; None in a timeline, and if it cannot be read."""
-        return max(self.scores, key=self.scores.__getitem__, default=None)
+        """A whole video's likeliest class; None below the threshold, in a timeline, or if unreadable."""
+        if all(score < self.threshold for score in self.scores.values()):
+            return None
+        return max(self.scores, key=self.scores.__getitem__)
 
     @property
     def usable(self) -> bool:
@@ -51,9 +55,9 @@ class Result:
         return tuple(filter(None, [self.reason, *further]))
 
     def decoded(self, threshold: float | None = None, min_duration: float | None = None) -> Self:
-        """Return a copy with segments decoded from ``over_time``; None means the model's own value."""
+        """Return a copy with the label or the segments that these values give; see :meth:`Results.decode`."""
         if self.over_time is None:
-            return self
+            return replace(self, threshold=threshold or 0.0)
         return replace(self, segments=self.over_time.segments(threshold, min_duration))
 
     def renamed(self, labels: Mapping[str, Any]) -> Self:

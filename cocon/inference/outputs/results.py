@@ -66,21 +66,24 @@ class Results(Sequence[Result]):
         return as_text(self.rows())
 
     def decode(self, threshold: float | None = None, min_duration: float | None = None) -> Self:
-        """Decode the timelines again with another threshold or minimum duration in seconds.
+        """Decode the scores again, with another threshold or minimum duration in seconds.
 
-        None stands for the model's own value.
+        Below the threshold, the label is None: "none of the classes". For a timeline, None stands for the
+        model's own value. Whole videos then have no threshold.
 
         Raises:
-            ConfigError: these are no timelines, or a value is out of range.
+            ConfigError: a value is out of range, or whole videos are given a minimum duration.
         """
-        self._need_timeline("a threshold")
+        if min_duration is not None:
+            self._need_timeline("a minimum duration")
         check_decoding(threshold, min_duration)
         return type(self)([result.decoded(threshold, min_duration) for result in self], self.timeline)
 
     def rows(self, top_k: int = 1) -> list[Row]:
         """Return rows for ``pandas.DataFrame``: one per segment, or the ``top_k`` classes per video.
 
-        A video that cannot be read has one row, with its reason and None for the rest.
+        A video that cannot be read has one row, with its reason and None for the rest. One below the
+        threshold has one row too, with its best score and the label None.
         """
         if top_k < 1 or (self.timeline and top_k > 1):
             raise ConfigError("top_k must be at least 1, and does not apply to a timeline")
@@ -233,6 +236,8 @@ def _format_cells(row: Row) -> dict[str, str]:
 def _prediction_rows(result: Result, top_k: int) -> list[Row]:
     """Return a row for each segment of a timeline, or for each of a whole video's likeliest classes."""
     best = sorted(result.scores.items(), key=lambda item: -item[1])[:top_k]
+    if best and result.label is None:
+        return [{"label": None, "score": max(result.scores.values())}]
     segment_rows = [segment._asdict() for segment in result.segments]
     class_rows = [{"label": label, "score": score} for label, score in best]
     return segment_rows + class_rows
