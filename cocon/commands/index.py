@@ -9,6 +9,7 @@ from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.identity import as_text, members_of, states_of, table_of, tracked
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video, glance, write_manifest
+from cocon.datasets.own.equal_files import with_copies_marked
 from cocon.datasets.partners.cameras import second_clip
 from cocon.datasets.precomputed import with_precomputed
 from cocon.datasets.registry import listing_of
@@ -99,6 +100,8 @@ def run(args: argparse.Namespace) -> None:
     checks_files = settings.track_videos or args.shard is not None
     with reading.applied():
         facts = {video.id: glance(video.path) for video in videos} if checks_files else {}
+        if settings.own and settings.form == CLIPS and args.shard is None and not args.for_pretraining:
+            videos = with_copies_marked(videos, facts)
     write_manifest(args.output, videos, facts)
     labels = {video.label for video in videos if video.label}
     log.info("%s: %s videos, %d classes", args.output, f"{len(videos):,}", len(labels))

@@ -8,6 +8,7 @@ from functools import cached_property
 from pathlib import Path
 
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest, videos_of
+from cocon.datasets.own.equal_files import counted_once
 from cocon.errors import DatasetError
 from cocon.text.terminal import printable
 
@@ -61,7 +62,7 @@ class Split:
 
 
 def labelled_split(videos: Sequence[Video], name: str, *, need_test: bool = True) -> Split:
-    """Return the labelled training and test videos of a split.
+    """Return the labelled training and test videos of a split. Copies of a file count once in each.
 
     Args:
         videos: the rows of a manifest.
@@ -72,10 +73,10 @@ def labelled_split(videos: Sequence[Video], name: str, *, need_test: bool = True
         DatasetError: The manifest has no such split, or it has no labelled training video or, with
             ``need_test``, no test video.
     """
-    roles = {
-        role: {video.id: video.label for video in videos_of(videos, name, role, labelled=True)}
-        for role in (TRAIN, TEST)
-    }
+    roles = {}
+    for role in (TRAIN, TEST):
+        labelled = videos_of(videos, name, role, labelled=True)
+        roles[role] = {video.id: video.label for video in counted_once(labelled, videos)}
     for role, members in roles.items():
         if not members and (need_test or role == TRAIN):
             raise DatasetError(

@@ -43,6 +43,7 @@ _NO_ROLE = ("none", "unused")
 #: These may follow a role's word, as in "test set" or "train_data".
 _ENDINGS = ("set", "data", "split", "videos", "clips")
 _SPLIT_PREFIX = "split_"
+_COPY_OF = "copy_of"
 #: With the name of a view, the column of the folders of its precomputed pictures.
 PICTURES_PREFIX = "precomputed_"
 OK = "ok"
@@ -72,6 +73,7 @@ class Video:
         readings: how these are read, and under "" the video itself.
         precomputed: its folder of pictures for each view that is not inferred; None where it lacks one.
         stretch: which files of its observed views are stretched to its length.
+        copy_of: in a manifest, the id of the first video whose file has the same content; empty for that one.
 
     Equality compares only the id, path, label, group, splits and span.
     """
@@ -91,6 +93,7 @@ class Video:
     readings: Mapping[str, Reading] = field(default_factory=dict)
     precomputed: Mapping[str, Path | None] = field(default_factory=dict)
     stretch: Stretch = "alike"
+    copy_of: str = ""
 
     @property
     def path(self) -> Path:
@@ -175,7 +178,8 @@ def glance(path: Path) -> Facts:
 def write_manifest(path: Path, videos: Sequence[Video], facts: Mapping[str, Facts] | None = None) -> None:
     """Write a manifest with the columns id, path, label, split_1, split_2, ..., group, and the facts.
 
-    If any video is a range, ``start`` and ``end`` (seconds) follow the group.
+    If any video is a range, ``start`` and ``end`` (seconds) follow the group. If any is a copy, there is a
+    last column ``copy_of``.
 
     Args:
         path: the CSV file.
@@ -185,6 +189,7 @@ def write_manifest(path: Path, videos: Sequence[Video], facts: Mapping[str, Fact
     range_columns = ("start", "end") if any(video.span for video in videos) else ()
     split_names = splits_of(videos)
     precomputed = sorted({view for video in videos for view in video.precomputed})
+    copy_columns = [_COPY_OF] if any(video.copy_of for video in videos) else []
     facts_by_id = facts or {}
     with atomic_text(path) as handle:
         writer = csv.writer(handle)
@@ -196,6 +201,7 @@ def write_manifest(path: Path, videos: Sequence[Video], facts: Mapping[str, Fact
                 *range_columns,
                 *_FACT_COLUMNS,
                 *(PICTURES_PREFIX + view for view in precomputed),
+                *copy_columns,
             ]
         )
         for video in videos:
@@ -208,6 +214,8 @@ def write_manifest(path: Path, videos: Sequence[Video], facts: Mapping[str, Fact
             if video.span:
                 times = ["" if time == math.inf else time for time in video.span]
             cells += [video.precomputed.get(view) or "" for view in precomputed]
+            if copy_columns:
+                cells.append(video.copy_of)
             writer.writerow([video.id, video.path, video.label, *roles, video.group, *times, *cells])
 
 
@@ -243,6 +251,8 @@ def read_manifest(path: Path) -> list[Video]:
             there = False if status == MISSING else bool(size) or None
             span = _parse_span(start, end, f"{path}, line {line}") if start or end else None
             videos.append(Video(video_id, location, label, group, roles, source, there, span))
+            if _COPY_OF in columns:
+                videos[-1].copy_of = row[columns[_COPY_OF]]
             if pictures:
                 videos[-1].precomputed = {
                     view: Path(row[number]) if row[number] else None for view, number in pictures.items()
