@@ -5,6 +5,7 @@ Duplicates are found in the stored frames. The other two need ``--features``, an
 """
 
 import argparse
+from dataclasses import replace
 from pathlib import Path
 
 from cocon.classifiers.clips.direction import oriented
@@ -59,7 +60,8 @@ def run(args: argparse.Namespace) -> None:
         features = oriented(features, videos, split.name)
         groups = {video.id: video.group for video in videos}
         unlabelled = unlabelled_ids(videos, split.name)
-        issues, curve, used = check_labels(split, groups, features, settings, unlabelled)
-        audit = Audit(audit.duplicates, issues, curve, (used, len(split.train)))
-        say(f"possible label errors: {len(issues):,}")
+        audit = replace(
+            check_labels(split, groups, features, settings, unlabelled), duplicates=audit.duplicates
+        )
+        say(f"possible label errors: {len(audit.label_issues):,}")
     write_audit(audit, args.output)

@@ -28,6 +28,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="per view the .h5 of features; of classifiers with ensemble_views: all, the .npz of scores",
     )
     parser.add_argument(
+        "--teachers",
+        nargs="+",
+        default=[],
+        metavar="VIEW=FILE",
+        help="features of further views, which only help to label the unlabelled videos",
+    )
+    parser.add_argument(
         "--output", required=True, type=output_file, help=".json of metrics; scores are written next to it"
     )
     parser.add_argument("--settings", default="{}", help="JSON or a file: ensemble, <the protocol>")
@@ -54,5 +61,6 @@ def run(args: argparse.Namespace) -> None:
         split=args.split,
         name=args.name,
         seed=args.seed,
+        teachers=parse_inputs(args.teachers, "--teachers"),
     )
     evaluate_ensemble(job)

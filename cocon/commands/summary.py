@@ -5,7 +5,9 @@ such summaries in the paper's table of results.
 """
 
 import argparse
-from collections.abc import Collection
+import shlex
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -14,12 +16,16 @@ from pydantic import RootModel
 from cocon.commands.arguments import add_table_files
 from cocon.config.load import parse_settings
 from cocon.config.schema import Config
-from cocon.datasets.labelled_split import groups_in
+from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
+from cocon.datasets.own.equal_files import notes_on_copies
 from cocon.datasets.splits import ON_VALIDATION
 from cocon.errors import ConfigError
 from cocon.evaluation.audit import Audit, Duplicates, read_audit
+from cocon.evaluation.by_class import ByClass, judge_classes
+from cocon.evaluation.metrics import Task
 from cocon.evaluation.paper import Setting, whole_table
 from cocon.evaluation.pretraining_gain import pretraining_gains
+from cocon.evaluation.scores import ClassScores, read_scores
 from cocon.evaluation.summary import (
     Summary,
     format_cells,
@@ -106,22 +112,44 @@ def run(args: argparse.Namespace) -> None:
         notes.append("The encoders were trained elsewhere, and may have seen the test videos.")
     if args.validation:
         notes.append(ON_VALIDATION)
+    videos = read_manifest(args.manifest) if args.manifest else []
+    notes += notes_on_copies(videos)
     summary = Summary(
         results, seen, notes, setting, len(audit.label_issues), args.no_accuracy or "", protocol=args.protocol
     )
-    groups = groups_in(args.manifest) if args.manifest else {}
+    groups = {video.id: video.group for video in videos}
     summary = with_intervals(summary, scores, groups)
     if args.manifest:
         gains = pretraining_gains(summary.reported, scores, groups)
-        summary = replace(summary, gains=gains)
+        by_class = _by_class(summary, scores, audit, videos)
+        summary = replace(summary, gains=gains, by_class=by_class)
     write_summary(summary, args.output, args.csv)
     say(format_summary(summary))
 
 
+def _by_class(
+    summary: Summary, scores: Mapping[Task, Path], audit: Audit, videos: Sequence[Video]
+) -> ByClass | None:
+    """Return the headline by class, unless it is no classifier's. Without one, the audit's answers count."""
+    tasks = [row.task for row in summary.headline().accuracy.rows] if summary.results else []
+    files = [scores[task] for task in tasks]
+    if not all(file.is_file() and "probabilities" in read_scores(file) for file in files):
+        return None
+    # The audit holds out training videos from the linear classifier only.
+    held_out = audit.held_out if all(task.protocol == "linear" for task in tasks) else {}
+    used = [video for video in videos if video.label and {TRAIN, TEST} & {*video.splits.values()}]
+    sizes = Counter(video.label for video in used)
+    groups = {video.id: video.group for video in used}
+    return judge_classes(list(map(ClassScores.load, files)), held_out, sizes, groups)
+
+
 def format_results(results: Path) -> str:
-    """Return the tables of the summary in a data set's folder of results."""
-    summary = read_summary(results / "summary.json")
-    text = format_summary(summary)
+    """Return the summary in a data set's folder of results; that of a user's own clips in brief."""
+    path = results / "summary.json"
+    summary = read_summary(path)
+    text = format_summary(summary, brief=summary.own)
+    if summary.own and summary.results:
+        text += f"\nFor the tables of all views: cocon summary --show {shlex.quote(str(path))}"
     if all(row.groups for row in summary.results):
         return text
     return (

@@ -105,6 +105,7 @@ class AccuracyTable:
     Attributes:
         cells: the accuracies by view and then by pretraining, both in display order.
         groups: the views under headings that say their origin; one empty heading if all are our encoders.
+        only_view: the name of the view if there is just one, and otherwise empty.
         unequal: whether the classes differ in size.
         baseline: the title of the row that shows ``chance``.
     """
@@ -129,6 +130,8 @@ class AccuracyTable:
             }
             for view in ordered("view", (view for view, _ in rows_by_cell))
         }
+        views = {view for row in results for view in row.weights or [row.task.view]}
+        self.only_view = min(views) if len(views) == 1 and views.isdisjoint(ENSEMBLES) else ""
         is_untrained = self.pretrainings == [RANDOM]
         ours = "Untrained encoders" if is_untrained else "CoCon's encoders, pretrained here without labels"
         origins = _ORIGINS | dict.fromkeys(filter(is_ours, self.cells), ours)

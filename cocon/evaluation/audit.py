@@ -39,6 +39,15 @@ class LabelIssue:
 
 
 @dataclass(frozen=True)
+class Answer:
+    """A video's label, and the likeliest class and its score by a classifier that has not seen the video."""
+
+    label: str
+    predicted: str
+    score: float
+
+
+@dataclass(frozen=True)
 class CurvePoint:
     """One point of a learning curve.
 
@@ -66,12 +75,15 @@ class Audit:
         learning_curve: accuracy against the number of labels, for the first split.
         training_videos: how many training videos the last two used, and how many there are; zeros without
             features.
+        held_out: the answer for each of these training videos, by a fit without its group. A class that lies
+            in a single group has none.
     """
 
     duplicates: dict[str, Duplicates]
     label_issues: list[LabelIssue] = field(default_factory=list)
     learning_curve: list[CurvePoint] = field(default_factory=list)
     training_videos: tuple[int, int] = (0, 0)
+    held_out: dict[str, Answer] = field(default_factory=dict)
 
 
 def write_audit(audit: Audit, path: Path) -> None:

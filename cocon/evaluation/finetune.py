@@ -59,6 +59,7 @@ class ClassifierTrainer(Loop[LabelledClip]):
         clips: Training clips.
         settings: Optimiser and schedule.
         section: Name of these settings below ``evaluation``, for hints.
+        balanced: Whether every class weighs the same in the loss, instead of every clip.
     """
 
     def __init__(
@@ -69,12 +70,18 @@ class ClassifierTrainer(Loop[LabelledClip]):
         settings: Finetune,
         *,
         section: str,
+        balanced: bool = False,
     ) -> None:
         self.classifier = classifier
         self.clips = clips
         self.labelling = settings
         batch_size = min(settings.batch_size, len(clips))
         device = context.world.device
+        self._weights_C = None
+        if balanced:
+            sizes_C = torch.bincount(torch.tensor(list(clips.labels.values())))
+            mean_size = len(clips) / sizes_C.count_nonzero()
+            self._weights_C = (mean_size / sizes_C.clamp(min=1)).to(device)
         batch_bytes = batch_size * clip_bytes(clips.clip, [clips.view])
         workers = number_of_workers(settings.workers, device, batch_bytes)
         Switches.of(settings, device).apply(classifier, device)
@@ -140,7 +147,15 @@ class ClassifierTrainer(Loop[LabelledClip]):
         with self.autocast():
             logits_BC = self.model(x_BNCKHW)
         accuracy = (logits_BC.argmax(1) == labels_B).float().mean()
-        loss = F.cross_entropy(logits_BC.float(), labels_B, label_smoothing=self.labelling.label_smoothing)
+        smoothing = self.labelling.label_smoothing
+        if self._weights_C is None:
+            loss = F.cross_entropy(logits_BC.float(), labels_B, label_smoothing=smoothing)
+        else:
+            # torch's own `weight` is normalised per batch, and most batches lack the rare class.
+            losses_B = F.cross_entropy(
+                logits_BC.float(), labels_B, label_smoothing=smoothing, reduction="none"
+            )
+            loss = (self._weights_C[labels_B] * losses_B).mean()
         return {"loss": loss, "accuracy/train": accuracy}
 
 
@@ -205,6 +220,7 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
         CoConError: Another process is training the same run.
     """
     settings = job.section
+    balanced = job.settings.balance_classes
     for suffix in (".json", ".npz", ".log.jsonl", ".safetensors"):
         check_output(job.output.with_suffix(suffix))
     network, info = load_network(job.checkpoint, view=job.view)
@@ -236,7 +252,7 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
             shards, labels, clip, seed=job.seed, cache_bytes=cache_bytes, as_authors=classifier.as_authors
         )
         if settings.head == "probe":
-            start_from_probe(classifier, clips, shards, settings, device)
+            start_from_probe(classifier, clips, shards, settings, device, balanced=balanced)
     # The states of earlier releases lack some keys.
     unrecorded = training_settings(type(settings)()) | {"as_authors": False}
     state = RunState(
@@ -252,11 +268,13 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
         log = job.output.with_suffix(".log.jsonl")
         run = Run(reporter.name, state.key, log, state.rows, state.description)
         context = RunContext(World(device), job.seed, state, reporter, Loggers(run, settings.loggers))
-        trainer = ClassifierTrainer(context, classifier, clips, settings, section=job.protocol)
+        trainer = ClassifierTrainer(
+            context, classifier, clips, settings, section=job.protocol, balanced=balanced
+        )
         rows = trainer.fit()
         groups = {video.id: video.group for video in videos}
         if settings.head == "probe" and settings.refit:
-            refit_head(classifier, clips, shards, settings, device, groups)
+            refit_head(classifier, clips, shards, settings, device, groups, balanced=balanced)
         probabilities_NC = class_probabilities(
             classifier,
             shards,
@@ -306,6 +324,7 @@ def _description(
         **changed_normalisation([job.view]),
         **read_with({job.view: shards.shards}),
         **({} if job.settings.mirror else {"mirror": False}),  # states of earlier releases lack the key
+        **({"balance_classes": True} if job.settings.balance_classes else {}),
         "seed": job.seed,
         "encoder": sha256_of(job.checkpoint),
         "data": {

@@ -1,7 +1,7 @@
 """Fuses the stored scores or features of several views, and writes the result of their ensemble."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from cocon.classifiers.clips.direction import oriented
@@ -11,7 +11,7 @@ from cocon.datasets.labelled_split import dataset_name
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import ConfigError
 from cocon.evaluation.ensemble import best_views, fuse_features, fuse_probabilities, view_weights
-from cocon.evaluation.fusion import fuse_cheapest, fuse_weighted
+from cocon.evaluation.fusion import fuse_cheapest, fuse_weighted, read_teachers
 from cocon.evaluation.metrics import Task, Tradeoff
 from cocon.evaluation.scores import ClassScores, Scores, groups_of, read_scores, write_result
 from cocon.evaluation.settings import EnsembleSettings
@@ -22,7 +22,7 @@ from cocon.registry.views import view_named
 
 @dataclass(frozen=True)
 class EnsembleJob:
-    """The evaluation of one ensemble. Only a fusion of features reads the last four attributes.
+    """The evaluation of one ensemble. Only a fusion of features reads the last five attributes.
 
     Attributes:
         inputs: the file of each view's features or scores.
@@ -34,6 +34,7 @@ class EnsembleJob:
         split: the name of the split.
         name: the name of the row, if it is not the protocol's.
         seed: the seed of the encoders.
+        teachers: the feature file of each further view that helps to give the pseudo-labels.
     """
 
     inputs: dict[str, Path]
@@ -45,6 +46,7 @@ class EnsembleJob:
     split: str | None
     name: str
     seed: int
+    teachers: dict[str, Path] = field(default_factory=dict)
 
 
 def evaluate_ensemble(job: EnsembleJob) -> None:
@@ -90,12 +92,13 @@ def _fuse_features(job: EnsembleJob, weights: dict[str, float]) -> None:
     unlabelled = unlabelled_ids(videos, job.split) if settings.self_training else []
     scores: Scores
     tradeoffs: Mapping[str, Tradeoff] = {}
-    if method == "weighted" and protocol == "linear" and settings.cheapest_views:
-        training = TrainingSet.of(split, groups, tables, unlabelled, settings)
+    teachers = read_teachers(job.teachers, videos, job.split)
+    if method == "weighted" and protocol == "linear" and settings.cheapest_views and len(tables) > 1:
+        training = TrainingSet.of(split, groups, tables, unlabelled, settings, teachers)
         framing = next(iter(tables.values())).settings.get("clip", {}).get("framing", "")
         scores, weights, tradeoffs = fuse_cheapest(task, split, training, framing)
     elif method == "weighted" and protocol in ("linear", "retrieval"):
-        scores, weights = fuse_weighted(task, split, groups, tables, section, unlabelled, settings)
+        scores, weights = fuse_weighted(task, split, groups, tables, section, unlabelled, settings, teachers)
     else:
         if method == "weighted":
             weights = training_weights(tables, split.train, groups)

@@ -5,7 +5,9 @@ subset of the views by cross-validation. The classifiers themselves are in :mod:
 """
 
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 
+from cocon.classifiers.clips.direction import oriented
 from cocon.classifiers.clips.fitted import LinearEnsemble, Similarity
 from cocon.classifiers.clips.per_view import fit_per_view
 from cocon.classifiers.clips.scaling import with_heads
@@ -17,11 +19,12 @@ from cocon.classifiers.costs import DELIVERED, cost_of, followed
 from cocon.config.schema import Linear, Retrieval, Section
 from cocon.config.schema.evaluation import NO_HEADS, ClassifierSwitches
 from cocon.datasets.labelled_split import Split
+from cocon.datasets.manifest import Video
 from cocon.evaluation.ensemble import best_views
 from cocon.evaluation.metrics import Task, Tradeoff
 from cocon.evaluation.retrieval import fit_scaler, ranked
 from cocon.evaluation.scores import ClassScores, Scores
-from cocon.features.clips.table import Features, in_all
+from cocon.features.clips.table import Features, check_view, in_all, read_features
 from cocon.registry.views import ENSEMBLE
 
 
@@ -33,6 +36,7 @@ def fit_classifier(
     method: str,
     weights: Mapping[str, float],
     settings: Linear,
+    switches: ClassifierSwitches | None = None,
 ) -> LinearEnsemble:
     """Fit the ensemble of the linear probe on the labelled videos that every view has.
 
@@ -45,12 +49,13 @@ def fit_classifier(
             softmax that is calibrated on held-out groups; else a logistic regression per view.
         weights: the weight of each view, by default 1. They are ignored with ``weighted``.
         settings: the settings of the logistic regressions.
+        switches: those of the weighted classifier.
 
     Raises:
         DatasetError: features are not finite.
     """
     if method == "weighted":
-        return TrainingSet(features, labels, groups).classifier(classes)
+        return TrainingSet(features, labels, groups, switches=switches).classifier(classes)
     split = Split("", tuple(map(str, range(classes))), labels, {})
     shares = _fixed_shares("linear", split, groups, features, method, weights, settings)
     return fit_per_view(split, groups, features, shares, settings)
@@ -86,6 +91,18 @@ def fit_similarity(
     return Similarity({view: (share, scalers[view]) for view, share in shares.items()})
 
 
+def read_teachers(files: Mapping[str, Path], videos: Sequence[Video], split: str) -> dict[str, Features]:
+    """Read the features of the views that only give pseudo-labels, mirrored or not as the labels favour.
+
+    Raises:
+        DatasetError: a file is missing, damaged or of another view.
+    """
+    teachers = {view: read_features(path) for view, path in files.items()}
+    for view, table in teachers.items():
+        check_view(view, table.view)
+    return oriented(teachers, videos, split)
+
+
 def fuse_weighted(
     task: Task,
     split: Split,
@@ -94,6 +111,7 @@ def fuse_weighted(
     settings: Section,
     unlabelled: Sequence[str] = (),
     switches: ClassifierSwitches | None = None,
+    teachers: Mapping[str, Features] | None = None,
 ) -> tuple[Scores, dict[str, float]]:
     """Learn the views' weights on the training videos, and return the test scores and these weights.
 
@@ -105,12 +123,13 @@ def fuse_weighted(
         settings: the protocol's settings, which decide between retrieval and classification.
         unlabelled: ids of videos for self-training and for heads.
         switches: say whether views get heads, and whether the classifier may leave some out.
+        teachers: the features of further views, which help to give a classifier its pseudo-labels.
 
     Raises:
         DatasetError: Too few videos or classes are in all views, or features are not finite.
     """
     if not isinstance(settings, Retrieval):
-        training = TrainingSet.of(split, groups, features, unlabelled, switches)
+        training = TrainingSet.of(split, groups, features, unlabelled, switches, teachers)
         return scores_of(task, split, training), training.shares
     train, test = split.available(set(in_all(features, [*split.train, *split.test])))
     x_train = {view: table.vectors(train) for view, table in features.items()}

@@ -13,6 +13,7 @@ from cocon.evaluation.accuracy_table import (
     position,
     what_is_tested,
 )
+from cocon.evaluation.by_class import ClassMean
 from cocon.evaluation.intervals import too_few_groups
 from cocon.evaluation.metrics import Result
 from cocon.evaluation.paper import OURS, Published
@@ -42,6 +43,7 @@ class Headline:
         title: what was measured.
         pretraining: the pretraining that is reported.
         accuracy: the result.
+        class_mean: the figure to lead with instead, which a summary sets for a user's unequal classes.
         parts: the accuracies of its views by origin, if they are not all our encoders.
         baselines: the accuracies of untrained encoders, if they were evaluated, and of a guess.
         gains: the accuracy of each encoder untrained and pretrained, if both were evaluated.
@@ -55,6 +57,7 @@ class Headline:
         published: Sequence[Published] = (),
         protocol: str = "",
     ) -> None:
+        self.class_mean: ClassMean | None = None
         pretrainings = ordered("pretraining", (row.task.pretraining for row in results))
         wanted = pretraining if pretraining in pretrainings else main_of(pretrainings)
         figures = [figure for figure in published if OURS[figure.model] == wanted]
@@ -71,6 +74,8 @@ class Headline:
         tradeoffs = self.accuracy.tradeoffs
         if tradeoffs and tradeoffs[DELIVERED].views != tradeoffs[ALL_VIEWS].views:
             views_title = "the model's views"
+        elif overall_view == ENSEMBLE and table.only_view:
+            views_title = table.only_view
         elif overall_view == ENSEMBLE:
             views_title = "all views"
         else:
@@ -92,7 +97,9 @@ class Headline:
                 self.parts[origin] = cells[views[-1]].value
 
         untrained = table.cells[ours[-1]].get(RANDOM) if ours and name != RANDOM else None
-        self.baselines = {"untrained encoders": untrained.value} if untrained else {}
+        # Beside frozen views, "untrained encoders" is the whole model with these.
+        baseline = "untrained encoders alone" if self.parts else "untrained encoders"
+        self.baselines = {baseline: untrained.value} if untrained else {}
         self.baselines[table.baseline] = self.accuracy.chance
 
         self.gains = {
@@ -125,7 +132,11 @@ class Headline:
             yield f"{scenes:,} of {result.n:,} test videos {what}. {_remainder(without_scenes)}"
         if result.basis and (warning := too_few_groups(result.groups, what_is_tested(self.table.protocol))):
             yield warning
-        if result.low <= result.chance:
+        if self.class_mean:
+            if self.class_mean.interval.low <= self.class_mean.chance:
+                chance = f"{100 * self.class_mean.chance:.1f} %"
+                yield f"On the test videos, the mean per class is not clearly better than chance ({chance})."
+        elif result.low <= result.chance:
             guess = "always predicting the most frequent class" if self.table.unequal else "chance"
             yield f"The result is not clearly better than {guess} ({100 * result.chance:.1f} %)."
 

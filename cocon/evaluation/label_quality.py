@@ -3,18 +3,21 @@
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from itertools import compress
 from statistics import mean
 from typing import cast
 
 import numpy as np
 
+from cocon.classifiers.clips.balance import balanced_sample, balanced_targets, has_other_groups
 from cocon.classifiers.clips.fitted import LinearEnsemble
 from cocon.classifiers.clips.folds import folds_of
 from cocon.classifiers.clips.ridge import kernel_scores
 from cocon.config.schema import Linear
 from cocon.data.training_videos import sorted_by_hash
 from cocon.datasets.labelled_split import Split
-from cocon.evaluation.audit import CurvePoint, LabelIssue
+from cocon.evaluation.audit import Audit, CurvePoint, LabelIssue
+from cocon.evaluation.by_class import answer_of
 from cocon.evaluation.fusion import fit_classifier
 from cocon.evaluation.settings import EnsembleSettings
 from cocon.features.clips.table import Features, in_all
@@ -25,6 +28,8 @@ _MOST_VIDEOS = 5000
 _CONFIDENT = 0.7
 #: Its own probability must also be below this fraction of the mean in its class.
 _DOUBTED = 0.2
+#: Fewer training videos do not show a class's variety, so one of twice its size cannot dispute its labels.
+_FEWEST_TO_DISPUTE = 10
 #: The numbers of labelled videos per class at which the curve is measured.
 _PER_CLASS = (1, 2, 5, 10, 20, 50, 100, 200)
 #: Random draws of the labelled videos for each fold and point.
@@ -41,8 +46,8 @@ def check_labels(
     features: Mapping[str, Features],
     settings: EnsembleSettings,
     unlabelled: Sequence[str] = (),
-) -> tuple[list[LabelIssue], list[CurvePoint], int]:
-    """Return likely label errors, the learning curve, and the number of training videos examined.
+) -> Audit:
+    """Return an audit of the labels alone: likely errors, the learning curve and the held-out answers.
 
     Args:
         split: the labelled videos.
@@ -56,7 +61,8 @@ def check_labels(
     """
     known_ids = set(in_all(features, [*split.train, *split.test, *unlabelled]))
     train, test = split.available(known_ids)
-    kept = np.sort(np.random.default_rng(0).permutation(len(train))[:_MOST_VIDEOS])
+    listed = len(split.train)
+    kept = balanced_sample(np.array([split.train[video] for video in train]), _MOST_VIDEOS)
     split = replace(
         split,
         train={train[row]: split.train[train[row]] for row in kept},
@@ -65,7 +71,19 @@ def check_labels(
     probabilities, classifier = held_out_probabilities(split, groups, features, settings)
     unlabelled = [video for video in unlabelled if video in known_ids]
     curve = learning_curve(split, groups, features, classifier, unlabelled)
-    return label_issues(split, probabilities), curve, len(classifier.held_out)
+    answers = {
+        video: answer_of(probabilities[video], split.train[video], split.classes)
+        for video in _truly_held_out(split, groups)
+        if video in probabilities
+    }
+    return Audit({}, label_issues(split, probabilities), curve, (len(classifier.held_out), listed), answers)
+
+
+def _truly_held_out(split: Split, groups: Mapping[str, str]) -> list[str]:
+    """Return the training videos whose class can be learned without their group."""
+    labels_N = np.array(list(split.train.values()))
+    groups_N = np.unique([groups.get(video) or video for video in split.train], return_inverse=True)[1]
+    return list(compress(split.train, has_other_groups(labels_N, groups_N)))
 
 
 def held_out_probabilities(
@@ -85,6 +103,7 @@ def held_out_probabilities(
         settings.ensemble_views,
         settings.ensemble,
         cast(Linear, settings.of("linear")),
+        settings,
     )
     tested_NC = classifier.probabilities({view: features[view].vectors(test) for view in classifier.weights})
     known = set(split.train.values())  # a class without training videos is never predicted
@@ -102,9 +121,12 @@ def label_issues(split: Split, probabilities: Mapping[str, np.ndarray]) -> list[
     given = {video: float(row_C[labels[video]]) for video, row_C in probabilities.items()}
     labels_N = np.array([labels[video] for video in given], int)
     usual_C = np.bincount(labels_N, list(given.values())) / np.maximum(np.bincount(labels_N), 1)
+    sizes = Counter(split.train.values())
     issues = []
     for video, row_C in probabilities.items():
         label = labels[video]
+        if sizes[label] < min(_FEWEST_TO_DISPUTE, sizes[int(row_C.argmax())] / 2):
+            continue
         if row_C.max() >= _CONFIDENT and given[video] < _DOUBTED * usual_C[label]:
             predicted = split.classes[row_C.argmax()]
             issues.append(
@@ -155,7 +177,8 @@ def learning_curve(
     def predicted(train_N: np.ndarray) -> np.ndarray:
         """Fit on these rows, and return the predicted class of every video."""
         classes_K, numbers_N = np.unique(labels_N[train_N], return_inverse=True)
-        return np.asarray(classes_K[kernel_scores(kernel_NN, train_N, numbers_N, len(classes_K)).argmax(1)])
+        targets_NK = balanced_targets(np.eye(len(classes_K))[numbers_N])
+        return np.asarray(classes_K[kernel_scores(kernel_NN, train_N, targets_NK, len(classes_K)).argmax(1)])
 
     if measured_on == "unlabelled":
         count = len(folds[0].train)

@@ -45,12 +45,11 @@ def pretraining_gains(
     return gains
 
 
-def gain_sentence(pretrained: Accuracy, gain: PairedDifference) -> str:
-    """Describe the gain of a model whose accuracy is ``pretrained``."""
+def gain_sentence(pretrained: Accuracy, gain: PairedDifference, only_view: str) -> str:
+    """Describe the gain of a model of the accuracy ``pretrained``, whose ``only_view`` may be empty."""
     untrained = pretrained.value - gain.difference
-    view = pretrained.rows[0].task.view
     baseline = (
-        "untrained encoders, all views give" if view == ENSEMBLE else f"an untrained encoder, {view} gives"
+        f"an untrained encoder, {only_view} gives" if only_view else "untrained encoders, all views give"
     )
     interval = f"paired 95 % interval {100 * gain.low:+.1f} to {100 * gain.high:+.1f}"
     verdict = "" if gain.clear or not gain.difference else ", which may be chance"

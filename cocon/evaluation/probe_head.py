@@ -13,6 +13,7 @@ from torch.optim.swa_utils import update_bn
 from cocon.classifiers.clips.logistic import fit_logistic
 from cocon.classifiers.clips.training_set import TrainingSet
 from cocon.config.schema import Finetune, Linear
+from cocon.config.schema.evaluation import ClassifierSwitches
 from cocon.evaluation.labelled_clips import LabelledClips, augment_clips
 from cocon.features.clips.encode import apply_to_windows
 from cocon.features.clips.table import Features
@@ -26,7 +27,13 @@ _LOWEST_BIAS = -30.0
 
 
 def start_from_probe(
-    classifier: Classifier, clips: LabelledClips, shards: ShardSet, settings: Finetune, device: torch.device
+    classifier: Classifier,
+    clips: LabelledClips,
+    shards: ShardSet,
+    settings: Finetune,
+    device: torch.device,
+    *,
+    balanced: bool = False,
 ) -> None:
     """Make a classifier's head the linear probe of its training videos, in place.
 
@@ -36,6 +43,7 @@ def start_from_probe(
         shards: their frames.
         settings: the batch size, the jitter and the workers.
         device: where to compute.
+        balanced: whether every class weighs the same, instead of every video.
 
     Raises:
         DatasetError: features are not finite.
@@ -46,7 +54,9 @@ def start_from_probe(
         update_bn(_random_batches(clips, settings, classifier.mirror), classifier, device)
     x_ND = _training_features(classifier, clips, shards, settings, device)
     labels = [clips.labels[video] for video in clips.video_ids]
-    scaler, weight_DC, bias_C = fit_logistic(x_ND, labels, classifier.linear.out_features, Linear())
+    scaler, weight_DC, bias_C = fit_logistic(
+        x_ND, labels, classifier.linear.out_features, Linear(), balanced=balanced
+    )
     head = {
         "norm.running_mean": scaler.mean_D,
         "norm.running_var": scaler.scale_D**-2,
@@ -63,6 +73,8 @@ def refit_head(
     settings: Finetune,
     device: torch.device,
     groups: Mapping[str, str],
+    *,
+    balanced: bool = False,
 ) -> None:
     """Replace a trained head by the calibrated ridge regression of the fine-tuned features, in place.
 
@@ -72,7 +84,8 @@ def refit_head(
     """
     x_ND = _training_features(classifier, clips, shards, settings, device)
     features = Features.of_vectors(clips.video_ids, x_ND, clips.view, "fine-tuned", "temporal")
-    training = TrainingSet({clips.view: features}, clips.labels, groups)
+    switches = ClassifierSwitches(legacy_classifier=not balanced)
+    training = TrainingSet({clips.view: features}, clips.labels, groups, switches=switches)
     _, scaler, weight_DC, bias_C = training.classifier(classifier.linear.out_features).probes[clips.view]
     # The regression reads rows of length 1. A linear layer can only divide all by their mean length.
     mean_length = np.linalg.norm(scaler.standard(x_ND), axis=1).mean() or 1.0

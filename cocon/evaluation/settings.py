@@ -64,6 +64,7 @@ class FinetuneSettings(_OnFrames):
 
     clip: Clip | None = Field(None, description="what a window is; as in pretraining when left out")
     mirror: bool = Field(True, description="whether the mirror image of a clip has the same class")
+    balance_classes: bool = Field(False, description="whether every class weighs the same in the training")
     bootstrap: PositiveInt = _BOOTSTRAP
 
 

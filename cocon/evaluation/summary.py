@@ -26,6 +26,8 @@ from cocon.evaluation.accuracy_table import (
 )
 from cocon.evaluation.accuracy_table import format_tables as format_tables
 from cocon.evaluation.audit import Duplicates
+from cocon.evaluation.by_class import ByClass
+from cocon.evaluation.class_tables import class_note, class_table, class_warnings
 from cocon.evaluation.headline import Headline
 from cocon.evaluation.intervals import Sample, accuracy_interval
 from cocon.evaluation.metrics import OPTIONAL, Result, Task, deviation, mean_class_accuracy, ranks_of
@@ -38,6 +40,7 @@ from cocon.registry.encoders import ENCODERS
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.published_models import published_model
 from cocon.registry.views import PHOTOGRAPH
+from cocon.text.words import counted
 
 _HINT_IF_MISSING = "run the evaluation first"
 _HINT_IF_DAMAGED = "pass a .json file that CoCon wrote; if it is one, delete it and run the evaluation again"
@@ -45,6 +48,8 @@ _IDENTITY = ["dataset", "pretraining", "view", "protocol", "split"]
 _FIGURES = ["top1", "ci95_low", "ci95_high", "coverage", "n", "chance", "seed"]
 #: Stored notes with this text are not shown, because the tables have the weights of the views.
 _VIEWS_OF_ENSEMBLE = ": the ensemble is of "
+#: The terminal shows this many classes.
+_MOST_CLASSES = 10
 
 
 @dataclass(frozen=True)
@@ -60,6 +65,7 @@ class Summary:
         no_accuracy: Why there are no rows yet.
         gains: What pretraining adds to all views together, in the reported splits.
         protocol: The protocol of the headline, if the model is a fine-tuned one.
+        by_class: The headline by class and by threshold, if it is that of a classifier of clips.
     """
 
     results: list[Result]
@@ -70,6 +76,12 @@ class Summary:
     no_accuracy: str = ""
     gains: Gains = field(default_factory=dict)
     protocol: str = ""
+    by_class: ByClass | None = None
+
+    @property
+    def own(self) -> bool:
+        """Whether the videos are a user's, whose result is told by class, and not those of a benchmark."""
+        return self.setting is not None and self.setting.kind == "folder"
 
     @property
     def reported(self) -> list[Result]:
@@ -85,21 +97,33 @@ class Summary:
     def headline(self, pretraining: str = "") -> Headline:
         """Return the result of a pretraining, by default of the main one. There must be results."""
         cells = cells_beside(self.reported, self.setting) if self.setting else []
-        return Headline(self.reported, pretraining, [cell.published for cell in cells], self.protocol)
+        headline = Headline(self.reported, pretraining, [cell.published for cell in cells], self.protocol)
+        if self.own and self.by_class and self.is_main(pretraining):
+            headline.class_mean = self.by_class.mean
+        return headline
+
+    def is_main(self, pretraining: str) -> bool:
+        """Return whether the result of a pretraining is the one that ``by_class`` is about."""
+        return not (pretraining and self.results) or pretraining == self.headline().pretraining
 
     def gain_of(self, headline: Headline) -> str:
         """Return the sentences on what pretraining adds to a headline, or "" if that was not measured."""
         gain = self.gains.get(headline.table.protocol, {}).get(headline.pretraining)
-        return gain_sentence(headline.accuracy, gain) if gain else ""
+        return gain_sentence(headline.accuracy, gain, headline.table.only_view) if gain else ""
 
     @property
     def warnings(self) -> list[str]:
         """Sentences that belong beside the result: duplicates, no gain over a guess, a failed training."""
-        return self.warnings_on(self.headline()) if self.results else []
+        return self.warnings_on(self.headline() if self.results else None)
 
-    def warnings_on(self, headline: Headline) -> list[str]:
-        """Return the warnings for the headline of any one pretraining."""
-        return [*headline.warnings(), *(note for note in self.notes if _VIEWS_OF_ENSEMBLE not in note)]
+    def warnings_on(self, headline: Headline | None) -> list[str]:
+        """Return the warnings for the headline of any one pretraining, or for a summary without rows."""
+        warnings: list[str] = []
+        if self.own and self.by_class and self.is_main(headline.pretraining if headline else ""):
+            warnings += class_warnings(self.by_class)
+        if headline:
+            warnings += headline.warnings()
+        return warnings + [note for note in self.notes if _VIEWS_OF_ENSEMBLE not in note]
 
     @property
     def training_data(self) -> list[str]:
@@ -241,6 +265,8 @@ def write_summary(summary: Summary, output: Path, csv: Path) -> None:
     for key in ("seen", "notes", "warnings", "label_issues", "no_accuracy", "protocol"):
         if value := getattr(summary, key):
             document[key] = value
+    if summary.by_class:
+        document["by_class"] = asdict(summary.by_class)
     if summary.gains:
         document["gains"] = {
             protocol: {pretraining: asdict(gain) for pretraining, gain in gains.items()}
@@ -356,18 +382,60 @@ def read_lines(path: Path) -> Iterator[dict[str, Any]]:
             yield value
 
 
-def format_summary(summary: Summary) -> str:
-    """Format a summary for the terminal. The result and its warnings come last, where people look."""
+def format_summary(summary: Summary, *, brief: bool = False) -> str:
+    """Format a summary for the terminal. The result and its warnings come last, where people look.
+
+    A ``brief`` one leaves out the tables and the figures of single views.
+    """
+    paragraphs = []
     if not summary.results:
-        return _wrapped([summary.no_accuracy])
+        lines = [summary.no_accuracy]
+    elif brief:
+        lines = _result_lines(summary, brief)
+        lines += [summary.trunk_note, summary.seen_note]
+    else:
+        paragraphs.append(format_tables(summary.reported))
+        paragraphs.append(format_cells(summary.published))
+        paragraphs.append(_wrapped(summary.training_data))
+        lines = _result_lines(summary, brief)
+    if summary.own and summary.by_class:
+        table = aligned(class_table(summary.by_class, _MOST_CLASSES))
+        note = _wrapped([class_note(summary.by_class, _MOST_CLASSES)])
+        paragraphs += [_wrapped(lines), f"{table}\n{note}".rstrip()]
+        lines = []
+    lines += [f"Warning: {warning}" for warning in summary.warnings]
+    if count := summary.label_issues:
+        lines.append(f"The report shows {counted(count, 'label')} that the classifier disputes.")
+    return "\n\n".join(filter(None, [*paragraphs, _wrapped(lines)]))
+
+
+def _result_lines(summary: Summary, brief: bool) -> list[str]:
+    """Return the result, what to compare it with, and what pretraining has gained."""
     headline = summary.headline()
     result = headline.accuracy
     interval = f"95 % interval {100 * result.low:.1f} to {100 * result.high:.1f}"
     if result.basis:
         interval += f", from {result.basis}"
     lines = [f"{headline.title}: {100 * result.value:.1f} % ({interval})"]
-    if result.mean_class is not None:
+    if leading := headline.class_mean:
+        interval = f"95 % interval {100 * leading.interval.low:.1f} to {100 * leading.interval.high:.1f}"
+        lines.insert(
+            0, f"Mean accuracy per class: {100 * leading.value:.1f} % on the test clips ({interval})"
+        )
+    elif result.mean_class is not None:
         lines.append(f"Mean accuracy per class: {100 * result.mean_class:.1f} %")
+    if brief:
+        lines.append(f"Baseline of top-1: {headline.table.baseline} {100 * result.chance:.1f} %")
+    else:
+        lines += _comparisons(headline)
+    lines.append(summary.gain_of(headline))
+    if brief and result.coverage < 1:
+        lines.append(f"{100 * result.coverage:.1f} % of the listed test videos could be evaluated.")
+    return lines
+
+
+def _comparisons(headline: Headline) -> Iterator[str]:
+    """Yield a line for each kind of figure that stands beside a result."""
     comparisons = {
         "Beside the paper": headline.paper,
         "By origin": headline.parts,
@@ -375,25 +443,13 @@ def format_summary(summary: Summary) -> str:
     }
     for name, figures in comparisons.items():
         if figures:
-            lines.append(f"{name}: " + ", ".join(f"{what} {100 * x:.1f}" for what, x in figures.items()))
+            yield f"{name}: " + ", ".join(f"{what} {100 * x:.1f}" for what, x in figures.items())
     gains = [
         f"{view} {100 * untrained:.1f} → {100 * pretrained:.1f}"
         for view, (untrained, pretrained) in headline.gains.items()
     ]
     if gains:
-        lines.append(f"Untrained → pretrained: {', '.join(gains)}")
-    lines.append(summary.gain_of(headline))
-    lines += [f"Warning: {warning}" for warning in summary.warnings]
-    if count := summary.label_issues:
-        noun = "labels" if count > 1 else "label"
-        lines.append(f"The report shows {count:,} {noun} that the classifier disputes.")
-    parts = (
-        format_tables(summary.reported),
-        format_cells(summary.published),
-        _wrapped(summary.training_data),
-        _wrapped(lines),
-    )
-    return "\n\n".join(filter(None, parts))
+        yield f"Untrained → pretrained: {', '.join(gains)}"
 
 
 def _wrapped(sentences: Iterable[str]) -> str:

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import numpy as np
 
+from cocon.classifiers.clips.balance import balanced_targets
 from cocon.classifiers.clips.logistic import softmax
 from cocon.classifiers.clips.ridge import fit_ridge
 from cocon.classifiers.clips.scaling import Scaler, concatenate_weighted
@@ -93,9 +94,8 @@ def pool_of(videos: Sequence[Video], features: Mapping[str, Features]) -> Pool:
     if classes > 1:
         # Without self-training, which would be sure even of a group of videos that it got wrong.
         rows = [row for row, video in enumerate(ids) if video in labels]
-        ridge = fit_ridge(
-            x_ND[rows], np.array([labels[ids[row]] for row in rows]), classes, np.arange(len(rows))
-        )
+        targets_LC = balanced_targets(np.eye(classes)[[labels[ids[row]] for row in rows]])
+        ridge = fit_ridge(x_ND[rows], targets_LC, classes, np.arange(len(rows)))
         probabilities_NC = softmax(x_ND @ ridge.weight_DC + ridge.bias_C)
     return Pool(
         [by_id[video] for video in ids], np.arange(len(ids)) < len(candidates), x_ND, probabilities_NC

@@ -112,12 +112,13 @@ def test_wrong_labels_are_found_and_more_labels_help(method: str) -> None:
     for video in videos:
         video.label = wrong.get(video.id, video.label)
     settings = EnsembleSettings(ensemble_views=method)
-    issues, _, _ = check_labels(labelled_split(videos, "1"), {}, clear, settings)
-    _, curve, used = check_labels(labelled_split(videos, "1"), {}, noisy, settings)
+    issues = check_labels(labelled_split(videos, "1"), {}, clear, settings).label_issues
+    audit = check_labels(labelled_split(videos, "1"), {}, noisy, settings)
+    curve = audit.learning_curve
     assert {issue.video: issue.given_label for issue in issues[:2]} == wrong
     assert all(issue.video.startswith(issue.predicted_label) for issue in issues[:2])
     assert [(point.per_class, point.videos) for point in curve[:4]] == [(1, 3), (2, 6), (5, 15), (10, 30)]
-    assert (used, curve[-1].videos) == (90, 72)
+    assert (audit.training_videos, curve[-1].videos) == ((90, 90), 72)
     assert curve[0].accuracy < 0.7 < 0.9 < curve[-1].accuracy
 
 

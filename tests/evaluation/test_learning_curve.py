@@ -8,7 +8,7 @@ import pytest
 
 from cocon.classifiers.clips.self_training import unlabelled_ids
 from cocon.datasets.labelled_split import labelled_split
-from cocon.evaluation.audit import Audit, write_audit
+from cocon.evaluation.audit import write_audit
 from cocon.evaluation.label_quality import check_labels
 from cocon.evaluation.settings import EnsembleSettings
 from cocon.report.inputs import Inputs
@@ -33,8 +33,8 @@ def report_of(folder: Path, tested: int, noise: float) -> Node:
         labelled_split(videos, "1", need_test=False),
         EnsembleSettings(ensemble_views="weighted"),
     )
-    _, curve, used = check_labels(split, {}, {"rgb": features}, settings, unlabelled_ids(videos, "1"))
-    write_audit(Audit({}, [], curve, (used, used)), folder / "audit.json")
+    audit = check_labels(split, {}, {"rgb": features}, settings, unlabelled_ids(videos, "1"))
+    write_audit(audit, folder / "audit.json")
     return shown(labels, Inputs(folder))
 
 

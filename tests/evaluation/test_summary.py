@@ -298,7 +298,8 @@ def test_our_figures_and_published_ones_stand_apart_in_100_columns(
     assert "labels of Kinetics-400" in words
     assert words.endswith(
         "By origin: CoCon's encoders alone 50.0, keypoint statistics alone 60.0, without pretrained models "
-        "65.0, pretrained models alone 75.0 Baselines: untrained encoders 25.0, most frequent class 10.0 "
+        "65.0, pretrained models alone 75.0 Baselines: untrained encoders alone 25.0, "
+        "most frequent class 10.0 "
         "Untrained → pretrained: rgb 25.0 → 30.0, flow 25.0 → 30.0, mask 25.0 → 30.0, pose 25.0 → 30.0"
     )
 

@@ -20,6 +20,12 @@ EVENING_OUT = 0.25
 #: gains nothing on these sets. But on rendered videos whose room reveals the class only in training,
 #: retrieval without it reaches 72 %, where the skeleton alone reaches 100 %.
 SAME_PLACE = 0.5
+#: A view with less weight is left out, so that a prediction does not extract it for nothing.
+LEAST_SHARE = 0.01
+#: The targets of a class are divided by this power of its size. Of an event with 6 clips against 120, JHMDB's
+#: folds then find three in four at 2 % false alarms, and with 0.4 a few more at 3 %. Equal weights of the
+#: classes find fewer at the same alarms (``benchmarks/rare_classes.py``).
+RARITY_POWER = 1 / 3
 
 #: Features lose their mirror image if that gains this many standard errors on held-out training videos. On
 #: JHMDB's folds it then stays, and with five labels per class the choice costs 0.3 points. Left and right in
@@ -52,6 +58,10 @@ SHARPNESS = 2.0
 #: How firmly soft labels are held to the expected class frequencies, from 0 to 1. It gains 1.8 and 0.8 over
 #: 0. With 1, suggested labels of unequal classes lose 6 ± 1.4 on UT-Interaction.
 FIRMNESS = 0.7
+#: With this many labels per class, the predicted classes say as much about the expected frequencies as the
+#: labels do. People label equally many of each class, also of a rare event, which would then get half of the
+#: unlabelled videos. Predictions alone lose 1.7 and 1.4 with two labels per class.
+TRUSTED_LABELS = 3
 
 # ---- Heads. On JHMDB's folds, other temperatures, noises, weights of cooperation and sizes moved the
 # ---- ensemble by about a point. ``python -m benchmarks.heads RESULTS --folds`` compares them.

@@ -15,7 +15,7 @@ IMPOSSIBLE = -1e9
 
 
 def fit_logistic(
-    x_ND: np.ndarray, labels: Sequence[int], classes: int, settings: Linear
+    x_ND: np.ndarray, labels: Sequence[int], classes: int, settings: Linear, *, balanced: bool = False
 ) -> tuple[Scaler, np.ndarray, np.ndarray]:
     """Standardise the features and fit a logistic regression.
 
@@ -24,6 +24,7 @@ def fit_logistic(
         labels: their class indices.
         classes: the number of classes, C. One without a training video gets the probability 0.
         settings: the regularisation and the iteration limit.
+        balanced: whether every class weighs the same, instead of every video.
 
     Returns:
         The scaler, and the weight (D, C) and the bias (C,) of the logits.
@@ -34,7 +35,11 @@ def fit_logistic(
     from sklearn.preprocessing import StandardScaler
 
     standard = StandardScaler()
-    classifier = LogisticRegression(C=settings.inverse_regularisation, max_iter=settings.max_iterations)
+    classifier = LogisticRegression(
+        C=settings.inverse_regularisation,
+        max_iter=settings.max_iterations,
+        class_weight="balanced" if balanced else None,
+    )
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always", ConvergenceWarning)
         classifier.fit(standard.fit_transform(x_ND), labels)

@@ -14,6 +14,7 @@ from cocon.classifiers.clips.view_choice import choose_views
 from cocon.classifiers.costs import DELIVERED, FAST
 from cocon.config.schema.evaluation import ClassifierSwitches
 from cocon.datasets.manifest import TRAIN, Video, splits_of
+from cocon.datasets.own.equal_files import counted_once
 from cocon.features.clips.table import Features
 from cocon.files import fingerprint
 
@@ -27,7 +28,7 @@ class Examples:
 
     Attributes:
         labelled: the videos that the classifier is fitted on, which are all with a label and a role in a
-            split. Empty if they have fewer than two classes.
+            split, each file once. Empty if they have fewer than two classes.
         gallery: the training videos of one split, on which the similarity is fitted and views are chosen.
         unlabelled: the ids of the videos for self-training.
     """
@@ -51,6 +52,10 @@ class Examples:
             taking_part = [video for video in videos if any(video.splits.values())] or videos
             return cls([], sorted(taking_part, key=lambda video: fingerprint(video.id))[:sample])
         split = split or splits_of(videos)[0]
+        # Of a file with copies on both sides, the gallery needs the one that trains.
+        training_first = sorted(labelled, key=lambda video: video.splits.get(split) != TRAIN)
+        kept = {video.id for video in counted_once(training_first, videos)}
+        labelled = [video for video in labelled if video.id in kept]
         gallery = [video for video in labelled if video.splits.get(split) == TRAIN] or labelled
         unlabelled = sample_of(unlabelled_ids(videos, split), len(gallery)) if self_training else ()
         return cls(labelled, gallery, unlabelled)
@@ -76,14 +81,23 @@ class Examples:
         """The group of each labelled video and of each video in the gallery, by id."""
         return {video.id: video.group for video in (*self.labelled, *self.gallery)}
 
-    def threshold_of(self, classifier: LinearEnsemble) -> float:
-        """Return the open-set threshold of a classifier that was fitted on these examples."""
+    def threshold_of(self, classifier: LinearEnsemble, *, balanced: bool) -> float:
+        """Return the open-set threshold of a classifier that was fitted on these examples.
+
+        If ``balanced``, every class counts the same, so that the threshold does not sacrifice a rare one.
+        """
         held_out_NC = np.reshape(list(classifier.held_out.values()), (-1, len(self.classes)))
-        return choose_threshold(held_out_NC, np.array([self.labels[video] for video in classifier.held_out]))
+        labels_N = np.array([self.labels[video] for video in classifier.held_out], int)
+        weights_N = 1 / np.bincount(labels_N)[labels_N] if balanced else None
+        return choose_threshold(held_out_NC, labels_N, weights_N)
 
 
 def fit_weighted(
-    examples: Examples, features: Mapping[str, Features], framing: str, switches: ClassifierSwitches
+    examples: Examples,
+    features: Mapping[str, Features],
+    framing: str,
+    switches: ClassifierSwitches,
+    teachers: Mapping[str, Features] | None = None,
 ) -> list[LinearEnsemble]:
     """Fit the default classifier on weighted views, followed by the fast one if any qualifies.
 
@@ -92,10 +106,13 @@ def fit_weighted(
         features: the features of each view.
         framing: the value of ``clip.framing``, which affects what views cost.
         switches: say whether views may be left out.
+        teachers: the features of further views, which help to give the pseudo-labels.
     """
 
     def training_set(labels: Mapping[str, int]) -> TrainingSet:
-        return TrainingSet(features, labels, examples.groups, examples.unlabelled, switches)
+        return TrainingSet(
+            features, labels, examples.groups, examples.unlabelled, switches, teachers=teachers
+        )
 
     training = training_set(examples.labels)
     gallery_labels = examples.gallery_labels
@@ -107,11 +124,12 @@ def fit_weighted(
     return [training.classifier(class_count, chosen[name]) for name in (DELIVERED, FAST) if name in chosen]
 
 
-def choose_threshold(p_NC: np.ndarray, labels_N: np.ndarray) -> float:
+def choose_threshold(p_NC: np.ndarray, labels_N: np.ndarray, weights_N: np.ndarray | None = None) -> float:
     """Return the score below which a timeline says "none of the classes", from held-out probabilities.
 
     It is an open-set threshold: the one that most often accepts a correctly classified video and rejects
-    one of an unknown class. Unknown classes are simulated by removing each video's own class.
+    one of an unknown class. Unknown classes are simulated by removing each video's own class. The videos
+    count by their ``weights_N``, by default equally.
     """
     candidates_T = np.arange(0, 100) / 100
     if p_NC.shape[1] < 3 or not len(p_NC):  # with one class struck out, the other one would be certain
@@ -120,8 +138,8 @@ def choose_threshold(p_NC: np.ndarray, labels_N: np.ndarray) -> float:
     others_NC = np.maximum(p_NC, 1e-30, dtype=np.float64)
     others_NC[np.arange(len(p_NC)), labels_N] = 0
     unknown_scores_N = others_NC.max(1) / others_NC.sum(1)
-    accepted_T = (correct_scores_N >= candidates_T[:, None]).mean(1)
-    rejected_T = (unknown_scores_N < candidates_T[:, None]).mean(1)
+    accepted_T = np.average(correct_scores_N >= candidates_T[:, None], 1, weights_N)
+    rejected_T = np.average(unknown_scores_N < candidates_T[:, None], 1, weights_N)
     accuracy_T = (1 - _UNKNOWN_FRACTION) * accepted_T + _UNKNOWN_FRACTION * rejected_T
     # A recording is less certain than cut clips, so the lowest of the nearly equal thresholds is taken.
     return float(candidates_T[np.argmax(accuracy_T >= accuracy_T.max() - 0.01)])

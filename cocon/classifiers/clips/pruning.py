@@ -1,18 +1,33 @@
 """Leaves out views that are weak or costly.
 
-Retrieval and suggestions do without weak views. A model's classifier has all views, except in projects
-of 0.5.0 and 0.6.0.
+Retrieval and suggestions do without weak views. A model's classifier has all but negligible ones,
+except in projects of 0.5.0 and 0.6.0.
 """
 
 from collections.abc import Sequence
 
+from cocon.classifiers.clips.constants import LEAST_SHARE
 from cocon.classifiers.clips.weighting import HeldOut, Shares
 from cocon.classifiers.costs import cheapest_views, cost_of, followed
+from cocon.registry.views import by_origin
 
 #: Views below this fraction of the largest weight are left out if they add nothing.
 _WEAK = 0.2
 #: Cheaper views may lose this much accuracy, including one standard error of the loss.
 _MARGIN = 0.02
+
+
+def without_negligible(shares: Shares) -> Shares:
+    """Return the weights without the views that have next to none among those of their camera or sensor.
+
+    Each camera and sensor keeps some views, since it must answer alone for a video that lacks the others.
+    """
+    negligible = set()
+    for views in by_origin(shares).values():
+        of_origin = sum(shares[view] for view in views)
+        negligible |= {view for view in views if shares[view] < LEAST_SHARE * of_origin}
+    left = 1 - sum(shares[view] for view in sorted(negligible))
+    return {view: share / left for view, share in shares.items() if view not in negligible}
 
 
 def without_weak(held_out: HeldOut, views: Sequence[str]) -> Shares:

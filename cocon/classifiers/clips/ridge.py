@@ -75,7 +75,7 @@ def kernel_scores(
 def _targets(labels_N: np.ndarray, classes: int) -> np.ndarray:
     """Convert class indices (N,) or soft labels (N, C) into targets (N, C) whose rows add up to 0."""
     p_NC = np.eye(classes)[labels_N] if labels_N.ndim == 1 else labels_N
-    return np.asarray(p_NC - 1 / classes)
+    return np.asarray(p_NC - p_NC.mean(1, keepdims=True))
 
 
 def _rows_by_group(groups_N: np.ndarray) -> list[np.ndarray]:

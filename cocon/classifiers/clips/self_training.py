@@ -10,11 +10,13 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from cocon.classifiers.clips.constants import FIRMNESS, SHARPNESS, SOFT_ROUNDS
+from cocon.classifiers.clips.balance import balanced_targets
+from cocon.classifiers.clips.constants import FIRMNESS, SHARPNESS, SOFT_ROUNDS, TRUSTED_LABELS
 from cocon.classifiers.clips.logistic import softmax
 from cocon.classifiers.clips.ridge import kernel_scores
 from cocon.data.training_videos import sorted_by_hash
 from cocon.datasets.manifest import TEST, TRAIN, Video
+from cocon.datasets.own.equal_files import original_of
 
 #: The limit on labelled and unlabelled videos together, because the time grows with their cube.
 _MOST_VIDEOS = 4000
@@ -24,13 +26,14 @@ def unlabelled_ids(videos: Sequence[Video], split: str) -> list[str]:
     """Return the ids of the unlabelled training videos of a split.
 
     Videos of a group that is reserved for the test are left out, because they show its persons or its
-    recording.
+    recording. So are copies of labelled videos.
     """
     roles = {(video.group, video.splits.get(split)) for video in videos if video.group and video.label}
+    labelled = {original_of(video) for video in videos if video.label}
     return [
         video.id
         for video in videos
-        if not video.label
+        if original_of(video) not in labelled
         and video.splits.get(split) == TRAIN
         and ((video.group, TEST) not in roles or (video.group, TRAIN) in roles)
     ]
@@ -41,7 +44,7 @@ def sample_of(unlabelled: Sequence[str], labelled: int) -> list[str]:
     return sorted_by_hash(unlabelled, "self-training")[: max(_MOST_VIDEOS - labelled, 0)]
 
 
-def pseudo_labels(kernel_NN: np.ndarray, labels_L: np.ndarray) -> np.ndarray:
+def pseudo_labels(kernel_NN: np.ndarray, labels_L: np.ndarray, *, balanced: bool = True) -> np.ndarray:
     """Return the soft labels of the unlabelled videos, (U, K).
 
     No video is scored with its own pseudo-label, so a wrong one can be taken back.
@@ -49,25 +52,38 @@ def pseudo_labels(kernel_NN: np.ndarray, labels_L: np.ndarray) -> np.ndarray:
     Args:
         kernel_NN: dot products of rows of length 1: first the L labelled videos, then the others.
         labels_L: class numbers, of two classes or more.
+        balanced: whether every class counts the same, and need not be as frequent as its labels.
     """
     _, labels_L, counts_K = np.unique(labels_L, return_inverse=True, return_counts=True)
-    labelled_count = len(labels_L)
     class_count = len(counts_K)
-    mean_count = counts_K.mean()
-    # The classes' frequencies are those of the labels, evened out as far as chance explains their spread.
-    spread = ((counts_K - mean_count) ** 2 / mean_count).sum() / (class_count - 1)
-    frequencies_K = (mean_count + (1 - 1 / max(spread, 1)) * (counts_K - mean_count)) / labelled_count
-    rows = np.arange(labelled_count)
-    targets_RK = labels_L
-    for _ in range(SOFT_ROUNDS):
-        scores_UK = kernel_scores(kernel_NN, rows, targets_RK, class_count)[labelled_count:]
-        soft_UK = _balanced(scores_UK, frequencies_K)
-        rows = np.arange(len(kernel_NN))
-        targets_RK = np.r_[np.eye(class_count)[labels_L], soft_UK]
+    labels_LK = np.eye(class_count)[labels_L]
+
+    def scores_after_fitting(labels_RK: np.ndarray) -> np.ndarray:
+        targets_RK = balanced_targets(labels_RK) if balanced else labels_RK
+        return kernel_scores(kernel_NN, np.arange(len(labels_RK)), targets_RK, class_count)[len(labels_L) :]
+
+    scores_UK = scores_after_fitting(labels_LK)
+    frequencies_K = _frequencies_of_labels(counts_K)
+    if balanced:
+        predicted_K = np.bincount(scores_UK.argmax(1), minlength=class_count) + 1
+        trust = counts_K.mean() / (counts_K.mean() + TRUSTED_LABELS)
+        frequencies_K = (1 - trust) * frequencies_K + trust * predicted_K / predicted_K.sum()
+    soft_UK = _with_frequencies(scores_UK, frequencies_K)
+    for _ in range(SOFT_ROUNDS - 1):
+        scores_UK = scores_after_fitting(np.r_[labels_LK, soft_UK])
+        soft_UK = _with_frequencies(scores_UK, frequencies_K)
     return soft_UK
 
 
-def _balanced(scores_UK: np.ndarray, frequencies_K: np.ndarray) -> np.ndarray:
+def _frequencies_of_labels(counts_K: np.ndarray) -> np.ndarray:
+    """Return the frequencies of the labels, evened out as far as chance explains their spread."""
+    mean_count = counts_K.mean()
+    spread = ((counts_K - mean_count) ** 2 / mean_count).sum() / (len(counts_K) - 1)
+    evened_K = mean_count + (1 - 1 / max(spread, 1)) * (counts_K - mean_count)
+    return np.asarray(evened_K / counts_K.sum())
+
+
+def _with_frequencies(scores_UK: np.ndarray, frequencies_K: np.ndarray) -> np.ndarray:
     """Return a softmax of the scores whose class totals are pulled towards these frequencies.
 
     This is Sinkhorn's iteration for unbalanced transport (Chizat et al. 2018, arXiv 1607.05816).

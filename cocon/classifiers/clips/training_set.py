@@ -1,18 +1,21 @@
 """Fits the default clip classifier: a calibrated ridge regression on the weighted views.
 
+Every class counts the same in it, see :mod:`cocon.classifiers.clips.balance`.
+
 Axes: N videos, of which the first L are labelled; D features; C classes.
 """
 
-import math
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Self
 
 import numpy as np
 
+from cocon.classifiers.clips.balance import balanced_targets
+from cocon.classifiers.clips.calibration import inverse_temperature, legacy_inverse_temperature
 from cocon.classifiers.clips.fitted import LinearEnsemble, Probe
 from cocon.classifiers.clips.logistic import IMPOSSIBLE, softmax
-from cocon.classifiers.clips.pruning import without_weak
+from cocon.classifiers.clips.pruning import without_negligible, without_weak
 from cocon.classifiers.clips.ridge import fit_ridge
 from cocon.classifiers.clips.scaling import Scaler, concatenate_weighted, with_heads
 from cocon.classifiers.clips.self_training import pseudo_labels, sample_of
@@ -21,9 +24,6 @@ from cocon.config.schema.evaluation import ClassifierSwitches
 from cocon.datasets.labelled_split import Split
 from cocon.features.clips.table import Features, in_all
 from cocon.registry.views import by_origin
-
-#: The candidates for calibration. Scores of ridge regression lie between about 0 and 1.
-_INVERSE_TEMPERATURES = np.geomspace(0.5, 60, 97)
 
 
 class TrainingSet:
@@ -38,6 +38,7 @@ class TrainingSet:
         unlabelled: ids of videos to learn from by self-training; never test videos.
         switches: can ask for heads, and to keep all views. By default weak views are left out.
         scalers: those of the views, if they have been fitted on these videos already.
+        teachers: the features of further views, which only help to give the pseudo-labels.
 
     Attributes:
         ids: the labelled videos.
@@ -58,11 +59,27 @@ class TrainingSet:
         unlabelled: Sequence[str] = (),
         switches: ClassifierSwitches | None = None,
         scalers: Mapping[str, Scaler] | None = None,
+        teachers: Mapping[str, Features] | None = None,
     ) -> None:
         switches = switches or ClassifierSwitches()
         self.features = features
         self.ids = in_all(features, list(labels))
-        self.unlabelled = sample_of(in_all(features, unlabelled), len(self.ids))
+        self._balanced = not switches.legacy_classifier
+        self._teacher = None
+        all_features = {**features, **(teachers or {})}
+        taught_classes = {labels[video] for video in in_all(all_features, self.ids)}
+        # Teachers that lack a class would give its videos to the others.
+        if teachers and unlabelled and taught_classes == {labels[video] for video in self.ids}:
+            self._teacher = TrainingSet(
+                all_features,
+                {video: labels[video] for video in self.ids},
+                groups,
+                in_all(features, unlabelled),
+                switches,
+            )
+            self.unlabelled: list[str] = self._teacher.unlabelled
+        else:
+            self.unlabelled = sample_of(in_all(features, unlabelled), len(self.ids))
         x = {view: table.vectors([*self.ids, *self.unlabelled]) for view, table in features.items()}
         if scalers is None:
             plain = {view: Scaler.fit(x_ND) for view, x_ND in x.items()}
@@ -71,11 +88,11 @@ class TrainingSet:
         self._z = {view: self._scalers[view].unit(x_ND) for view, x_ND in x.items()}
         self._labels_L = np.array([labels[video] for video in self.ids])
         groups_L = np.unique([groups.get(video) or video for video in self.ids], return_inverse=True)[1]
-        self._groups_L = usable_groups(self._labels_L, groups_L)
+        self._groups_L = usable_groups(self._labels_L, groups_L, balanced=self._balanced)
         labelled_z = {view: z_ND[: len(self.ids)] for view, z_ND in self._z.items()}
         has_few_labels = len(self.unlabelled) > len(self.ids)
         spreads = {view: spread_of(z_ND) for view, z_ND in self._z.items()} if has_few_labels else None
-        self.held_out = HeldOut(labelled_z, self._labels_L, self._groups_L, spreads)
+        self.held_out = HeldOut(labelled_z, self._labels_L, self._groups_L, spreads, balanced=self._balanced)
         # Few labels cannot show that a view is useless; nor can suggested ones, which are no random sample.
         self.prunes = not (has_few_labels or switches.keep_views)
         self.shares = self.shares_of(list(labelled_z))
@@ -88,6 +105,7 @@ class TrainingSet:
         features: Mapping[str, Features],
         unlabelled: Sequence[str],
         switches: ClassifierSwitches | None = None,
+        teachers: Mapping[str, Features] | None = None,
     ) -> Self:
         """Build the training set of a split. The other arguments are those of the class.
 
@@ -95,17 +113,20 @@ class TrainingSet:
             DatasetError: too few of the split's videos or classes have all views.
         """
         split.available(set(in_all(features, [*split.train, *split.test])))
-        return cls(features, split.train, groups, unlabelled, switches)
+        return cls(features, split.train, groups, unlabelled, switches, teachers=teachers)
 
     def shares_of(self, views: Sequence[str]) -> Shares:
         """Return the weights in an ensemble of only these views."""
-        return without_weak(self.held_out, views) if self.prunes else self.held_out.shares(views)
+        shares = without_weak(self.held_out, views) if self.prunes else self.held_out.shares(views)
+        return without_negligible(shares) if self._balanced else shares
 
     @cached_property
     def _pseudo_labels(self) -> np.ndarray:
         """The soft labels that all views together give the unlabelled videos."""
+        if self._teacher:
+            return self._teacher._pseudo_labels
         x_ND = concatenate_weighted(self._z, self.shares)
-        return pseudo_labels(x_ND @ x_ND.T, self._labels_L)
+        return pseudo_labels(x_ND @ x_ND.T, self._labels_L, balanced=self._balanced)
 
     def classifier(self, classes: int, shares: Mapping[str, float] | None = None) -> LinearEnsemble:
         """Fit a ridge regression on labels and pseudo-labels, and calibrate it on held-out groups.
@@ -140,12 +161,15 @@ class TrainingSet:
         targets_NC[np.arange(labelled_count), labels_L] = 1
         if self.unlabelled:
             targets_NC[labelled_count:, np.unique(labels_L)] = self._pseudo_labels
+        if self._balanced:
+            targets_NC = balanced_targets(targets_NC)
         groups_N = np.r_[self._groups_L, np.full(len(self.unlabelled), self._groups_L.max() + 1)]
         ridge = fit_ridge(concatenate_weighted(self._z, shares), targets_NC, classes, groups_N)
 
         absent_C = np.where(np.bincount(labels_L, minlength=classes), 0, IMPOSSIBLE)
         scores_LC = ridge.held_out_NC[:labelled_count] + absent_C
-        scale = _calibrated(scores_LC, labels_L)
+        calibrate = inverse_temperature if self._balanced else legacy_inverse_temperature
+        scale = calibrate(scores_LC, labels_L)
 
         # Split the regression into one linear layer per view.
         ends = np.cumsum([self._z[view].shape[1] for view in shares])
@@ -167,23 +191,6 @@ def training_weights(
     """
     if len({labels[video] for video in in_all(features, list(labels))}) < 2:
         return dict.fromkeys(features, 1 / len(features))
-    return TrainingSet(features, labels, groups).shares
-
-
-def _calibrated(scores_NC: np.ndarray, labels_N: np.ndarray) -> float:
-    """Return the inverse temperature that minimises cross-entropy (Guo et al. 2017, arXiv 1706.04599).
-
-    Targets are smoothed as by Platt (1999): a few videos that are all right do not justify certainty.
-    """
-    step = math.ceil(len(labels_N) / 5000)  # a sample of this size is enough
-    scores_NC = scores_NC[::step]
-    labels_N = labels_N[::step]
-    rows = np.arange(len(labels_N))
-    smoothing = 1 / (len(labels_N) + 2)
-    rival_N = np.where(np.arange(scores_NC.shape[1]) == labels_N[:, None], -np.inf, scores_NC).argmax(1)
-
-    def cross_entropy(scale: float) -> float:
-        log_NC = np.log(np.maximum(softmax(scale * scores_NC), 1e-30))
-        return -float(((1 - smoothing) * log_NC[rows, labels_N] + smoothing * log_NC[rows, rival_N]).mean())
-
-    return float(min(_INVERSE_TEMPERATURES, key=cross_entropy))
+    # These weights serve retrieval, which is the same in projects of all releases.
+    switches = ClassifierSwitches(legacy_classifier=True)
+    return TrainingSet(features, labels, groups, switches=switches).shares

@@ -4,6 +4,7 @@ from collections.abc import Iterable, Mapping
 
 import numpy as np
 
+from cocon.classifiers.clips.balance import balanced_sample, has_other_groups
 from cocon.classifiers.clips.constants import (
     EVENING_OUT,
     LEAST_SPREAD,
@@ -46,6 +47,7 @@ class HeldOut:
         groups_N: the group indices, see :func:`usable_groups`.
         spreads: each view's :func:`spread_of`, if most videos have no label. A few labels make accuracies
             too noisy, so the weights then follow from the cosines of the labelled videos.
+        balanced: whether a sample of many videos keeps all those of rare classes.
 
     Attributes:
         noise: the difference in accuracy that this number of videos cannot show.
@@ -57,9 +59,14 @@ class HeldOut:
         labels_N: np.ndarray,
         groups_N: np.ndarray,
         spreads: Mapping[str, float] | None = None,
+        *,
+        balanced: bool = False,
     ) -> None:
         self._spreads = spreads
-        rows = np.sort(np.random.RandomState(0).permutation(len(labels_N))[:_MAX_VIDEOS])
+        if balanced:
+            rows = balanced_sample(labels_N, _MAX_VIDEOS)
+        else:
+            rows = np.sort(np.random.RandomState(0).permutation(len(labels_N))[:_MAX_VIDEOS])
         z = {view: z_ND[rows] for view, z_ND in z.items()}
         self._labels_N = np.unique(labels_N[rows], return_inverse=True)[1]
         self._places_N = joined_by_place(z, self._labels_N, groups_N[rows])
@@ -134,15 +141,19 @@ def _normalised(weights: Mapping[str, float]) -> Shares:
     return {view: float(weight / sum(weights.values())) for view, weight in weights.items()}
 
 
-def usable_groups(labels_N: np.ndarray, groups_N: np.ndarray) -> np.ndarray:
+def usable_groups(labels_N: np.ndarray, groups_N: np.ndarray, *, balanced: bool = False) -> np.ndarray:
     """Return the groups to cross-validate by, (N,).
 
     They are the given ones, unless most videos have a class that lies in a single group. Holding that group
-    out would remove the class, so each video then becomes its own group.
+    out would remove the class, so each video then becomes its own group. If classes are ``balanced``, the
+    videos of such a class always do, since it would otherwise count as a whole class that no view finds.
     """
-    classes_P = np.unique(np.c_[labels_N, groups_N], axis=0)[:, 0]
-    class_has_one_group_N = np.bincount(classes_P)[labels_N] == 1
-    return np.arange(len(labels_N)) if class_has_one_group_N.mean() > 0.5 else groups_N
+    class_has_one_group_N = ~has_other_groups(labels_N, groups_N)
+    if class_has_one_group_N.mean() > 0.5:
+        return np.arange(len(labels_N))
+    if balanced:
+        return np.where(class_has_one_group_N, groups_N.max() + 1 + np.arange(len(labels_N)), groups_N)
+    return groups_N
 
 
 def joined_by_place(z: Mapping[str, np.ndarray], labels_N: np.ndarray, groups_N: np.ndarray) -> np.ndarray:

@@ -44,6 +44,7 @@ FORMER: dict[str, Values] = {
     "0.9.0": {**WITHOUT_GLOBAL_BATCH},
     "0.12.0": {"evaluation.finetune.as_authors": False, "evaluation.finetune.milestones": [0.5, 0.7, 0.9]},
     "0.13.0": {"extraction.published.legacy_networks": True},
+    "0.14.0": {"evaluation.legacy_classifier": True},
 }
 #: The former defaults of a data set's keys. Each applies only to the kinds that have the key.
 FORMER_LISTING: dict[str, Values] = {
@@ -143,6 +144,7 @@ def unrecorded(release: str) -> Values:
     # A record without one of these keys is older than it, also after --new-defaults.
     before_keys = {
         "evaluation.keep_views": False,
+        "evaluation.legacy_classifier": True,
         "evaluation.finetune.as_authors": False,
         "extraction.published.legacy_networks": True,
     }
@@ -155,8 +157,9 @@ def kept_keys(config: Config, dataset: str) -> dict[str, tuple[Any, Any]]:
     today = defaults_of(config.recipe_of(dataset, kept_defaults=False))
     # A switch that is off may be left out of a document.
     values = {key: (kept.get(key, False), today.get(key, False)) for key in today | kept}
-    if today["evaluation.ensemble_views"] != "weighted":  # nothing reads it
+    if today["evaluation.ensemble_views"] != "weighted":  # nothing reads them
         del values["evaluation.keep_views"]
+        del values["evaluation.legacy_classifier"]
     if not config.published_views_of(dataset):
         del values["extraction.published.legacy_networks"]
     if "finetune" not in today["evaluation.protocols"] and dataset not in config.paper:

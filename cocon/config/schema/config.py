@@ -9,7 +9,7 @@ from pydantic import Field, PrivateAttr, ValidationInfo, field_validator, model_
 from cocon.config import merged
 from cocon.config.schema.base import Name, Place, PositiveInt, Section, ViewName
 from cocon.config.schema.clip import Clip
-from cocon.config.schema.datasets import Dataset, DemoDataset
+from cocon.config.schema.datasets import Dataset, DemoDataset, FolderDataset
 from cocon.config.schema.evaluation import Evaluation, PretrainingName
 from cocon.config.schema.extraction import BackendName, Extraction
 from cocon.config.schema.jobs import Jobs
@@ -204,7 +204,7 @@ class Config(Section):
         followed = self.recipe_of(self.trained_on(dataset)).clip.follows
         faults = list(faults_of_model_views(self.datasets[dataset], self.views_of(dataset), followed))
         if self.recipe_of(dataset).evaluation.saves_finetuned:
-            for view in self.published_views_of(dataset):
+            for view in filter(self.datasets[dataset].model_may_use, self.published_views_of(dataset)):
                 faults.append(f"a fine-tuned model cannot use {view}; leave it out, or unset model_protocol")
         return faults
 
@@ -276,19 +276,47 @@ class Config(Section):
         return [view for view in views if view_named(view).is_encoded]
 
     def published_views_of(self, dataset: str) -> dict[str, str]:
-        """Return the source of each pretrained model that a data set's model may use, by its view."""
+        """Return the source of each pretrained model that a data set's model uses or learns from, by view."""
         section = self.datasets[dataset]
+        if section.published_teachers and self._is_taught(dataset):
+            return section.published_views
         return {
             view: source for view, source in section.published_views.items() if section.model_may_use(view)
         }
 
-    def frozen_views_of(self, dataset: str) -> list[str]:
-        """Return the views that are evaluated but not trained: statistics and pretrained models."""
-        views = [view for view in self.observed_views_of(dataset) if view.endswith(STATISTICS)]
-        views += self.published_views_of(dataset)
-        if self.recipe_of(dataset).evaluation.skeleton and "pose" in self.predicting_views_of(dataset):
+    def frozen_views_of(self, dataset: str, *, in_training: bool = False) -> list[str]:
+        """Return the views without an encoder: statistics and pretrained models.
+
+        ``in_training`` adds those that the model may not use.
+        """
+        usable = [*self.views_of(dataset), *self.published_views_of(dataset)]
+        if not in_training:
+            usable = list(filter(self.datasets[dataset].model_may_use, usable))
+        observed = self.observed_views_of(dataset, in_training=in_training)
+        views = [view for view in observed if view.endswith(STATISTICS)]
+        views += [view for view in self.published_views_of(dataset) if view in usable]
+        if self.recipe_of(dataset).evaluation.skeleton and "pose" in usable:
             views.insert(0, SKELETON)
         return views
+
+    def classified_views_of(self, dataset: str, *, in_training: bool = False) -> list[str]:
+        """Return the views with and without an encoder. ``in_training`` adds those that the model lacks."""
+        encoded = self.encoded_views_of(dataset, in_training=in_training)
+        return [*encoded, *self.frozen_views_of(dataset, in_training=in_training)]
+
+    def teaching_views_of(self, dataset: str) -> list[str]:
+        """Return the views that the model may not use, but that help to give it its pseudo-labels."""
+        if not self._is_taught(dataset):
+            return []
+        used = self.classified_views_of(dataset)
+        return [view for view in self.classified_views_of(dataset, in_training=True) if view not in used]
+
+    def _is_taught(self, dataset: str) -> bool:
+        """Return whether a data set's classifier takes pseudo-labels from views outside its model."""
+        section = self.datasets[dataset]
+        evaluation = self.recipe_of(dataset).evaluation
+        has_own_clips = isinstance(section, FolderDataset) and section.form == CLIPS
+        return has_own_clips and evaluation.self_training and evaluation.balances_classes
 
     def recipe_of(self, dataset: str, *, kept_defaults: bool = True) -> Recipe:
         """Return the recipe that a data set is processed with.

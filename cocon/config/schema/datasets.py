@@ -86,12 +86,17 @@ class _Dataset(Section):
     model_views: tuple[str, ...] = Field(
         (),
         description="the views, modalities and pretrained models that the table, the model and the export "
-        "may use, such as [rgb]; other views only take part in pretraining; empty: all",
+        "may use, such as [rgb]; other views only help to train it; empty: all",
     )
     published_models: tuple[str, ...] = Field(
         (),
         description="frozen models used as extra views: xclip, dinov2, vjepa2, or another encoder of "
         "transformers by its name on the model hub or its folder",
+    )
+    published_teachers: bool = Field(
+        False,
+        description="the published_models that model_views leaves out are extracted too, and help to label "
+        "the unlabelled clips for the model; `--published-models` sets it",
     )
     observed: dict[ObservedName, ObservedView] = Field(
         {},

@@ -44,8 +44,12 @@ CHEAPEST_VIEWS = (
     "views that do nearly as well as all on folds of the training videos"
 )
 KEEP_VIEWS = (
-    "with ensemble_views: weighted, the classifier of linear has every view, however weak or costly; "
+    "with ensemble_views: weighted, the classifier of linear has every view of at least 1 % weight; "
     "cheapest_views then chooses only those of `cocon predict --fast`"
+)
+LEGACY_CLASSIFIER = (
+    "clips are classified as in release 0.14.0: every clip weighs the same, so a rare class is seldom found; "
+    "a single view gets a plain linear probe; and views outside the model do not teach it"
 )
 NO_HEADS: Final = "none"
 Heads = Literal["none", "cmc", "cmc_sync"]
@@ -62,6 +66,7 @@ class ClassifierSwitches(Section):
     self_training: bool = Field(False, description=SELF_TRAINING)
     cheapest_views: bool = Field(False, description=CHEAPEST_VIEWS)
     keep_views: bool = Field(False, description=KEEP_VIEWS)
+    legacy_classifier: bool = Field(False, description=LEGACY_CLASSIFIER)
     heads: Heads = Field(NO_HEADS, description=HEADS)
     heads_seed: int = Field(0, description="the seed of the heads' training")
 
@@ -88,7 +93,7 @@ class Relations(Section):
 class Evaluation(BuiltIn):
     """Which encoders are evaluated, how, and with what weights the views are fused."""
 
-    deprecated: ClassVar[frozenset[str]] = frozenset({"bootstrap", "keep_views"})
+    deprecated: ClassVar[frozenset[str]] = frozenset({"bootstrap", "keep_views", "legacy_classifier"})
 
     pretrainings: tuple[PretrainingName, ...] = Field(
         ("random", "stage1", "cocon"), description="encoders that are evaluated"
@@ -122,6 +127,7 @@ class Evaluation(BuiltIn):
     self_training: bool = Field(False, description=SELF_TRAINING)
     cheapest_views: bool = Field(False, description=CHEAPEST_VIEWS)
     keep_views: bool = Field(True, description=KEEP_VIEWS)
+    legacy_classifier: bool = Field(False, description=LEGACY_CLASSIFIER)
     heads: Heads = Field(NO_HEADS, description=HEADS)
     learn_direction: bool = Field(
         False,
@@ -176,6 +182,11 @@ class Evaluation(BuiltIn):
     def saves_finetuned(self) -> bool:
         """Whether the saved model classifies with fine-tuned networks instead of frozen features."""
         return self.model_protocol != "linear"
+
+    @property
+    def balances_classes(self) -> bool:
+        """Whether clips get the weighted classifier in which every class counts the same."""
+        return self.ensemble_views == "weighted" and not self.legacy_classifier
 
     @property
     def idle(self) -> dict[str, str]:

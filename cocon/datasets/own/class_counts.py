@@ -2,7 +2,7 @@
 
 import textwrap
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video, splits_of
 from cocon.text.terminal import aligned, printable
@@ -12,6 +12,13 @@ _HEADINGS = {TRAIN: "train", VALIDATION: "validation", TEST: "test", UNUSED: "un
 _MOST_ROWS = 25
 _WIDTH = 100
 _NO_LABEL = "(no label)"
+#: Classes are unequal if the largest has this many times the clips of the smallest.
+_UNEQUAL = 1.5
+
+
+def are_unequal(sizes: Collection[int]) -> bool:
+    """Return whether classes of these sizes differ so much that a plain accuracy hides the small ones."""
+    return bool(sizes) and max(sizes) >= _UNEQUAL * min(sizes)
 
 
 def classes_by_split(videos: Sequence[Video]) -> str:

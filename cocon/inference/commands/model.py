@@ -40,6 +40,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="VIEW=FILE",
         help="feature files; missing features are computed",
     )
+    add(
+        "--teachers",
+        nargs="+",
+        default=[],
+        metavar="VIEW=FILE",
+        help="features of further views, which only help to label the unlabelled videos",
+    )
     add("--split", help="whose training videos fit the similarity of search; default: the first")
     add("--summary", type=Path, help="summary.json, for the accuracies in the card")
     add("--metrics", type=Path, nargs="+", default=[], metavar="FILE", help="accuracies, without --summary")
@@ -60,7 +67,7 @@ def run(args: argparse.Namespace) -> None:
         unread = "--frozen --features --split --summary --metrics --events --annotated --motifs --settings"
         warn_if_given(
             args,
-            f"{unread} --classifiers --shard-count --device --threads",
+            f"{unread} --teachers --classifiers --shard-count --device --threads",
             "without --encoders no model is fitted",
         )
         if args.bundle:
@@ -94,6 +101,7 @@ def run(args: argparse.Namespace) -> None:
         frozen=args.frozen,
         features=parse_inputs(args.features, "--features"),
         finetuned=parse_inputs(args.classifiers, "--classifiers"),
+        teachers=parse_inputs(args.teachers, "--teachers"),
         split=args.split,
         summary=args.summary,
         events=args.events,

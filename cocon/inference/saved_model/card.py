@@ -6,6 +6,8 @@ from statistics import mean
 from typing import Any
 
 from cocon.classifiers.costs import COST_IN_WORDS, DELIVERED, FAST, cost_of, followed
+from cocon.evaluation.by_class import ByClass
+from cocon.evaluation.class_tables import class_note, class_table, threshold_note, threshold_table
 from cocon.evaluation.headline import Headline
 from cocon.evaluation.metrics import TRADEOFFS, Result
 from cocon.evaluation.summary import Summary
@@ -48,6 +50,7 @@ def model_card(
     motifs: Motifs | None = None,
     onnx_fault: str = "",
     training_views: Sequence[str] = (),
+    teachers: Sequence[str] = (),
 ) -> str:
     """Return the text of the model's ``README.md``.
 
@@ -61,6 +64,7 @@ def model_card(
         motifs: what a model of recordings without labels has found.
         onnx_fault: why the encoders could not be written as ONNX.
         training_views: the views that only took part in pretraining.
+        teachers: the views that helped to give its pseudo-labels.
     """
     labels = labels_used([info.network for info in encoders], [info.extra for info in encoders])
     training = f"trained here ({config.pretraining}) {labels}"
@@ -95,6 +99,8 @@ def model_card(
         if count := config.pseudo_labelled_videos:
             pseudo_labelled = counted(count, "further video")
             purpose += f" Their labels are those of your table; the model itself labelled {pseudo_labelled}."
+            if teachers:
+                purpose += f" These views helped it to do so: {_text(', '.join(teachers))}."
         use = 'cocon.load("model").predict("new/")  # or: cocon predict new/ --model model'
     marks_events = bool(timelines or motifs)
     if marks_events:
@@ -122,11 +128,11 @@ def model_card(
         )
     elif config.labelled_videos or not marks_events:
         results += f"## Accuracy on held-out videos\n\n{_accuracy(config, summary, training)}"
+    if summary and summary.by_class and _is_headline(config, summary):
+        results += _by_class(summary.by_class)
     predicted_from = config.views if marks_events else list(dict.fromkeys([*weights, *fast]))
     networks = networks_of(config.extraction, stored_views(predicted_from, config.clip))
-    rejection = 'Only a timeline has "none of the classes".'
-    if config.finetuned:
-        rejection = "So is each segment of a timeline, unless you give a `--threshold`."
+    labelled = "A video, and each segment of its timeline," if config.finetuned else "A whole video"
     versions = ", ".join(f"{program} {version}" for program, version in config.made_with.items())
     return f"""\
 ---
@@ -160,7 +166,7 @@ import cocon
 ## Limits
 
 - It may not tell apart what the training videos did not show: other people, places or cameras.
-- A prediction is always one of the classes. {rejection}
+- {labelled} always gets one of the classes, unless you give a `--threshold`.
 - Whether it serves all groups of people equally well has not been examined.
 """
 
@@ -170,6 +176,26 @@ def _table(rows: Sequence[Sequence[str]]) -> str:
     headings, *body = rows
     lines = [headings, ["---"] * len(headings), *body]
     return "\n".join(f"| {' | '.join(map(_text, cells))} |" for cells in lines)
+
+
+def _is_headline(config: ModelConfig, summary: Summary) -> bool:
+    """Return whether a summary's headline is of this model's classifier; the paper's may be fine-tuned."""
+    saved = config.finetuned.protocol if config.finetuned else "linear"
+    shown = summary.headline().table.protocol if summary.results else "linear"
+    return saved == shown and summary.is_main(config.pretraining)
+
+
+def _by_class(result: ByClass) -> str:
+    """Return the sections on each class and on thresholds."""
+    paragraphs = [
+        "## By class",
+        _table(class_table(result)),
+        _text(class_note(result)),
+        "## None of the classes",
+        threshold_note(result),
+        _table(threshold_table(result)),
+    ]
+    return "".join(f"\n\n{paragraph}" for paragraph in paragraphs if paragraph)
 
 
 def _motifs(motifs: Motifs) -> str:
@@ -285,7 +311,9 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
     lines = ["| features | top-1 | 95 % interval |", "| --- | --- | --- |"]
     for views in dict.fromkeys([trained, local, tuple(config.published), config.views]):
         name, title = parts[views]
-        if view_rows := [row for row in rows if row["view"] == (views[0] if len(views) == 1 else name)]:
+        if len(views) == 1 and all(row["view"] != name for row in rows):
+            name = views[0]
+        if view_rows := [row for row in rows if row["view"] == name]:
             spread = _interval(view_rows)
             lines.append(f"| {title} | {100 * mean(row['top1'] for row in view_rows):.1f} % | {spread} |")
     sentences = [
@@ -293,7 +321,7 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
         f"the most frequent class has {100 * rows[0]['chance']:.1f} % of these. This model has seen their "
         "labels too, so do not test it on them. It knows them by their hashes, and says so if you do.",
         summary.seen_note,
-        *summary.warnings_on(Headline(summary.reported)),
+        *summary.warnings_on(summary.headline() if summary.own else Headline(summary.reported)),
     ]
     return "\n\n".join(["\n".join(lines), *map(_text, filter(None, sentences))])
 

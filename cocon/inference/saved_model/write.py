@@ -17,7 +17,7 @@ from cocon.config.schema.evaluation import NO_HEADS, ClassifierSwitches, Ensembl
 from cocon.datasets.labelled_split import dataset_name
 from cocon.datasets.manifest import Video, read_manifest, splits_of
 from cocon.errors import CheckpointError, DatasetError
-from cocon.evaluation.fusion import fit_classifier, fit_similarity
+from cocon.evaluation.fusion import fit_classifier, fit_similarity, read_teachers
 from cocon.evaluation.retrieval import fit_scaler
 from cocon.evaluation.summary import read_results, read_summary
 from cocon.export.observed import ObservedSettings
@@ -96,6 +96,7 @@ def write_model(
     motifs: Path | None = None,
     annotated: Path | None = None,
     finetuned: Mapping[str, Path] | None = None,
+    teachers: Mapping[str, Path] | None = None,
 ) -> ModelConfig:
     """Fit a model and write its folder.
 
@@ -120,6 +121,7 @@ def write_model(
         motifs: the file of motifs, in the place of ``events``. They become the classes.
         annotated: the table of the time that ``events`` has learned from; None: all of the manifest.
         finetuned: the fine-tuned classifier of each encoder, by view. They replace the fitted classifier.
+        teachers: files of ``cocon features`` of further views, which help to give the pseudo-labels.
 
     Raises:
         CoConError: an input is missing or does not belong to the others, or ``output`` is something else.
@@ -128,7 +130,7 @@ def write_model(
     if settings.mirror and features and _has_direction(features, manifest, split):
         settings = settings.model_copy(update={"mirror": False})
     ingredients = Ingredients(encoders, frozen, shards, shard_count, settings.clip, settings.mirror, machine)
-    if len(ingredients.views) == 1:  # it is evaluated by its own protocol, not by an ensemble
+    if len(ingredients.views) == 1 and settings.legacy_classifier:  # it is evaluated by its plain probe
         settings = settings.model_copy(update={"ensemble_views": "all"})
     tuned = None
     if finetuned:
@@ -153,8 +155,12 @@ def write_model(
         classifiers = {}
     else:
         classes = (step_result or examples).classes
-        classifiers = _classifiers(examples, tables, settings, ingredients.clip)
-    thresholds = {name: examples.threshold_of(classifier) for name, classifier in classifiers.items()}
+        teaching = read_teachers(teachers or {}, examples.gallery, split or "1")
+        classifiers = _classifiers(examples, tables, settings, ingredients.clip, teaching)
+    balanced = settings.ensemble_views == "weighted" and not settings.legacy_classifier
+    thresholds = {
+        name: examples.threshold_of(classifier, balanced=balanced) for name, classifier in classifiers.items()
+    }
     with Reading.of(next(iter(ingredients.extraction.values()), {})).applied():
         learned = _learned(manifest, examples, bool(timelines), annotated)
     evaluated = read_summary(summary) if summary else None
@@ -231,6 +237,7 @@ def write_model(
             found_motifs,
             onnx_fault,
             settings.training_views,
+            list(teachers or ()),
         )
         write_text(folder / CARD, card)
     return config
@@ -343,7 +350,11 @@ def _similarity_of_recordings(
 
 
 def _classifiers(
-    examples: Examples, features: Mapping[str, Features], settings: ModelSettings, clip: Clip
+    examples: Examples,
+    features: Mapping[str, Features],
+    settings: ModelSettings,
+    clip: Clip,
+    teachers: Mapping[str, Features],
 ) -> dict[str, LinearEnsemble]:
     """Fit the classifiers of clips, by their file names."""
     fusion = examples.groups, settings.ensemble_views, settings.ensemble
@@ -351,7 +362,7 @@ def _classifiers(
     if not (features and classes):
         return {}
     if settings.ensemble_views == "weighted":
-        fitted = fit_weighted(examples, features, clip.framing, settings)
+        fitted = fit_weighted(examples, features, clip.framing, settings, teachers)
     else:
         fitted = [fit_classifier(features, examples.labels, classes, *fusion, settings.linear)]
     return dict(zip((CLASSIFIER, FAST_CLASSIFIER), fitted, strict=False))

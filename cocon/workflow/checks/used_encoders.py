@@ -14,7 +14,9 @@ def describe_model_views(config: Config, dataset: str) -> str:
     sentences = [f"The model of {dataset} uses only {', '.join(section.model_views)}."]
     if teachers := config.training_views_of(dataset):
         sentences.append(f"Only in pretraining: {', '.join(teachers)}.")
-    if unused := [view for view in section.published_views if not section.model_may_use(view)]:
+    if teaching := config.teaching_views_of(dataset):
+        sentences.append(f"If clips have no label, these help to label them: {', '.join(teaching)}.")
+    if unused := [view for view in section.published_views if view not in config.published_views_of(dataset)]:
         sentences.append(f"Not used: {', '.join(unused)}.")
     followed = config.recipes[section.recipe].clip.follows
     if followed in teachers and config.recipe_of(dataset).clip.framing == "whole":

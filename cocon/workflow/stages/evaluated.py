@@ -64,7 +64,7 @@ def joined_views(
     """
     trained = config.encoded_views_of(dataset)
     if ensemble == ENSEMBLE_UNTRAINED:
-        return [*trained, *config.frozen_views_of(dataset)]
+        return config.classified_views_of(dataset)
     frozen = frozen_views(config, dataset, pretraining, protocol)
     published = [view for view in frozen if view in config.published_views_of(dataset)]
     return {
@@ -76,12 +76,19 @@ def joined_views(
 
 
 def summary_rows(config: Config, dataset: str, pretraining: str, protocol: str) -> list[str]:
-    """Return the rows of the summary: every view, and every distinct ensemble of two or more."""
+    """Return the rows of the summary: every view, and every distinct ensemble of two or more.
+
+    A model of a single view has the row of an ensemble too, since its classifier is not that view's probe.
+    """
     ensembles: dict[tuple[str, ...], str] = {}
     for name in (ENSEMBLE, ENSEMBLE_TRAINED, ENSEMBLE_LOCAL, ENSEMBLE_PUBLISHED):
         ensembles.setdefault(tuple(joined_views(config, dataset, pretraining, name, protocol)), name)
     views = joined_views(config, dataset, pretraining, ENSEMBLE, protocol)
     rows = [*views, *(name for joined, name in ensembles.items() if len(joined) > 1)]
+    evaluation = config.recipe_of(dataset).evaluation
+    has_one_view = len(config.classified_views_of(dataset)) == 1
+    if has_one_view and protocol == "linear" and evaluation.balances_classes:
+        rows.append(ENSEMBLE)
     if pretraining == RANDOM and _has_untrained_ensemble(config, dataset, protocol):
         rows.append(ENSEMBLE_UNTRAINED)
     return rows

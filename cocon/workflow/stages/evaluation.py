@@ -17,6 +17,7 @@ from cocon.config.keys_read import (
 )
 from cocon.config.schema import Config, Finetune, FolderDataset
 from cocon.config.schema.evaluation import NO_HEADS, ClassifierSwitches
+from cocon.datasets.manifest import TRAIN
 from cocon.datasets.own.unlabelled import is_untrimmed, uses_unlabelled
 from cocon.datasets.splits import ANY
 from cocon.registry.protocols import PROTOCOLS
@@ -105,6 +106,26 @@ def classifier_keys(config: Config, dataset: str, *, of_model: bool = False) -> 
     return keys if evaluation.ensemble_views == "weighted" else {}
 
 
+def teacher_features(
+    project: Project, dataset: str, run: str, pretraining: str, split: str
+) -> dict[str, str]:
+    """Return the feature file of each view that only teaches the classifier; none if all is labelled."""
+    config = project.config
+    paths = project.paths
+    views = config.teaching_views_of(dataset)
+    videos = project.lists.videos(dataset) if views else []
+    if all(video.label for video in videos if video.splits.get(split) == TRAIN):
+        return {}
+    delivered = config.recipe_of(dataset).evaluation.delivered
+    files = {}
+    for view in views:
+        if view_named(view).is_frozen:
+            files[view] = paths.features(dataset, paths.run_for(dataset, delivered, split), delivered, view)
+        else:
+            files[view] = paths.features(dataset, run, pretraining, view)
+    return files
+
+
 def head_keys(config: Config, dataset: str, seed: int) -> Document:
     """Return the settings of the heads of a weighted ensemble; none if the recipe uses another one."""
     evaluation = config.recipe_of(dataset).evaluation
@@ -136,13 +157,18 @@ def finetune(
     # The published protocols always mirror.
     starts_from_probe = isinstance(section, Finetune) and section.head == "probe"
     mirror = mirror_settings(recipe, [view]) if starts_from_probe else {}
+    depends = _clips(config, dataset, view) | mirror
+    settings = {"clip": changed_keys(recipe.clip), kind: running_settings(job, section), **mirror}
+    if starts_from_probe and config.datasets[dataset].own:
+        depends["evaluation"] = {"legacy_classifier": recipe.evaluation.legacy_classifier}
+        settings["balance_classes"] = not recipe.evaluation.legacy_classifier
     training = _metrics(
         project,
         dataset,
         Cell(run, pretraining, view, protocol, split),
         _frames(project, dataset, run, pretraining, view, split),
-        _clips(config, dataset, view) | mirror,
-        {"clip": changed_keys(recipe.clip), kind: running_settings(job, section), **mirror},
+        depends,
+        settings,
         state=f"{project.paths.run(dataset, run)}evaluation/.state",
         device=project.device_of(dataset),
         shard_count=config.shard_count(dataset),
@@ -168,11 +194,14 @@ def ensemble(
         delivered = (paths.run_for(dataset, evaluation.delivered, split), evaluation.delivered)
         sources |= dict.fromkeys(project.config.frozen_views_of(dataset), delivered)
     fusion: Document = {"ensemble": evaluation.weights_of(views)}
+    teachers = {}
     if evaluation.fuses_features(protocol):
         fusion["ensemble_views"] = evaluation.ensemble_views
         if evaluation.kind(protocol) == "linear":
             of_model = (name, pretraining) == (ENSEMBLE, evaluation.delivered)
             fusion |= classifier_keys(project.config, dataset, of_model=of_model)
+            if views == project.config.classified_views_of(dataset):  # the model, or its untrained baseline
+                teachers = teacher_features(project, dataset, run, pretraining, split)
         if evaluation.kind(protocol) in ("linear", "retrieval"):
             fusion |= head_keys(project.config, dataset, paths.seed_of(run))
         files = [paths.features(dataset, *sources[view], view) for view in views]
@@ -184,11 +213,12 @@ def ensemble(
         project,
         dataset,
         Cell(run, pretraining, name, protocol, split),
-        {"views": files, "manifest": manifest},
-        {"evaluation": fusion, "views": sorted(views)},
+        {"views": [*files, *teachers.values()], "manifest": manifest},
+        {"evaluation": fusion | {"teachers": sorted(teachers) or None}, "views": sorted(views)},
         fusion,
         view=None if name == ENSEMBLE else name,
         inputs=[f"{view}={file}" for view, file in zip(views, files, strict=True)],
+        teachers=[f"{view}={file}" for view, file in teachers.items()],
         manifest=manifest,
     )
 

@@ -29,6 +29,7 @@ JOBS_OF_CLIPS = FormJobs(
     model=model_jobs.model,
     eval_target=tables.target,
     model_target=model_jobs.target,
+    warn_of_results=model_jobs.warn_of_rare_classes,
 )
 
 

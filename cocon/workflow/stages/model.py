@@ -1,10 +1,15 @@
 """The job that writes the model of a data set."""
 
+import logging
+from collections import Counter
 from collections.abc import Collection
 
+from cocon.config.compat.defaults import kept_keys
+from cocon.config.compat.releases import release_for
 from cocon.config.keys_read import clip_settings, mirror_settings, protocol_settings
 from cocon.datasets.frame_folders import example_folder, misses_colour, reading_of
 from cocon.datasets.manifest import TRAIN
+from cocon.datasets.own.class_counts import are_unequal
 from cocon.datasets.own.unlabelled import has_report, uses_unlabelled
 from cocon.errors import ConfigError
 from cocon.versions import STAGES
@@ -12,8 +17,10 @@ from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
 from cocon.workflow.stages.encoders import check_training, with_training_views
 from cocon.workflow.stages.evaluated import features_read, joined_views
-from cocon.workflow.stages.evaluation import classifier_keys, features_of_all, head_keys
+from cocon.workflow.stages.evaluation import classifier_keys, features_of_all, head_keys, teacher_features
 from cocon.workflow.stages.observed import observed_settings
+
+log = logging.getLogger(__name__)
 
 
 def model(project: Project, dataset: str) -> Job:
@@ -72,6 +79,9 @@ def model_job(
     features = {
         view: paths.features(dataset, run, pretraining, view) for view in views if uses_stored_features
     }
+    teachers = (
+        {} if evaluation.saves_finetuned else teacher_features(project, dataset, run, pretraining, split)
+    )
     fusion = {
         "ensemble": evaluation.weights_of(views),
         "ensemble_views": evaluation.ensemble_views,
@@ -91,9 +101,10 @@ def model_job(
     if table := {key: dataset_keys[key] for key in table_keys if key in dataset_keys}:
         settings["table"] = table
     settings |= observed_settings(project, dataset)
-    if teachers := config.training_views_of(dataset):
-        settings["training_views"] = teachers
+    if training_views := config.training_views_of(dataset):
+        settings["training_views"] = training_views
     recorded = fusion | {name: protocol_settings(section) for name, section in protocols.items()}
+    recorded["teachers"] = sorted(teachers) or None
     return project.job(
         f"{paths.dataset(dataset)}/model",
         f"model of {dataset}",
@@ -101,7 +112,7 @@ def model_job(
             "manifest": manifest,
             "shards": paths.shards_read(dataset, views),
             "encoders": paths.encoders(config.trained_on(dataset), run, pretraining, trained),
-            "features": list(features.values()),
+            "features": [*features.values(), *teachers.values()],
             "summary": summary,
         },
         {
@@ -115,11 +126,35 @@ def model_job(
         },
         frozen=[view for view in views if view not in trained],
         features=[f"{view}={file}" for view, file in features.items()],
+        teachers=[f"{view}={file}" for view, file in teachers.items()],
         split=split,
         summary=summary,
         settings=settings,
         device=config.device,
         shard_count=config.shard_count(dataset),
+    )
+
+
+def warn_of_rare_classes(project: Project, dataset: str) -> None:
+    """Say how to get the current classifier, if a project of unequal classes keeps that of 0.14.0."""
+    config = project.config
+    section = config.datasets[dataset]
+    evaluation = config.recipe_of(dataset).evaluation
+    if not (section.own and evaluation.legacy_classifier and evaluation.ensemble_views == "weighted"):
+        return
+    if not are_unequal(
+        Counter(video.label for video in project.lists.videos(dataset) if video.label).values()
+    ):
+        return
+    remedy = f"`recipes: {{{section.recipe}: {{evaluation: {{legacy_classifier: false}}}}}}` to its settings"
+    # In an earlier project, the new defaults would also change how views are extracted.
+    is_only_change = list(kept_keys(config, dataset)) == ["evaluation.legacy_classifier"]
+    if is_only_change and release_for(config, dataset) == "0.14.0":
+        remedy = "--new-defaults to your `cocon run`"
+    log.warning(
+        "%s has classes of unequal size, and keeps an earlier classifier that neglects rare ones; for the "
+        "current one, which extracts and pretrains nothing, add %s",
+        *(dataset, remedy),
     )
 
 

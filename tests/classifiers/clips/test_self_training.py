@@ -5,6 +5,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from sklearn.metrics import balanced_accuracy_score
 
 from cocon.classifiers.clips.self_training import pseudo_labels, unlabelled_ids
 from cocon.classifiers.clips.training_set import TrainingSet
@@ -19,7 +20,7 @@ LABELLED, UNLABELLED, TESTED = 24, 300, 600
 
 
 def accuracies(frequencies: list[float], seed: int, strangers: int = 0) -> tuple[float, float]:
-    """Without and with the unlabelled videos, of which some are of three classes that have no label."""
+    """The mean recall without and with the unlabelled videos; some are of three classes without a label."""
     rng, classes = np.random.default_rng(seed), len(frequencies)
     labels_N = rng.choice(classes, LABELLED + UNLABELLED + TESTED, p=np.divide(frequencies, sum(frequencies)))
     labels_N[:classes] = range(classes)
@@ -32,7 +33,8 @@ def accuracies(frequencies: list[float], seed: int, strangers: int = 0) -> tuple
         TrainingSet(features, labels, {}, more).classifier(classes) for more in ([], ids[LABELLED:-TESTED])
     )
     without, with_them = (fit.probabilities({"xclip": x_ND[-TESTED:]}).argmax(1) for fit in fits)
-    return np.mean(without == labels_N[-TESTED:]), np.mean(with_them == labels_N[-TESTED:])
+    true_N = labels_N[-TESTED:]
+    return balanced_accuracy_score(true_N, without), balanced_accuracy_score(true_N, with_them)
 
 
 @pytest.mark.parametrize(

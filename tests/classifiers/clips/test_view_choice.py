@@ -59,9 +59,10 @@ def test_with_keep_views_cost_chooses_only_the_fast_classifier() -> None:
     features = {view: view_of(view, LABELS, noise) for view, noise in noises.items()}
     labels = dict(zip(IDS, LABELS.tolist(), strict=True))
     assert "rgb" not in TrainingSet(features, labels, {}).shares
+    former = ClassifierSwitches(keep_views=True, legacy_classifier=True)
+    assert TrainingSet(features, labels, {}, switches=former).shares["rgb"] < 0.01
     found = choose_views(
         TrainingSet(features, labels, {}, switches=ClassifierSwitches(keep_views=True)), "whole"
     )
-    assert set(found["delivered"]) == set(noises)
-    assert found["delivered"]["rgb"] < 0.01
+    assert set(found["delivered"]) == set(noises) - {"rgb"}
     assert "xclip" not in found["fast"]

@@ -1,0 +1,188 @@
+"""A result told by class: recall and precision, and what a threshold on the score would change.
+
+A rare class has too few test clips to be judged by. Its training clips then count too, each with the answer
+of a classifier that was fitted without its group.
+"""
+
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from cocon.datasets.own.class_counts import are_unequal
+from cocon.evaluation.audit import Answer
+from cocon.evaluation.intervals import Interval, Sample, accuracy_interval
+from cocon.evaluation.scores import ClassScores
+
+#: With fewer test clips, a single one moves the recall of a class by more than ten points.
+FEWEST_TEST_CLIPS = 10
+_THRESHOLDS = (0.0, 0.3, 0.5, 0.7, 0.9)
+#: The likelier of two classes always has a score of 0.5.
+_THRESHOLDS_OF_TWO = (0.0, 0.6, 0.7, 0.8, 0.9)
+
+
+@dataclass(frozen=True)
+class ClassCounts:
+    """How one class fares.
+
+    Attributes:
+        name: the class.
+        clips: the number of its clips that were judged; 0 if none could be held out.
+        found: how many of these got its label.
+        false_alarms: how many clips of other classes got its label.
+        with_training: whether held-out training clips were judged beside the test clips.
+    """
+
+    name: str
+    clips: int
+    found: int
+    false_alarms: int
+    with_training: bool
+
+    @property
+    def recall(self) -> float | None:
+        """The share of its clips that were found; None without any."""
+        return self.found / self.clips if self.clips else None
+
+    @property
+    def precision(self) -> float | None:
+        """The share of right ones among the clips that got its label; None if that says nothing."""
+        predicted = self.found + self.false_alarms
+        return self.found / predicted if self.clips and predicted else None
+
+
+@dataclass(frozen=True)
+class ThresholdCounts:
+    """What becomes of the held-out clips if scores below a threshold mean "none of the classes".
+
+    Attributes:
+        threshold: the least score of a label.
+        clips: the number of all clips.
+        refused: how many of them get no label.
+        right: how many get the right one.
+        events: of two classes, the counts of the rarer one, or of both if they are about equal.
+    """
+
+    threshold: float
+    clips: int
+    refused: int
+    right: int
+    events: list[ClassCounts]
+
+
+@dataclass(frozen=True)
+class ClassMean:
+    """The mean accuracy per class on the test clips, its 95 % interval, and what any guess reaches."""
+
+    value: float
+    interval: Interval
+    chance: float
+
+
+@dataclass(frozen=True)
+class ByClass:
+    """The result of a model's classifier by class.
+
+    Attributes:
+        classes: the counts of each class, the lowest recall first.
+        thresholds: the counts at a few thresholds, of which the first refuses nothing.
+        mean: the mean over the classes, if these are unequal and there are test clips.
+    """
+
+    classes: list[ClassCounts]
+    thresholds: list[ThresholdCounts]
+    mean: ClassMean | None
+
+    @property
+    def with_training(self) -> bool:
+        """Whether held-out training clips count for some class, and so for the thresholds."""
+        return any(counts.with_training for counts in self.classes)
+
+
+def judge_classes(
+    tests: Sequence[ClassScores],
+    held_out: Mapping[str, Answer],
+    sizes: Mapping[str, int],
+    groups: Mapping[str, str],
+) -> ByClass | None:
+    """Count a classifier's answers by class and by threshold, or return None if there are none.
+
+    Args:
+        tests: its scores in each split. A clip that several of them test is counted once.
+        held_out: the answers for training clips, by id.
+        sizes: the number of labelled clips of each class.
+        groups: the group of each clip.
+    """
+    tested = {clip: answer for scores in reversed(tests) for clip, answer in _answers(scores)}
+    with_training = {**held_out, **tested}
+    if not with_training:
+        return None
+    on_test = _count(tested.values(), sizes, with_training=False)
+    on_all = _count(with_training.values(), sizes, with_training=True)
+    classes = []
+    for of_test, of_all in zip(on_test, on_all, strict=True):
+        needs_training = of_test.clips < min(FEWEST_TEST_CLIPS, of_all.clips)
+        classes.append(of_all if needs_training else of_test)
+    classes.sort(key=lambda counts: (counts.recall or 0, counts.precision or 0, counts.name))
+
+    uses_training = any(counts.with_training for counts in classes)
+    answers = (with_training if uses_training else tested).values()
+    thresholds = list(_at_thresholds(answers, sizes, uses_training))
+    tested_sizes = [counts.clips for counts in on_test if counts.clips]
+    has_mean = tests and (are_unequal(sizes.values()) or are_unequal(tested_sizes))
+    return ByClass(classes, thresholds, _class_mean(tests, groups) if has_mean else None)
+
+
+def answer_of(probabilities_C: np.ndarray, label: int, classes: Sequence[str]) -> Answer:
+    """Return the answer that the probabilities of ``classes`` give for a clip with this class index."""
+    return Answer(classes[label], classes[probabilities_C.argmax()], float(probabilities_C.max()))
+
+
+def _answers(scores: ClassScores) -> Iterator[tuple[str, Answer]]:
+    for clip, probabilities_C, label in zip(scores.ids, scores.probabilities, scores.labels, strict=True):
+        yield clip, answer_of(probabilities_C, label, scores.classes)
+
+
+def _count(
+    answers: Collection[Answer], names: Iterable[str], with_training: bool, threshold: float = 0.0
+) -> list[ClassCounts]:
+    """Return the counts of the named classes, in their order."""
+    clips = Counter(answer.label for answer in answers)
+    accepted = [answer for answer in answers if answer.score >= threshold]
+    found = Counter(answer.predicted for answer in accepted if answer.predicted == answer.label)
+    false_alarms = Counter(answer.predicted for answer in accepted if answer.predicted != answer.label)
+    return [ClassCounts(name, clips[name], found[name], false_alarms[name], with_training) for name in names]
+
+
+def _at_thresholds(
+    answers: Collection[Answer], sizes: Mapping[str, int], with_training: bool
+) -> Iterator[ThresholdCounts]:
+    events = []
+    if len(sizes) == 2:
+        events = [min(sizes, key=sizes.__getitem__)] if are_unequal(sizes.values()) else sorted(sizes)
+    for threshold in _THRESHOLDS_OF_TWO if events else _THRESHOLDS:
+        hits = [answer.predicted == answer.label for answer in answers if answer.score >= threshold]
+        yield ThresholdCounts(
+            threshold=threshold,
+            clips=len(answers),
+            refused=len(answers) - len(hits),
+            right=sum(hits),
+            events=_count(answers, events, with_training, threshold),
+        )
+
+
+def _class_mean(tests: Sequence[ClassScores], groups: Mapping[str, str]) -> ClassMean:
+    """Return the mean accuracy per class, over the test clips of all splits together."""
+    hits: dict[str, dict[str, list[bool]]] = {}
+    for scores in tests:
+        for clip, answer in _answers(scores):
+            of_class = hits.setdefault(answer.label, {})
+            of_class.setdefault(clip, []).append(answer.predicted == answer.label)
+    # The classes take the place of splits, of which a sample gives each the same weight.
+    means = {
+        name: {clip: np.mean(repeated, keepdims=True) for clip, repeated in of_class.items()}
+        for name, of_class in hits.items()
+    }
+    sample = Sample.of(means, groups)
+    return ClassMean(sample.mean, accuracy_interval(sample), chance=1 / len(hits))

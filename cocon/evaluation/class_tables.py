@@ -1,0 +1,88 @@
+"""The tables and sentences on classes and thresholds, which terminal, report and model card share."""
+
+from collections.abc import Iterator
+
+from cocon.evaluation.by_class import FEWEST_TEST_CLIPS, ByClass
+from cocon.text.terminal import printable
+from cocon.text.words import listed
+
+#: A class is seldom found if its recall is at most this.
+_SELDOM = 0.5
+#: A warning names this many classes.
+_NAMED = 5
+_MARK = "*"
+
+
+def class_table(result: ByClass, most: int | None = None) -> list[list[str]]:
+    """Return the headings, and a row for each of the ``most`` worst classes; by default for all."""
+    rows = [["class", "clips", "recall %", "precision %"]]
+    for counts in result.classes[:most]:
+        name = printable(counts.name) + (f" {_MARK}" if counts.with_training else "")
+        rows.append([name, f"{counts.clips:,}", _percent(counts.recall), _percent(counts.precision)])
+    return rows
+
+
+def class_note(result: ByClass, most: int | None = None) -> str:
+    """Return what a reader must know about the same :func:`class_table`, or ""."""
+    shown = result.classes[:most]
+    sentences = []
+    if any(counts.with_training for counts in shown):
+        sentences.append(
+            f"{_MARK} Fewer than {FEWEST_TEST_CLIPS} test clips, so also judged by the held-out scores of "
+            "the training clips."
+        )
+    if len(shown) < len(result.classes):
+        sentences.append(f"These are the worst {len(shown)} of {len(result.classes):,} classes.")
+    return " ".join(sentences)
+
+
+def class_warnings(result: ByClass) -> Iterator[str]:
+    """Yield a sentence on the classes that are seldom found, and one on those that cannot be judged."""
+    seldom = [
+        f"'{counts.name}' ({counts.found:,} of {counts.clips:,})"
+        for counts in result.classes
+        if counts.recall is not None and counts.recall <= _SELDOM
+    ]
+    if seldom:
+        verb = "is" if len(seldom) == 1 else "are"
+        yield printable(
+            f"{listed(seldom, _NAMED, quoted=False)} {verb} seldom found. Add such clips from other persons "
+            "or places, or merge the classes that the report shows to be confused."
+        )
+    if unjudged := [counts.name for counts in result.classes if not counts.clips]:
+        yield printable(
+            f"Nothing tells how often the model finds {listed(unjudged, _NAMED)}, since no clip could be "
+            "held out. Add such clips from another person or place."
+        )
+
+
+def threshold_table(result: ByClass) -> list[list[str]]:
+    """Return the headings, and a row for each threshold."""
+    headings = ["threshold", "refused", "top-1 of the rest %"]
+    for event in result.thresholds[0].events:
+        name = printable(event.name)
+        headings += [f"{name}: found", f"{name}: false alarms"]
+    rows = [headings]
+    for counts in result.thresholds:
+        rest = counts.clips - counts.refused
+        accuracy = counts.right / rest if rest else None
+        row = [str(counts.threshold or "none"), f"{counts.refused:,} of {counts.clips:,}", _percent(accuracy)]
+        for event in counts.events:
+            row.append(f"{event.found:,} of {event.clips:,}")
+            row.append(f"{event.false_alarms:,} of {counts.clips - event.clips:,}")
+        rows.append(row)
+    return rows
+
+
+def threshold_note(result: ByClass) -> str:
+    """Return what a reader must know about the :func:`threshold_table`."""
+    clips = "test clips and held-out training clips" if result.with_training else "test clips"
+    return (
+        'With --threshold, a prediction gives a clip of a lower score "none of the classes". The table '
+        f"counts {clips}, which all show known classes. A threshold is no guarantee: an unknown action that "
+        "resembles a class gets a high score too."
+    )
+
+
+def _percent(fraction: float | None) -> str:
+    return "-" if fraction is None else f"{100 * fraction:.1f}"

@@ -1,0 +1,28 @@
+"""``benchmarks/rare_classes.py`` on made-up features."""
+
+import json
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from benchmarks.rare_classes import CASES, main
+from cocon.datasets.manifest import write_manifest
+from tests.evaluation.conftest import make_features, make_videos
+
+
+def test_it_compares_both_classifiers_without_any_test_video(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    videos = make_videos(train=60, test=0)
+    features = {
+        view: make_features(videos, np.eye(3, 30), noise=0.6, seed=seed, view=view)
+        for seed, view in enumerate(["rgb", "flow"])
+    }
+    write_manifest(tmp_path / "manifest.csv", videos)
+    monkeypatch.setattr("logging.disable", lambda level: None)  # it would silence later tests
+    monkeypatch.setattr("benchmarks.rare_classes.read_views", lambda results: features)
+    main([str(tmp_path), "--draws", "3", "--students", "rgb"])
+    figures = json.loads(capsys.readouterr().out.splitlines()[-1])
+    assert list(figures) == [*CASES, "two_labels, rgb"]
+    assert figures["rare_event"]["now"]["events found"] > figures["rare_event"]["0.14.0"]["events found"] + 10

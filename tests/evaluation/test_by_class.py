@@ -1,0 +1,117 @@
+"""Recall, precision and thresholds, against answers that can be counted by hand."""
+
+import json
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from cocon.commands.summary import format_results
+from cocon.datasets.manifest import Video, write_manifest
+from cocon.evaluation.audit import Answer, Audit, write_audit
+from cocon.evaluation.by_class import judge_classes
+from cocon.evaluation.class_tables import class_note, class_table, class_warnings, threshold_table
+from cocon.evaluation.scores import ClassScores, write_result
+from cocon.report.build import render_section
+from cocon.report.inputs import Inputs
+from cocon.report.sections import accuracy, classes
+from tests.evaluation.conftest import TASK, run
+
+SIZES = {"fall": 8, "normal": 48}
+#: One of two falls is found, and one of 18 other clips raises an alarm.
+FALL_SCORES_N = np.array([0.95, 0.25, 0.65, *[0.05] * 17])
+TESTED = ClassScores(
+    TASK,
+    ids=[f"test{number}" for number in range(20)],
+    classes=("fall", "normal"),
+    labels=np.array([0] * 2 + [1] * 18),
+    probabilities=np.c_[FALL_SCORES_N, 1 - FALL_SCORES_N],
+    listed=20,
+    chance=0.9,
+)
+ANSWERS = [
+    *[Answer("fall", "fall", 0.75)] * 2,
+    *[Answer("fall", "normal", 0.55)] * 4,
+    *[Answer("normal", "normal", 0.85)] * 30,
+]
+HELD_OUT = {f"train{number}": answer for number, answer in enumerate(ANSWERS)}
+
+
+def test_only_a_class_with_few_test_clips_is_also_judged_by_its_training_clips() -> None:
+    result = judge_classes([TESTED], HELD_OUT, SIZES, {})
+    assert class_table(result)[1:] == [["fall *", "8", "37.5", "75.0"], ["normal", "18", "94.4", "94.4"]]
+    assert result.mean.value == pytest.approx((1 / 2 + 17 / 18) / 2)
+    assert result.mean.interval.low < 0.5, "two falls prove little"
+
+
+def test_thresholds_count_refusals_events_and_false_alarms() -> None:
+    assert threshold_table(judge_classes([TESTED], HELD_OUT, SIZES, {})) == [
+        ["threshold", "refused", "top-1 of the rest %", "fall: found", "fall: false alarms"],
+        ["none", "0 of 56", "89.3", "3 of 8", "1 of 48"],
+        ["0.6", "4 of 56", "96.2", "3 of 8", "1 of 48"],
+        ["0.7", "5 of 56", "98.0", "3 of 8", "0 of 48"],
+        ["0.8", "8 of 56", "100.0", "1 of 8", "0 of 48"],
+        ["0.9", "38 of 56", "100.0", "1 of 8", "0 of 48"],
+    ]
+
+
+def test_a_clip_counts_once_over_splits_and_the_audit() -> None:
+    result = judge_classes([TESTED, TESTED], {"test1": Answer("fall", "fall", 1.0)}, SIZES, {})
+    assert class_table(result)[1] == ["fall", "2", "50.0", "50.0"]
+    assert class_note(result) == ""
+
+
+def test_a_class_that_cannot_be_held_out_is_not_called_seldom_found() -> None:
+    result = judge_classes([], {"a": Answer("normal", "normal", 0.9)}, SIZES, {})
+    (warning,) = class_warnings(result)
+    assert warning.startswith("Nothing tells how often the model finds 'fall'")
+
+
+def test_equal_classes_have_no_mean_of_their_own_and_the_worst_come_first() -> None:
+    names = tuple("abcdefghijkl")
+    probabilities_NC = np.eye(12)[[*range(11), 3]]
+    scores = replace(
+        TESTED, ids=list(names), classes=names, labels=np.arange(12), probabilities=probabilities_NC
+    )
+    result = judge_classes([scores], {}, dict.fromkeys(names, 4), {})
+    assert result.mean is None
+    assert "".join(row[0] for row in class_table(result, 10)[1:]) == "ldabcefghi"
+    assert class_note(result, 10) == "These are the worst 10 of 12 classes."
+
+
+def summarise(folder: Path, kind: str, *source: object) -> str:
+    """Run ``cocon summary`` on the answers above, and return what a run would print."""
+    videos = [Video(clip, clip, answer.label, "", {"1": "train"}) for clip, answer in HELD_OUT.items()]
+    for clip, label in zip(TESTED.ids, TESTED.labels, strict=True):
+        videos.append(Video(clip, clip, TESTED.classes[label], "", {"1": "test"}))
+    write_manifest(folder / "manifest.csv", videos)
+    write_result(TESTED, folder / "linear.json", {})
+    write_audit(Audit({}, held_out=HELD_OUT), folder / "audit.json")
+    setting = {"kind": kind, "pretrained_on": kind, "layers": [1, 1, 1, 1], "pixels": 44, "views": 1}
+    inputs = ["--manifest", folder / "manifest.csv", "--audit", folder / "audit.json"]
+    outputs = ["--output", folder / "summary.json", "--csv", folder / "summary.csv"]
+    assert run("summary", *source, "--setting", json.dumps(setting), *inputs, *outputs) == 0
+    return format_results(folder)
+
+
+def test_a_users_unequal_classes_lead_with_their_mean_and_name_the_rare_one(tmp_path: Path) -> None:
+    text = summarise(tmp_path, "folder", "--metrics", tmp_path / "linear.json")
+    assert text.startswith("Mean accuracy per class: 72.2 %")
+    assert "Warning: 'fall' (3 of 8) is seldom found. Add such clips" in text
+    assert "always predicting" not in text
+    assert len(text.splitlines()) < 16
+    inputs = Inputs(tmp_path)
+    assert '<p class="big">72.2' in render_section(accuracy, inputs)
+    assert "no guarantee" in render_section(classes, inputs)
+
+
+def test_a_benchmark_keeps_its_tables_and_its_top_1(tmp_path: Path) -> None:
+    text = summarise(tmp_path, "demo", "--metrics", tmp_path / "linear.json")
+    assert text.startswith("demo: Linear probe")
+    assert "recall" not in text
+
+
+def test_without_an_accuracy_the_training_clips_still_tell(tmp_path: Path) -> None:
+    text = summarise(tmp_path, "folder", "--no-accuracy", "All test videos belong to one class.")
+    assert "'fall' (2 of 6) is seldom found" in text
