@@ -91,11 +91,14 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # pose]
     views: []
     # the views, modalities and pretrained models that the table, the model and the export may use, such as [rgb]; other
-    # views only take part in pretraining; empty: all [list, each text]
+    # views only help to train it; empty: all [list, each text]
     model_views: []
     # frozen models used as extra views: xclip, dinov2, vjepa2, or another encoder of transformers by its name on the
     # model hub or its folder [list, each text]
     published_models: []
+    # the published_models that model_views leaves out are extracted too, and help to label the unlabelled clips for the
+    # model; --published-models sets it
+    published_teachers: false
     # second videos, keypoint tracks or sensors, as --view sets them: {gyro: {files: gyro, rate: 50, training_only:
     # false}} [for any name: files, rate, training_only, read_as, content, grey_levels]
     observed: {}
@@ -126,8 +129,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     truth_flow_every: 6  # ground-truth flow is rendered once in so many frames [integer ≥ 1]
     compare_backends: false  # the report compares every installed backend with the ground truth, as score_<name> does
   ucf101:  # UCF101 in videos/<Class>/v_<Class>_gXX_cYY.avi and its official split lists.
-    # as in datasets.demo: splits, views, model_views, published_models, observed, precomputed, shards_of, pretrain_on,
-    # encoders, start_from, evaluate_on, pretrain_split, track_videos, card_accuracies
+    # as in datasets.demo: splits, views, model_views, published_models, published_teachers, observed, precomputed,
+    # shards_of, pretrain_on, encoders, start_from, evaluate_on, pretrain_split, track_videos, card_accuracies
     recipe: r18_128
     shards: 1
     archives: null  # where get_<name> puts its archives, or finds yours; null: next to the videos [path or null]
@@ -151,8 +154,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     videos: data/kinetics400/videos  # folder with <id>_<start>_<end>.mp4 anywhere below [path]
     lists: data/kinetics400/lists  # folder with train.csv and val.csv (test.csv if it has labels) [path]
   folder:  # Your own videos: a folder and a CSV table with the columns video, label, split (or split_1, ...).
-    # as in datasets.demo: views, model_views, published_models, observed, precomputed, shards_of, pretrain_on,
-    # encoders, start_from, evaluate_on, track_videos, card_accuracies
+    # as in datasets.demo: views, model_views, published_models, published_teachers, observed, precomputed, shards_of,
+    # pretrain_on, encoders, start_from, evaluate_on, track_videos, card_accuracies
     recipe: r18_128
     shards: 1
     splits: []  # those to evaluate on; empty: all of the table [list, each text]
@@ -173,13 +176,16 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # leave_one_group_out or null]
     folds: null
     auto_split: false  # without a column split and without folds, a quarter of the groups is tested
-    # videos that the table does not list are trained on without a label, and a changed label or split reruns neither
-    # pretraining nor features; the encoders are also kept until a quarter of their clips is new or gone; cocon run
-    # FOLDER sets it
+    # videos that the table does not list are trained on without a label, and a changed label reruns neither pretraining
+    # nor features; the encoders are kept until a quarter of the training clips is new to them or gone; cocon run FOLDER
+    # sets it
     use_unlabelled: false
     # each run updates the table that cocon run FOLDER has written with the clips that were added, moved or deleted, and
     # keeps your edits; --follow-folders sets it for an earlier project
     follow_folders: false
+    # where runs note the files of a dataset with use_unlabelled or untrimmed, so that moved ones keep their partners
+    # and splits; null: known_files.json among its results [path or null]
+    known_files: null
     # all videos of the folder are recordings that are stored whole, and the table marks events in them; cocon run
     # FOLDER sets it for a table with times, and for long unlabelled videos
     untrimmed: false
@@ -429,7 +435,9 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
         steps: null
         # with steps: at least this many epochs, so that many videos are trained on longer [integer ≥ 0]
         min_epochs: 0
-        batch_size: 16  # clips per process and batch (Rai et al. 2021: 16 on each of 4 GPUs) [integer ≥ 1]
+        # clips per process and batch, or fewer if there are not as many videos (Rai et al. 2021: 16 on each of 4 GPUs)
+        # [integer ≥ 1]
+        batch_size: 16
         # clips that are contrasted together on any number of GPUs, batch_size at a time; null, the default where
         # batch_size or accumulate is set: one batch per process [integer ≥ 1 or null]
         global_batch_size: 64
@@ -445,8 +453,8 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
         similarity: 1.0  # alpha, weight of L_sim relative to L_sync (Rai et al. 2021) [number ≥ 0]
         # distance of L_sync: absolute, as in the authors' code; squared, as in US 2022/0180101 [l1 or squared]
         sync: l1
-        # cmc_sync: adaptive loss weight of L_sync; for each pair of views it grows from 0 at chance to this value as
-        # their contrastive loss falls; 0: plain L_sync [number ≥ 0]
+        # with the terms cmc and sync: adaptive weight of L_sync; for each pair of views it grows from 0 at chance to
+        # this value as their contrastive loss falls; 0: plain L_sync [number ≥ 0]
         earned: 0.0
         # kind of L_sim: a balanced hinge (Rai et al. 2021), or a cross-entropy between views (HOMAGE, Rai et al. 2021,
         # arXiv 2105.05226) [hinge or infonce]
@@ -455,10 +463,10 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
         margin: 1.0
         # tau of every InfoNCE: sim: infonce, and the presets cmc, nce and coclr (Wu et al. 2018) [number > 0]
         contrast_temperature: 0.07
-        # cmc and cmc_sync: a batch comes from about this many recordings, and negatives from a clip's own recording; 0:
-        # from all clips [integer ≥ 0]
+        # with the term cmc: a batch comes from about this many recordings, and negatives from a clip's own recording;
+        # 0: from all clips [integer ≥ 0]
         recordings_per_batch: 0
-        # cmc and cmc_sync: weight of L_measures, by which each encoder of tracks or of a sensor predicts their
+        # with the term cmc: weight of L_measures, by which each encoder of tracks or of a sensor predicts their
         # handcrafted features [number ≥ 0]
         measures: 0.0
         # with coclr: number of clips from past batches that are kept as further candidates (Han, Xie and Zisserman
