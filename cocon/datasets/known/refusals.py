@@ -98,7 +98,7 @@ def _refuse_unlisted_held_out(comparison: Comparison) -> None:
     """Refuse to train on a held-out file, or on a copy of it, only because its new path has no row."""
     former = comparison.former
     trained = {known.file.content for known in former.last if known.use.role == TRAIN}
-    held_out = {
+    held_out: dict[tuple[int, str] | None, KnownFile] = {
         known.file.content: known
         for known in (*former.gone, *former.last)
         if known.use.role != TRAIN and known.file.content and known.file.content not in trained
