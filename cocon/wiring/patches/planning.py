@@ -41,7 +41,8 @@ def around_planning(workflow: Any, before: Callable[[], None], after: Callable[[
         with no_collection():  # the jobs live until the end, so the garbage collector would find nothing
             build_dag()
             if workflow.dag_settings.until:  # Snakemake would drop the later jobs only after our checks
-                internal(workflow.dag, "cleanup")()
+                with optional():
+                    internal(workflow.dag, "cleanup")()
             gc.freeze()
         after()
 
