@@ -17,6 +17,7 @@ nav:
       - What CoCon does: introduction.md
       - Your own clips: own_videos.md
       - Read the report: report.md
+      - Rare classes and unknown actions: classes.md
       - Improve a result: improve.md
       - Label fewer videos: few_labels.md
       - Your own recordings: own_recordings.md
