@@ -48,7 +48,9 @@ class Draw(NamedTuple):
     is_event: bool = False
 
 
-def some_of_each(labels: Mapping[str, int], sizes: Sequence[int], seed: int) -> dict[str, int]:
+def some_of_each(
+    labels: Mapping[str, int], sizes: Sequence[int], seed: int | np.random.Generator
+) -> dict[str, int]:
     """Draw up to ``sizes[c]`` clips of each class c."""
     counts = Counter[int]()
     drawn = {}
@@ -80,8 +82,9 @@ def long_tail(split: Split, seed: int) -> Draw:
     """Give the classes, in a random order, geometrically growing sizes."""
     largest = max(Counter(split.train.values()).values())
     sizes_C = np.geomspace(2, largest, len(split.classes)).round().astype(int)
-    sizes = np.random.default_rng(seed).permutation(sizes_C).tolist()
-    return Draw(some_of_each(split.train, sizes, seed), split.test)
+    generator = np.random.default_rng(seed)
+    sizes = generator.permutation(sizes_C).tolist()
+    return Draw(some_of_each(split.train, sizes, generator), split.test)
 
 
 def two_labels(split: Split, seed: int) -> Draw:

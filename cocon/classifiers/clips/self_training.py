@@ -6,7 +6,8 @@ The labels are pulled towards the expected class frequencies, or the easy classe
 Axes: N videos, of which L are labelled and U are not; K classes that have a labelled video.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
 
 import numpy as np
 
@@ -20,6 +21,7 @@ from cocon.datasets.own.equal_files import original_of
 
 #: The limit on labelled and unlabelled videos together, because the time grows with their cube.
 _MOST_VIDEOS = 4000
+_MOST_FOLDS = 4
 
 
 def unlabelled_ids(videos: Sequence[Video], split: str) -> list[str]:
@@ -73,6 +75,44 @@ def pseudo_labels(kernel_NN: np.ndarray, labels_L: np.ndarray, *, balanced: bool
         scores_UK = scores_after_fitting(np.r_[labels_LK, soft_UK])
         soft_UK = _with_frequencies(scores_UK, frequencies_K)
     return soft_UK
+
+
+class SelfTrainedFold(NamedTuple):
+    """The rows of some labelled videos, the R rows of all others, and their targets without those labels."""
+
+    held_out: np.ndarray
+    fitted: np.ndarray
+    targets_RK: np.ndarray
+
+
+def self_trained_folds(
+    kernel_NN: np.ndarray, labels_L: np.ndarray, groups_L: np.ndarray
+) -> Iterator[SelfTrainedFold]:
+    """Yield folds of the labelled videos, for each of which the self-training is repeated.
+
+    Holding a video out of the last fit is not enough, since its label lives on in its neighbours'. The scores
+    of a weak view would be 30 points too high. Every fold leaves each class a group to learn from.
+
+    Args:
+        kernel_NN: as for :func:`pseudo_labels`.
+        labels_L: class numbers, of two classes or more.
+        groups_L: the group index of each labelled video.
+    """
+    classes_K, labels_L = np.unique(labels_L, return_inverse=True)
+    ranks_L = np.zeros(len(labels_L), int)
+    group_counts_K = np.zeros(len(classes_K), int)
+    for label in range(len(classes_K)):
+        groups_G, ranks_L[labels_L == label] = np.unique(groups_L[labels_L == label], return_inverse=True)
+        group_counts_K[label] = len(groups_G)
+    folds = int(np.clip(np.median(group_counts_K), 2, _MOST_FOLDS))
+    for fold in range(folds):
+        held_out = np.flatnonzero((ranks_L % folds == fold) & (group_counts_K[labels_L] > 1))
+        if len(held_out):
+            fitted = np.delete(np.arange(len(kernel_NN)), held_out)
+            labels = np.delete(labels_L, held_out)
+            soft_UK = pseudo_labels(kernel_NN[np.ix_(fitted, fitted)], labels)
+            targets_RK = balanced_targets(np.r_[np.eye(len(classes_K))[labels], soft_UK])
+            yield SelfTrainedFold(held_out, fitted, targets_RK)
 
 
 def _frequencies_of_labels(counts_K: np.ndarray) -> np.ndarray:

@@ -16,9 +16,14 @@ from cocon.classifiers.clips.calibration import inverse_temperature, legacy_inve
 from cocon.classifiers.clips.fitted import LinearEnsemble, Probe
 from cocon.classifiers.clips.logistic import IMPOSSIBLE, softmax
 from cocon.classifiers.clips.pruning import without_negligible, without_weak
-from cocon.classifiers.clips.ridge import fit_ridge
+from cocon.classifiers.clips.ridge import fit_ridge, kernel_scores
 from cocon.classifiers.clips.scaling import Scaler, concatenate_weighted, with_heads
-from cocon.classifiers.clips.self_training import pseudo_labels, sample_of
+from cocon.classifiers.clips.self_training import (
+    SelfTrainedFold,
+    pseudo_labels,
+    sample_of,
+    self_trained_folds,
+)
 from cocon.classifiers.clips.weighting import HeldOut, Shares, spread_of, usable_groups
 from cocon.config.schema.evaluation import ClassifierSwitches
 from cocon.datasets.labelled_split import Split
@@ -121,12 +126,26 @@ class TrainingSet:
         return without_negligible(shares) if self._balanced else shares
 
     @cached_property
+    def _teaching_kernel(self) -> np.ndarray:
+        """The dot products of all videos in all views, those of the teachers included, (N, N)."""
+        teacher = self._teacher or self
+        known_MD = concatenate_weighted(teacher._z, teacher.shares)
+        is_known_N = np.r_[np.isin(self.ids, teacher.ids), np.ones(len(self.unlabelled), bool)]
+        x_ND = np.zeros((len(is_known_N), known_MD.shape[1]), known_MD.dtype)
+        x_ND[is_known_N] = known_MD
+        return x_ND @ x_ND.T
+
+    @cached_property
     def _pseudo_labels(self) -> np.ndarray:
         """The soft labels that all views together give the unlabelled videos."""
-        if self._teacher:
-            return self._teacher._pseudo_labels
-        x_ND = concatenate_weighted(self._z, self.shares)
-        return pseudo_labels(x_ND @ x_ND.T, self._labels_L, balanced=self._balanced)
+        return pseudo_labels(self._teaching_kernel, self._labels_L, balanced=self._balanced)
+
+    @cached_property
+    def _self_trained_folds(self) -> list[SelfTrainedFold]:
+        """The folds to calibrate on, if there are enough pseudo-labels to give a held-out label away."""
+        if not self._balanced or 2 * len(self.unlabelled) < len(self.ids):
+            return []
+        return list(self_trained_folds(self._teaching_kernel, self._labels_L, self._groups_L))
 
     def classifier(self, classes: int, shares: Mapping[str, float] | None = None) -> LinearEnsemble:
         """Fit a ridge regression on labels and pseudo-labels, and calibrate it on held-out groups.
@@ -164,10 +183,14 @@ class TrainingSet:
         if self._balanced:
             targets_NC = balanced_targets(targets_NC)
         groups_N = np.r_[self._groups_L, np.full(len(self.unlabelled), self._groups_L.max() + 1)]
-        ridge = fit_ridge(concatenate_weighted(self._z, shares), targets_NC, classes, groups_N)
+        x_ND = concatenate_weighted(self._z, shares)
+        ridge = fit_ridge(x_ND, targets_NC, classes, groups_N)
 
         absent_C = np.where(np.bincount(labels_L, minlength=classes), 0, IMPOSSIBLE)
         scores_LC = ridge.held_out_NC[:labelled_count] + absent_C
+        for held_out, fitted, targets_RK in self._self_trained_folds:
+            scores_NK = kernel_scores(x_ND @ x_ND.T, fitted, targets_RK, targets_RK.shape[1])
+            scores_LC[np.ix_(held_out, np.unique(labels_L))] = scores_NK[held_out]
         calibrate = inverse_temperature if self._balanced else legacy_inverse_temperature
         scale = calibrate(scores_LC, labels_L)
 

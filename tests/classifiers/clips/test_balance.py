@@ -87,6 +87,12 @@ def test_the_mean_score_is_the_mean_recall(sizes: Sequence[int], noise: float, s
     assert score == pytest.approx(recall_C.mean(), abs=0.06)
 
 
+def test_pseudo_labels_do_not_make_a_weak_view_confident() -> None:
+    recall_C, score = recall_and_score([3] * 8, 30, noise=6)
+    _, formerly = recall_and_score([3] * 8, 30, noise=6, legacy=True)
+    assert score < recall_C.mean() + 0.05 < formerly
+
+
 def test_a_better_view_teaches_a_model_that_lacks_it() -> None:
     alone_C, _ = recall_and_score([2] * 5, 40, noise=4)
     taught_C, _ = recall_and_score([2] * 5, 40, noise=4, noise_of_teacher=1)
