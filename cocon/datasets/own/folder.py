@@ -28,6 +28,7 @@ from cocon.datasets.columns import (
     usual_column,
 )
 from cocon.datasets.known.kept import with_kept_split
+from cocon.datasets.known.store import knows_its_files
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, role_of
 from cocon.datasets.own.folder_table import deal_splits, on_both_sides, table_from_folder
 from cocon.datasets.own.following import FollowedTable, follow_folders, is_followed
@@ -144,7 +145,7 @@ def with_dealt_roles(settings: FolderDataset, videos: Sequence[Video], grouped: 
     """
     if settings.folds:
         return _with_folds(settings, videos, grouped or any(video.span for video in videos))
-    return with_kept_split(settings, videos) or _with_auto_split(videos, grouped)
+    return with_kept_split(settings, videos) or _with_auto_split(settings, videos, grouped)
 
 
 def unread_columns(settings: FolderDataset) -> str:
@@ -449,13 +450,15 @@ def _find_file(folder: Path, name: str) -> Path:
     return path
 
 
-def _with_auto_split(videos: Sequence[Video], grouped: bool) -> list[Video]:
+def _with_auto_split(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:
     """Return the videos with roles chosen by :func:`~cocon.datasets.own.folder_table.deal_splits`.
 
     Where no groups are given and too few recordings show every class, the last ranges of each are tested.
     """
     labels = [video.label for video in videos]
-    roles = deal_splits([video.group for video in videos], labels)
+    # Any other split is dealt anew by every run, and must stay as earlier releases have dealt it.
+    is_kept = knows_its_files(settings) and not settings.untrimmed and not any(video.span for video in videos)
+    roles = deal_splits([video.group for video in videos], labels, spare_rare=is_kept)
     if not grouped and on_both_sides(labels, roles) != set(filter(None, labels)):
         roles = deal_splits([video.id for video in videos], labels)
     return [replace(video, splits={"1": role}) for video, role in zip(videos, roles, strict=True)]

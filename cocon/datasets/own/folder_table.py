@@ -348,10 +348,11 @@ def _groups_and_roles(
     return groups, split
 
 
-def deal_splits(groups: Sequence[str], labels: Sequence[str]) -> list[str]:
+def deal_splits(groups: Sequence[str], labels: Sequence[str], *, spare_rare: bool = False) -> list[str]:
     """Return a role for each video. The last quarter of each class's groups is tested, but never all.
 
-    A video without a label in a tested group has no role.
+    A video without a label in a tested group has no role. With ``spare_rare``, a class passes over the groups
+    that would leave another one less than half of its own to train on, unless it has no test group otherwise.
     """
     classes_by_group: dict[str, set[str]] = defaultdict(set)
     groups_by_class: dict[str, list[str]] = defaultdict(list)
@@ -361,17 +362,25 @@ def deal_splits(groups: Sequence[str], labels: Sequence[str]) -> list[str]:
             groups_by_class[label].append(group)
     training_groups = {label: len(names) for label, names in groups_by_class.items()}
     tested: set[str] = set()
-    # The class with the fewest groups has the least choice.
-    for label in sorted(groups_by_class, key=lambda label: (training_groups[label], label)):
+
+    def test_more(label: str, wanted: int, kept_share: float) -> None:
+        """Test up to ``wanted`` groups of a class, as long as every class keeps a share of its groups."""
         names = sorted(groups_by_class[label], key=natural_key, reverse=True)
-        wanted = max(1, round(len(names) / TEST_ONE_IN))
         for name in names:
             if len(names) - training_groups[label] >= wanted:
                 break
-            if name not in tested and all(training_groups[other] > 1 for other in classes_by_group[name]):
+            needed = {
+                other: max(1, kept_share * len(groups_by_class[other])) for other in classes_by_group[name]
+            }
+            if name not in tested and all(training_groups[other] - 1 >= needed[other] for other in needed):
                 tested.add(name)
-                for other in classes_by_group[name]:
+                for other in needed:
                     training_groups[other] -= 1
+
+    # The class with the fewest groups has the least choice.
+    for label in sorted(groups_by_class, key=lambda label: (training_groups[label], label)):
+        test_more(label, round(len(groups_by_class[label]) / TEST_ONE_IN), 0.5 if spare_rare else 0)
+        test_more(label, 1, 0)
     roles = []
     for group, label in zip(groups, labels, strict=True):
         if group in tested:

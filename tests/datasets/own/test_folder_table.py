@@ -2,7 +2,7 @@ from pathlib import Path
 
 import pytest
 
-from cocon.datasets.own.folder_table import FolderTable, table_from_folder
+from cocon.datasets.own.folder_table import FolderTable, deal_splits, table_from_folder
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
 from tests.datasets.cases import put, section
@@ -181,3 +181,12 @@ def test_an_earlier_project_without_a_table_keeps_its_split(tmp_path: Path) -> N
     table_of(tmp_path, "test/x.mp4", *(f"train/{label}/{n}.mp4" for label in "ab" for n in "1234"))
     videos = list_videos(section("folder", videos=tmp_path, legacy_folders=True))
     assert [video.splits["1"] for video in videos] == ["", *["train"] * 8]
+
+
+@pytest.mark.parametrize(("spare_rare", "tested"), [(False, {10, 11, 12}), (True, {8, 11, 12})])
+def test_the_frequent_class_need_not_take_most_groups_of_a_rare_one(
+    spare_rare: bool, tested: set[int]
+) -> None:
+    persons = [*range(1, 13), *range(9, 13)]
+    roles = deal_splits(list(map(str, persons)), ["walk"] * 12 + ["fall"] * 4, spare_rare=spare_rare)
+    assert {person for person, role in zip(persons, roles, strict=True) if role == "test"} == tested
