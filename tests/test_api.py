@@ -253,3 +253,9 @@ def test_mistakes_get_a_sentence() -> None:
     with pytest.raises(ConfigError, match="has results of another run"):
         model.fit("videos")
     assert [path.name for path in Path("other").iterdir()] == ["results"]
+
+
+def test_a_threshold_refuses_whole_videos(model: cocon.VideoClassifier) -> None:
+    assert model.predict("new", threshold=0.5).tolist() == [10, 9]
+    assert model.predict("new", threshold=1).tolist() == [None, None]
+    assert [result.label for result in model.annotate("new", threshold=1)] == [None, None]

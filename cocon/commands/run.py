@@ -88,6 +88,7 @@ examples:
 _FLAGS = {
     "follow_folders": "--follow-folders",
     "model_views": "--model-views",
+    "published_teachers": "--published-models",
     "columns": "--column",
     "observed": "--view",
     "precomputed": "--view",
@@ -165,8 +166,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--model-views",
         type=view_names,
         metavar="NAMES",
-        help="the views that the model may use, separated by commas, such as rgb; the others only take part "
-        "in pretraining (default: all); later runs keep it",
+        help="the views that the model may use, separated by commas, such as rgb; the others only help "
+        "to train it (default: all); later runs keep it",
     )
     parser.add_argument(
         "--follow-folders",
@@ -298,6 +299,8 @@ def _say_where_results_are(config: Config, name: str, targets: Sequence[str]) ->
     elif (summary := read_summary(folder / "summary.json")).results:
         headline = summary.headline()
         warnings = f"; the report has {counted(len(summary.warnings), 'warning')}" if summary.warnings else ""
+        if headline.class_mean:
+            say(f"Mean accuracy per class: {100 * headline.class_mean.value:.1f} %")
         say(f"{headline.title}: {100 * headline.accuracy.value:.1f} %{warnings}")
     say(f"report: {(folder / 'report.html').absolute()}")
     if f"model_{name}" in targets:
@@ -309,7 +312,7 @@ def _say_outcome(config: Config, targets: Sequence[str], progress: Progress) -> 
     evaluated = say_results(config, targets)
     modelled = [name for name in config.datasets if f"model_{name}" in targets]
     if not evaluated and not modelled:
-        made = os.path.commonpath(progress.made or targets)
+        made = os.path.commonpath(progress.made or targets) or ", ".join(targets)
         say(f"done: {made}" if progress.total else "\n".join(progress.said))
     for name in _data_sets_of(config, targets):
         _warn_of_empty_views(config, name)

@@ -23,6 +23,7 @@ from cocon.datasets.registry import listing_of
 from cocon.datasets.splits import ON_VALIDATION
 from cocon.errors import ConfigError
 from cocon.registry.forms import all_forms, code_or
+from cocon.registry.published_models import view_name
 from cocon.text.terminal import say
 from cocon.workflow.setup.new_project import start_project, targets_of
 
@@ -188,7 +189,11 @@ def chosen_keys(config: Config, name: str, choices: Choices) -> dict[str, Any]:
     keys |= guide.keys_of_options(section, choices)
     if choices.model_views is not None and set(choices.model_views) != set(section.model_views):
         keys["model_views"] = list(choices.model_views)
-    if keys and keys.get("model_views", section.model_views):
+    named = set(map(view_name, choices.published_models or ()))
+    model_views = keys.get("model_views", section.model_views)
+    if model_views and named - {*model_views} and config.is_taught(name) and not section.published_teachers:
+        keys["published_teachers"] = True
+    if keys and model_views:
         _check_model_views(config, name, keys)
     return keys
 

@@ -70,10 +70,11 @@ def test_table_model_export_and_cards_have_only_rgb(tmp_path: Path) -> None:
     assert "rbg" not in (tmp_path / "videos.yaml").read_text()
 
     output = said(tmp_path, f"{RUN} --model-views rgb")
-    assert "uses only rgb. Only in pretraining: mask. Not used: xclip, dinov2." in output
+    assert "uses only rgb. Only in pretraining: mask." in output
+    assert "these help to label them: mask. Not used: xclip, dinov2." in output
     assert "With an untrained encoder, rgb gives" in output
     results = tmp_path / "results/videos"
-    assert {row["view"] for row in read_csv(results / "summary.csv")} == {"rgb"}
+    assert {row["view"] for row in read_csv(results / "summary.csv")} == {"rgb", "ensemble"}
     assert (results / "pretrain/cmc_sync/mask.safetensors").exists()
     assert "with the views rgb. Only in pretraining: mask." in (results / "report.html").read_text()
     assert "| mask | | only in pretraining |" in (results / "model/README.md").read_text()

@@ -35,6 +35,7 @@ _CHOSEN_SINCE = {
     "timestamps": "0.13.0",
     "float16": "0.13.0",
     "follow_folders": "0.14.0",
+    "published_teachers": "0.15.0",
     "batches_in_training": "0.15.0",
 }
 

@@ -278,7 +278,7 @@ class Config(Section):
     def published_views_of(self, dataset: str) -> dict[str, str]:
         """Return the source of each pretrained model that a data set's model uses or learns from, by view."""
         section = self.datasets[dataset]
-        if section.published_teachers and self._is_taught(dataset):
+        if section.published_teachers and self.is_taught(dataset):
             return section.published_views
         return {
             view: source for view, source in section.published_views.items() if section.model_may_use(view)
@@ -306,12 +306,12 @@ class Config(Section):
 
     def teaching_views_of(self, dataset: str) -> list[str]:
         """Return the views that the model may not use, but that help to give it its pseudo-labels."""
-        if not self._is_taught(dataset):
+        if not self.is_taught(dataset):
             return []
         used = self.classified_views_of(dataset)
         return [view for view in self.classified_views_of(dataset, in_training=True) if view not in used]
 
-    def _is_taught(self, dataset: str) -> bool:
+    def is_taught(self, dataset: str) -> bool:
         """Return whether a data set's classifier takes pseudo-labels from views outside its model."""
         section = self.datasets[dataset]
         evaluation = self.recipe_of(dataset).evaluation

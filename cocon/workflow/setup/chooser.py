@@ -122,6 +122,10 @@ class Chooser:
         else:
             reason, models = self._usual_models()
         self.new.choose_for_dataset(reason, published_models=list(models))
+        left_out = [model for model in named or () if model_views and view_name(model) not in model_views]
+        if left_out and self.new.section.form == CLIPS and is_chosen("published_teachers", self.results):
+            reason = "Named models outside model_views help to label the unlabelled clips."
+            self.new.choose_for_dataset(reason, published_teachers=True)
         if self.download and not overwrite:
             check_available([model for model in models if not model_views or view_name(model) in model_views])
 

@@ -5,6 +5,8 @@ from typing import Any
 
 import pytest
 
+from cocon.commands.run_folder import chosen_keys
+from cocon.commands.run_guide import Choices
 from cocon.config.compat.releases import keep_release
 from cocon.config.load import load_settings
 from cocon.workflow.project import Project
@@ -78,3 +80,15 @@ def test_an_earlier_project_keeps_its_classifier_and_says_how_to_change_that(
     assert project.config.teaching_views_of("mine") == []
     model.warn_of_rare_classes(project, "mine")
     assert remedy in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("choices", "teach"),
+    [
+        (Choices(), False),
+        (Choices(published_models=["xclip"]), True),
+        (Choices(published_models=["xclip"], model_views=["rgb", "xclip"]), False),
+    ],
+)
+def test_naming_a_model_outside_the_models_views_asks_for_it(choices: Choices, teach: bool) -> None:
+    assert ("published_teachers" in chosen_keys(project_with().config, "mine", choices)) == teach
