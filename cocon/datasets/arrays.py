@@ -31,10 +31,8 @@ def listed_videos(videos: Videos, signals: bool = False) -> list[Video]:
             table = Path(folder, "DataFrame.csv")
             frame.to_csv(table, index=False)
             return videos_from([table], root=Path(), signals=signals)
-    is_single = isinstance(videos, str | os.PathLike) or not (
-        np.iterable(frame) or hasattr(frame, "__array__")
-    )
-    paths = [videos] if is_single else _as_list(videos)
+    is_collection = np.iterable(frame) or hasattr(frame, "__array__")
+    paths = _as_list(frame) if is_collection and not isinstance(frame, str | os.PathLike) else [frame]
     if wrong := [path for path in paths if not isinstance(path, str | os.PathLike)]:
         raise ConfigError(f"a video is given by its path, not as {type(wrong[0]).__name__}")
     paths = [os.fspath(path) if isinstance(path, os.PathLike) else str(path) for path in paths]

@@ -136,7 +136,7 @@ def judge_classes(
 
 def answer_of(probabilities_C: np.ndarray, label: int, classes: Sequence[str]) -> Answer:
     """Return the answer that the probabilities of ``classes`` give for a clip with this class index."""
-    return Answer(classes[label], classes[probabilities_C.argmax()], float(probabilities_C.max()))
+    return Answer(classes[label], classes[int(probabilities_C.argmax())], float(probabilities_C.max()))
 
 
 def _answers(scores: ClassScores) -> Iterator[tuple[str, Answer]]:

@@ -96,7 +96,7 @@ def bytes_in(partial: Path) -> int:
 def is_offered(url: str) -> bool:
     """Return whether the server begins to send the file within :data:`PATIENCE` seconds."""
     try:
-        _open(url, 0, PATIENCE).close()
+        _open(url, 0, PATIENCE, _Redirects()).close()
     except (OSError, HTTPException):
         return False
     return True
