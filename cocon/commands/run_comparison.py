@@ -39,6 +39,7 @@ class _Outcome:
         tested: the number of test clips.
         hits: whether each of them is right, by its content.
         role: whether they are ``test`` or ``validation`` clips.
+        class_mean: the mean accuracy per class, if the result leads with it.
     """
 
     results: str
@@ -46,6 +47,7 @@ class _Outcome:
     tested: int
     hits: dict[str, bool]
     role: str = TEST
+    class_mean: float | None = None
 
 
 def note_first_accuracy(config: Config, name: str) -> None:
@@ -76,6 +78,9 @@ def compare_accuracy(config: Config, name: str) -> str:
     if shared and now.hits.keys() != before.hits.keys():
         today, then = (_percent(mean(outcome.hits[clip] for clip in shared)) for outcome in (now, before))
         line += f"\n  on the {len(shared):,} that both runs have tested: {today}, previously {then}"
+    if now.class_mean is not None and before.class_mean is not None:
+        means = f"{_percent(now.class_mean)}, previously {_percent(before.class_mean)}"
+        line += f"\n  mean accuracy per class: {means}"
     return line
 
 
@@ -110,7 +115,8 @@ def _outcome(config: Config, name: str) -> _Outcome | None:
         sources = {video.id: video.source for video in read_manifest(files[1])}
         if not summary.results:
             return None
-        accuracy = summary.headline().accuracy
+        headline = summary.headline()
+        accuracy = headline.accuracy
         contents = Contents(config.results / name)
         hits = {}
         for task in (row.task for row in accuracy.rows):
@@ -122,7 +128,8 @@ def _outcome(config: Config, name: str) -> _Outcome | None:
     except (CoConError, KeyError):
         return None
     results = fingerprint(list(map(sha256_of, files)))
-    return _Outcome(results, accuracy.value, accuracy.n, hits, config.datasets[name].evaluate_on)
+    class_mean = headline.class_mean.value if headline.class_mean else None
+    return _Outcome(results, accuracy.value, accuracy.n, hits, config.datasets[name].evaluate_on, class_mean)
 
 
 def _percent(fraction: float) -> str:
