@@ -17,6 +17,7 @@ from cocon.evaluation.scores import ClassScores
 
 #: With fewer test clips, a single one moves the recall of a class by more than ten points.
 FEWEST_TEST_CLIPS = 10
+_ENOUGH_FOR_THRESHOLDS = 100
 _THRESHOLDS = (0.0, 0.3, 0.5, 0.7, 0.9)
 #: The likelier of two classes always has a score of 0.5.
 _THRESHOLDS_OF_TWO = (0.0, 0.6, 0.7, 0.8, 0.9)
@@ -88,16 +89,13 @@ class ByClass:
         classes: the counts of each class, the lowest recall first.
         thresholds: the counts at a few thresholds, of which the first refuses nothing.
         mean: the mean over the classes, if these are unequal and there are test clips.
+        with_training: whether the thresholds count held-out training clips too.
     """
 
     classes: list[ClassCounts]
     thresholds: list[ThresholdCounts]
     mean: ClassMean | None
-
-    @property
-    def with_training(self) -> bool:
-        """Whether held-out training clips count for some class, and so for the thresholds."""
-        return any(counts.with_training for counts in self.classes)
+    with_training: bool
 
 
 def judge_classes(
@@ -126,12 +124,14 @@ def judge_classes(
         classes.append(of_all if needs_training else of_test)
     classes.sort(key=lambda counts: (counts.recall or 0, counts.precision or 0, counts.name))
 
-    uses_training = any(counts.with_training for counts in classes)
+    # Of two classes, the thresholds count the clips of each; otherwise only all together.
+    has_enough_tested = len(sizes) > 2 and len(tested) >= _ENOUGH_FOR_THRESHOLDS
+    uses_training = any(counts.with_training for counts in classes) and not has_enough_tested
     answers = (with_training if uses_training else tested).values()
     thresholds = list(_at_thresholds(answers, sizes, uses_training))
     tested_sizes = [counts.clips for counts in on_test if counts.clips]
     has_mean = tests and (are_unequal(sizes.values()) or are_unequal(tested_sizes))
-    return ByClass(classes, thresholds, _class_mean(tests, groups) if has_mean else None)
+    return ByClass(classes, thresholds, _class_mean(tests, groups) if has_mean else None, uses_training)
 
 
 def answer_of(probabilities_C: np.ndarray, label: int, classes: Sequence[str]) -> Answer:
