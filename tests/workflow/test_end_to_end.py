@@ -197,7 +197,7 @@ def test_a_folder_with_a_broken_video(finished, workflow) -> None:
     videos = ShardSet.of_folder(workflow.folder / "results/mine/shards/rgb").videos
     assert {videos[name].status for name in (f"{broken.id} ü", "more")} == {"ok"}
     (result,) = json.loads((workflow.folder / "results/mine/summary.json").read_text())["rows"]
-    assert (result["n"], result["coverage"]) == (11, 1.0)
+    assert (result["n"], result["coverage"]) == (10, 1.0), "the copy of a test video counts once"
     assert "Nothing to be done" in workflow.run("eval_mine")
 
     # An older file of the same size takes its place.
