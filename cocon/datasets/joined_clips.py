@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from itertools import groupby, islice, pairwise
 from pathlib import Path
 
+from cocon.datasets.manifest import role_of
 from cocon.errors import DatasetError
 from cocon.files.videos import videos_below
 from cocon.video.series import names_medium, numbered_pictures, numbers_in, series_in
@@ -24,7 +25,9 @@ _CLIP_NUMBER = re.compile(r"(?:clip|video|take|trial)[ _-]?([0-9]+)", re.IGNOREC
 def refuse_joined_clips(folder: Path) -> None:
     """Raise DatasetError if one of the first videos below a folder is the frames of several clips."""
     for video in islice(videos_below(folder), _SAMPLE) if folder.is_dir() else ():
-        if doubt := doubt_about_clips(video):
+        # Below a class folder, named series may be cameras of different rates, which only get the warning.
+        may_be_class = folder in (video, video.parent) or role_of(video.parent.name)
+        if (may_be_class or _numbered_clips(video)) and (doubt := doubt_about_clips(video)):
             raise DatasetError(
                 doubt,
                 "give each clip a folder of its own, as walking/a/001.jpg; if it is one video, list it in a "

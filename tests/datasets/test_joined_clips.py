@@ -4,7 +4,8 @@ import cv2
 import numpy as np
 import pytest
 
-from cocon.datasets.joined_clips import doubt_about_clips
+from cocon.datasets.joined_clips import doubt_about_clips, refuse_joined_clips
+from cocon.errors import DatasetError
 
 
 @pytest.mark.parametrize(
@@ -29,3 +30,14 @@ def test_clips_are_told_from_clocks_and_cameras(
             grey += 2
             cv2.imwrite(str(tmp_path / f"{prefix}{frame:04}.png"), np.full((8, 8), grey, np.uint8))
     assert bool(doubt_about_clips(tmp_path)) == are_clips
+
+
+def test_named_series_stop_a_run_only_in_the_place_of_a_class(tmp_path: Path) -> None:
+    take = tmp_path / "walk" / "take"
+    take.mkdir(parents=True)
+    for name, length in {"anna": 5, "ben": 8, "carl": 12}.items():
+        for frame in range(length):
+            cv2.imwrite(str(take / f"{name}_{frame:04}.png"), np.zeros((8, 8), np.uint8))
+    refuse_joined_clips(tmp_path)
+    with pytest.raises(DatasetError, match="frames of 3 clips"):
+        refuse_joined_clips(tmp_path / "walk")
