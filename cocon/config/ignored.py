@@ -134,6 +134,8 @@ def _unused_recipe_keys(config: Config, name: str) -> Iterator[str]:
         switches = [key for key in ("cheapest_views", "self_training") if getattr(evaluation, key)]
         if not has_recordings:
             switches.append("keep_views")
+        if all(getattr(evaluation.section(name), "head", "") != "probe" for name in evaluation.protocols):
+            switches.append("legacy_classifier")
         for key in switches:
             if key in evaluation.model_fields_set:
                 yield f"{prefix}.evaluation.{key} is not read: ensemble_views is {evaluation.ensemble_views}"

@@ -78,7 +78,7 @@ def threshold_note(result: ByClass) -> str:
     """Return what a reader must know about the :func:`threshold_table`."""
     clips = "test clips and held-out training clips" if result.with_training else "test clips"
     return (
-        'With --threshold, a prediction gives a clip of a lower score "none of the classes". The table '
+        '`cocon predict --threshold` gives a clip of a lower score "none of the classes". The table '
         f"counts {clips}, which all show known classes. A threshold is no guarantee: an unknown action that "
         "resembles a class gets a high score too."
     )
