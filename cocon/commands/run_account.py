@@ -9,7 +9,8 @@ from typing import NamedTuple
 
 from cocon.config.schema import Config, FolderDataset
 from cocon.datasets.listing import Listing
-from cocon.datasets.manifest import TEST, TRAIN
+from cocon.datasets.manifest import TEST, TRAIN, read_manifest
+from cocon.datasets.own.equal_files import left_out_copies
 from cocon.datasets.own.layout import LAYOUTS
 from cocon.datasets.registry import listing_of
 from cocon.errors import CoConError
@@ -41,8 +42,9 @@ def account_for_files(config: Config, name: str) -> str:
     if not isinstance(section, FolderDataset):
         return ""
     listing = listing_of(section)
+    copies = _copies(config.results / name / "manifest.csv")
     unused: dict[Path, _Unused] = {}
-    for entry in (*_damaged(config, name, listing), *_set_aside(section, listing)):
+    for entry in (*_damaged(config, name, listing), *_set_aside(section, listing), *copies):
         unused.setdefault(entry.file, entry)
     for entry in _unlisted(section, listing, config.results):
         unused.setdefault(entry.file, entry)
@@ -99,6 +101,13 @@ def _set_aside(section: FolderDataset, listing: Listing) -> Iterator[_Unused]:
         for video in listing.videos:
             if video.path not in used:
                 yield _Unused(video.path, "neither trained on nor tested, by their split")
+
+
+def _copies(manifest: Path) -> Iterator[_Unused]:
+    """Yield the copies that neither classifier nor test counts."""
+    contradicted, repeated = left_out_copies(read_manifest(manifest) if manifest.is_file() else [])
+    yield from (_Unused(video.path, "copies with different labels") for video in contradicted)
+    yield from (_Unused(video.path, "copies, which count once", video.copy_of) for video in repeated)
 
 
 def _unlisted(section: FolderDataset, listing: Listing, results: Path) -> Iterator[_Unused]:

@@ -31,6 +31,8 @@ def class_note(result: ByClass, most: int | None = None) -> str:
             f"{_MARK} Fewer than {FEWEST_TEST_CLIPS} test clips, so also judged by the held-out scores of "
             "the training clips."
         )
+        if not all(counts.with_training for counts in shown):
+            sentences.append("The other rows count only test clips.")
     if len(shown) < len(result.classes):
         sentences.append(f"These are the worst {len(shown)} of {len(result.classes):,} classes.")
     return " ".join(sentences)

@@ -198,6 +198,8 @@ def describe_refusals(true: Sequence[Any], results: Sequence[Result], classes: C
         text += f"; the accuracy on the rest is {100 * np.mean(hits):.1f} %"
     if unknown := [predicted for label, predicted in answers if label not in classes]:
         text += f"\nit refuses {unknown.count(None):,} of {counted(len(unknown), 'video')} of other classes"
+        right = sum(hits) + unknown.count(None)
+        text += f"; with these, {right:,} of all {len(answers):,} get the right answer"
     return text
 
 

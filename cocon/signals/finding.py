@@ -151,7 +151,8 @@ def files_but_videos(folder: Path) -> list[Path]:
     try:
         list(videos_below(folder, all_formats=False, left_out=files))
     except OSError as error:
-        raise DatasetError(f"{error.filename} cannot be read: {error.strerror}") from None
+        hint = "" if folder.exists() else "if the folder has moved, give its new path with --view NAME=FOLDER"
+        raise DatasetError(f"{error.filename} cannot be read: {error.strerror}", hint) from None
     return files
 
 

@@ -46,7 +46,7 @@ def test_an_evaluation_counts_the_refusals_of_known_and_of_other_classes() -> No
     classes = ["fall", "walk"]
     assert describe_refusals(["fall", "dance", "walk"], RESULTS.decode(0.7), classes).splitlines() == [
         "the threshold refuses 0 of 1 video of the model's classes",
-        "it refuses 1 of 1 video of other classes",
+        "it refuses 1 of 1 video of other classes; with these, 2 of all 2 get the right answer",
     ]
     text = describe_refusals(["fall", "walk", "walk"], RESULTS.decode(0.7), classes)
     assert text.endswith("counted as wrong above; the accuracy on the rest is 100.0 %")

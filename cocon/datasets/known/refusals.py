@@ -20,8 +20,6 @@ from cocon.errors import DatasetError
 from cocon.signals.finding import recording_name, signal_files
 from cocon.text.words import counted, listed
 
-#: A message gives the new names of so many files.
-_NAMED = 10
 _IF_MEANT = "add `--forcerun index` once"
 
 
@@ -83,10 +81,8 @@ def _in_words(moves: Mapping[str, str]) -> str:
     phrases = [f"{old} is now {new}" for old, new in moves.items()]
     if len(phrases) == 1:
         return phrases[0]
-    lines = [f"{counted(len(phrases), 'file')} have new names:", *phrases[:_NAMED]]
-    if len(phrases) > _NAMED:
-        lines.append(f"and {len(phrases) - _NAMED:,} more")
-    return "\n    ".join(lines)
+    # All are named, since the user has to write each into the table.
+    return "\n    ".join([f"{counted(len(phrases), 'file')} have new names:", *phrases])
 
 
 def _hint(moves: Mapping[str, str]) -> str:
@@ -145,7 +141,7 @@ def _refuse_exchanged_partners(view: str, comparison: Comparison) -> None:
         if owner := owners.get(partner.content):
             raise DatasetError(
                 f"{now.file.video} would get {partner.video} of the view {view}, which has belonged to "
-                f"another video, the former {owner.file.video}",
+                f"another video, {owner.file.video} in the last run",
                 f"rename the videos and their files alike; if this pair is right, {_IF_MEANT}",
             )
 

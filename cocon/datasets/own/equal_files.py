@@ -48,29 +48,37 @@ def counted_once(chosen: Sequence[Video], manifest: Sequence[Video]) -> list[Vid
     return [copies[0] for original, copies in _by_original(chosen).items() if original not in contradicted]
 
 
+def left_out_copies(manifest: Sequence[Video]) -> tuple[list[Video], list[Video]]:
+    """Return the videos that are left out for their different labels, and those that repeat another one."""
+    if _needs_contradicted(manifest):
+        return [], []
+    contradicted = _contradicted(manifest)
+    repeated = []
+    for original, copies in _by_original(_used(manifest)).items():
+        roles = [video.splits for video in copies]
+        if original not in contradicted:
+            repeated += [video for number, video in enumerate(copies) if video.splits in roles[:number]]
+    return [video for copies in contradicted.values() for video in copies], repeated
+
+
 def notes_on_copies(manifest: Sequence[Video]) -> list[str]:
     """Return a sentence on the files that have several labels, and one on other labelled copies, if any."""
     notes = []
     contradicted = _contradicted(manifest)
-    needs_contradicted = _needs_contradicted(manifest)
     if contradicted:
         examples = [" = ".join(video.id for video in copies[:_NAMED]) for copies in contradicted.values()]
         consequence = "They are neither learned nor tested."
-        if needs_contradicted:
+        if _needs_contradicted(manifest):
             consequence = "Too few other clips are left to do without them, so the result means little."
         notes.append(
             f"Copies of {counted(len(contradicted), 'file')} have different labels: "
             f"{listed(examples, _NAMED, quoted=False)}. {consequence} A clip has one class, so keep one copy."
         )
-    repeated = []
-    for original, copies in _by_original(_used(manifest)).items():
-        roles = [video.splits for video in copies]
-        if original not in contradicted:
-            repeated += [video.id for number, video in enumerate(copies) if video.splits in roles[:number]]
-    if repeated and not needs_contradicted:
+    _, repeated = left_out_copies(manifest)
+    if repeated:
         notes.append(
             f"Copies count once, which leaves out {counted(len(repeated), 'clip')}: "
-            f"{listed(repeated, _NAMED, quoted=False)}."
+            f"{listed((video.id for video in repeated), _NAMED, quoted=False)}."
         )
     if notes:
         notes[-1] += " The column copy_of in manifest.csv marks all copies."

@@ -241,7 +241,7 @@ def in_words(key: str, then: Any, now: Any, rows: str) -> str:
     if key == "events":
         return "other rows, or another meaning of unmarked time"
     if key.startswith(("signals", "training signals")):
-        return f"other {key.partition('.')[0]}: a file or its rate was changed"
+        return f"other {key.partition('.')[0]}: a file, its name or its rate was changed"
     if key.startswith("pictures of"):
         view = key.partition(".")[0].removeprefix("pictures of ")
         return f"the images of {view} have changed"

@@ -7,7 +7,7 @@ from cocon.classifiers.clips.model import Examples
 from cocon.classifiers.clips.self_training import unlabelled_ids
 from cocon.datasets.labelled_split import labelled_split
 from cocon.datasets.manifest import Video, read_manifest
-from cocon.datasets.own.equal_files import notes_on_copies
+from cocon.datasets.own.equal_files import left_out_copies, notes_on_copies
 from tests.evaluation.conftest import run
 
 #: name, label, split and content
@@ -43,6 +43,7 @@ def test_a_file_with_two_labels_is_neither_learned_nor_tested(tmp_path: Path) ->
     videos = manifest_of(tmp_path, [*CLIPS, "e,walk,train,E", "f,talk,test,E", "g,,train,E"])
     assert used(videos) == ("ab", "cd", "abcd")
     assert unlabelled_ids(videos, "1") == []
+    assert left_out_copies(videos) == (videos[4:6], [])
     (note,) = notes_on_copies(videos)
     assert note.startswith(
         "Copies of 1 file have different labels: e = f. They are neither learned nor tested."
