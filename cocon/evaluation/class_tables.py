@@ -80,7 +80,7 @@ def threshold_note(result: ByClass) -> str:
     """Return what a reader must know about the :func:`threshold_table`."""
     clips = "test clips and held-out training clips" if result.with_training else "test clips"
     return (
-        '`cocon predict --threshold` gives a clip of a lower score "none of the classes". The table '
+        'With `cocon predict ... --threshold N`, a lower score means "none of the classes". The table '
         f"counts {clips}, which all show known classes. A threshold is no guarantee: an unknown action that "
         "resembles a class gets a high score too."
     )
