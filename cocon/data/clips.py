@@ -54,7 +54,7 @@ def best_crop(frames_THWC: np.ndarray, view: str, crops: list[Crop]) -> Crop:
     Content is |flow| or intensity, averaged over the clip.
     """
     if zero := view_named(view).zero:
-        frames_THWC = np.where(frames_THWC < zero, zero - frames_THWC, frames_THWC - zero)
+        frames_THWC = np.maximum(frames_THWC, zero) - np.minimum(frames_THWC, zero)
     total_HW = frames_THWC.sum(axis=0, dtype=np.uint32).sum(axis=-1)
     content_1HW = total_HW[None] / np.float64(frames_THWC[:, 0, 0].size)
     return crops[int(np.argmax([crop.of(content_1HW).mean() for crop in crops]))]

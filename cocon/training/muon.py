@@ -4,6 +4,7 @@ Sources: Jordan et al. 2024, "Muon: an optimizer for hidden layers in neural net
 share Adam's learning rate: Liu et al. 2025, arXiv 2502.16982. ``torch.optim.Muon`` takes no convolutions.
 """
 
+import math
 from collections.abc import Iterable, Sequence
 from typing import Any
 
@@ -22,10 +23,14 @@ def orthogonal(x_OI: Tensor) -> Tensor:
     """Return the matrix with the same singular vectors and singular values of 1; tiny ones stay tiny."""
     if len(x_OI) > x_OI.shape[1]:  # the cost grows with the cube of the number of rows
         return orthogonal(x_OI.T).T
-    gram_OO = (x_OI @ x_OI.T).double()
+    gram_OO = x_OI @ x_OI.T
     norm = gram_OO.trace().sqrt() + 1e-9
     # What is not finite reaches the weights through x, and the loop reports it; eigh would raise.
-    values_O, vectors_OO = torch.linalg.eigh((gram_OO / norm**2).nan_to_num())
+    gram_OO = (gram_OO / norm**2).nan_to_num()
+    try:
+        values_O, vectors_OO = torch.linalg.eigh(gram_OO)
+    except RuntimeError:  # in float32, LAPACK may not converge where many eigenvalues are zero
+        values_O, vectors_OO = torch.linalg.eigh(gram_OO.double())
     root_OO: Tensor = (vectors_OO * ((values_O.clamp_min(0) + _NOISE).rsqrt() / norm)) @ vectors_OO.T
     return root_OO.to(x_OI.dtype) @ x_OI
 
@@ -57,6 +62,13 @@ def orthogonal_by_products(matrices: Sequence[Tensor]) -> list[Tensor]:
         for index, root_OO in zip(indices, roots_BOO, strict=True):
             steps[index] = (root_OO @ wide[index].double()).to(wide[index].dtype)
     return [step.T if len(x) > x.shape[1] else step for x, step in zip(matrices, steps, strict=True)]
+
+
+def put_taps_before_channels(network: torch.nn.Module) -> None:
+    """Give the weights of 3D convolutions the layout in which :class:`Muon` skips unused taps on a CPU."""
+    for weight in network.parameters():
+        if weight.dim() == 5:
+            weight.data = weight.data.contiguous(memory_format=torch.channels_last_3d)
 
 
 class Muon(torch.optim.Adam):
@@ -101,7 +113,11 @@ class Muon(torch.optim.Adam):
         return super().step(closure)
 
     def _step_matrix(self, weight: Tensor, group: dict[str, Any]) -> None:
-        _move(weight, orthogonal(self._direction(weight, group)), group["lr"])
+        direction_OI = self._direction(weight, group)
+        if weight.is_contiguous(memory_format=torch.channels_last_3d) and not weight.is_contiguous():
+            _move_used_taps(weight, direction_OI, group["lr"])
+        else:
+            _move(weight, orthogonal(direction_OI), group["lr"])
 
     def _direction(self, weight: Tensor, group: dict[str, Any]) -> Tensor:
         """Return the gradient with Nesterov's momentum, as a matrix (O, I)."""
@@ -120,4 +136,28 @@ class Muon(torch.optim.Adam):
 def _move(weight: Tensor, step_OI: Tensor, rate: float) -> None:
     if not weight.is_contiguous():
         weight = weight.movedim(1, -1)
-    weight.sub_(step_OI.view(weight.shape), alpha=rate * _RMS * max(step_OI.shape) ** 0.5)
+    weight.sub_(step_OI.view(weight.shape), alpha=_step_size(step_OI, rate))
+
+
+def _move_used_taps(weight_OCKHW: Tensor, direction_OI: Tensor, rate: float) -> None:
+    """Take the step of a 3D convolution that has its channels last.
+
+    On a small map, up to 26 of 27 taps meet only padding. Their columns of the direction are zero, and stay
+    zero in :func:`orthogonal`, so they are left out of it.
+    """
+    outputs, channels = weight_OCKHW.shape[:2]
+    weight_OTC = weight_OCKHW.movedim(1, -1).view(outputs, -1, channels)
+    direction_OTC = direction_OI.view_as(weight_OTC)
+    is_used_T = torch.linalg.vector_norm(direction_OTC, dim=2).any(dim=0)
+    if is_used_T.all():
+        _move(weight_OCKHW, orthogonal(direction_OI), rate)
+        return
+    taps_U = is_used_T.nonzero().flatten()
+    direction_OUC = direction_OTC.index_select(1, taps_U)
+    step_OUC = orthogonal(direction_OUC.flatten(1)).reshape_as(direction_OUC)
+    weight_OTC.index_add_(1, taps_U, step_OUC, alpha=-_step_size(direction_OI, rate))
+
+
+def _step_size(matrix_OI: Tensor, rate: float) -> float:
+    """Return the factor that gives an orthogonal matrix of this shape the root mean square of a step."""
+    return rate * _RMS * math.sqrt(max(matrix_OI.shape))

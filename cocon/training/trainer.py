@@ -25,13 +25,14 @@ from cocon.machine.distributed import alone
 from cocon.machine.host_to_device import sent
 from cocon.machine.threads import divided_threads, parallel_networks
 from cocon.models.network import ViewNetwork
+from cocon.models.plugin import PluginModule
 from cocon.registry.pretrainings import TERMS
 from cocon.registry.views import view_named
 from cocon.training.collapse import likeness, terms_at_chance, without_collapse_figures
 from cocon.training.gradient_cache import GradientCache, Outputs, concatenate_outputs, refusal_of_caching
 from cocon.training.log import GROUP_KNN, Row
 from cocon.training.loop import Loop, RunContext
-from cocon.training.muon import Muon
+from cocon.training.muon import Muon, put_taps_before_channels
 from cocon.training.parameter_groups import parameter_groups
 from cocon.training.probe import Features, ProbeVideos, choice, curves, encoded
 from cocon.training.schedule import Schedule
@@ -167,6 +168,10 @@ class Trainer(Loop[Clips]):
                 # them out too, so that its checkpoints fit the optimiser of several.
                 network.aggregator.requires_grad_(False)
                 network.predictor.requires_grad_(False)
+        # The code of a plugin may rely on contiguous weights.
+        has_plugins = any(isinstance(child, PluginModule) for child in module.modules())
+        if settings.optimiser == "muon" and world.device.type == "cpu" and not has_plugins:
+            put_taps_before_channels(module)
         # The accuracy of a probe takes few values, so ties occur; then the later epoch wins.
         on_a_tie: Literal["first", "last"] = "first" if choosing is None else "last"
         steps = steps_per_epoch(len(train), contrasted_clips, accumulate=stage.accumulate)

@@ -73,3 +73,22 @@ def test_the_memory_layout_changes_no_step() -> None:
     for each in (layer, other):
         step(each, Muon(each.parameters(), lr=0.01), 0)
     torch.testing.assert_close(layer.state_dict(), other.state_dict())
+
+
+@pytest.mark.parametrize("size", [(1, 1, 1), (1, 2, 2), (3, 3, 3)])
+@pytest.mark.parametrize("scale", [1.0, 0.0])
+def test_leaving_out_taps_that_meet_only_padding_changes_no_step(size: tuple[int, ...], scale: float) -> None:
+    torch.manual_seed(0)
+    layer = nn.Conv3d(3, 4, 3, padding=1, bias=False).to(memory_format=torch.channels_last_3d)
+    layer(scale * torch.randn(8, 3, *size)).square().sum().backward()
+    whole_step = orthogonal(layer.weight.grad.flatten(1).double()).float().reshape(layer.weight.shape)
+    expected = layer.weight - 0.01 * 0.2 * 9 * whole_step
+    Muon(layer.parameters(), lr=0.01).step()
+    torch.testing.assert_close(layer.weight, expected)
+
+
+def test_float32_is_near_float64_on_a_gradient_of_low_rank() -> None:
+    torch.manual_seed(0)
+    x = (torch.randn(128, 32) * torch.logspace(0, -3, 32)) @ torch.randn(32, 512)
+    exact = orthogonal(x.double())
+    assert (orthogonal(x) - exact).norm() < 0.01 * exact.norm()
