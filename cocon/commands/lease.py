@@ -9,6 +9,7 @@ CUDA_VISIBLE_DEVICES, it chooses among those. In a SLURM job without GPUs, no de
 import argparse
 
 from cocon.errors import ConfigError
+from cocon.machine.forked_usage import folder_of_server
 from cocon.machine.gpu_lease import become, take
 
 
@@ -25,4 +26,11 @@ def run(args: argparse.Namespace) -> None:
     if args.gpus < 0:
         raise ConfigError("--gpus must be at least 0")
     take(args.gpus)
-    become(args.command_line)
+    become(_forked_if_possible(args.command_line))
+
+
+def _forked_if_possible(command: list[str]) -> list[str]:
+    """Give an extraction in our own Python to the workflow's fork server, if there is one."""
+    if command[:3] == ["python", "-m", "view_extractors"] and (folder := folder_of_server()):
+        return [str(folder / "view-extractors"), *command[3:]]
+    return command

@@ -97,15 +97,21 @@ def _resident_bytes(job: int) -> int:
     return mmap.PAGESIZE * sum(pages.get(member, 0) for member in family)
 
 
+def folder_of_server() -> Path | None:
+    """Return the folder of the fork server, if the ``cocon`` on the path is its client."""
+    program = shutil.which("cocon")
+    return Path(program).parent if program and Path(program).with_name(FILE).is_file() else None
+
+
 @contextlib.contextmanager
 def forked_for(process: int) -> Iterator[list[Usage]]:
     """Yield a list that, after the block, has the jobs that a process or its descendants have asked for."""
     usages: list[Usage] = []
-    path = Path(shutil.which("cocon") or "cocon").with_name(FILE)
-    if not path.is_file():  # `cocon` is not a client
+    folder = folder_of_server()
+    if folder is None:
         yield usages
         return
-    with path.open() as file:
+    with (folder / FILE).open() as file:
         file.seek(0, os.SEEK_END)  # an earlier process may have had the same id
         yield usages
         ended = [Usage(**json.loads(line)) for line in file if line.endswith("\n")]

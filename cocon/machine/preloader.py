@@ -1,6 +1,6 @@
 """A fork server for the jobs of a workflow on one machine, so that torch is imported once and not by each.
 
-:func:`preload_jobs` starts the server and puts a ``cocon`` on the path that is its client, see
+:func:`preload_jobs` starts the server and puts its clients ``cocon`` and ``view-extractors`` on the path, see
 :mod:`cocon.machine.preloader_client`. The socket is in a folder that only this user can enter. For a request
 the server imports what the command needs and forks a supervisor, which forks the job, passes the client's
 signals on and returns the exit status. A job is a process of its own, and ends if its client is killed.
@@ -52,12 +52,21 @@ PEAK_MEMORY = re.compile(r"\bused [\d.]+ CPU s and (\d+) MiB$", re.MULTILINE)
 _STDIN = 0
 #: the process, user and group at the other end of a socket
 _PEER = struct.Struct("3i")
+#: by the name of a client, the module that it runs
+_CLIENTS = {"cocon": "cocon", "view-extractors": "view_extractors"}
+#: What most extractions import. ONNX Runtime is not among them, since it may start a thread.
+_OF_EXTRACTIONS = (
+    "view_extractors.cli",
+    "view_extractors.mask.selfie",
+    "view_extractors.pose.movenet",
+    "view_extractors.flow.tvl1.extractor",
+)
 #: the folder of this process's server, once it has one
 _started: list[Path] = []
 
 
 def preload_jobs(expected: Sequence[str] = ()) -> None:
-    """Until this process ends, fork the ``cocon`` commands that it starts; where that is unsafe, do nothing.
+    """Until this process ends, fork our commands that it starts; where that is unsafe, do nothing.
 
     CUDA does not survive a fork, nor do the system libraries of macOS; SLURM signals and accounts for the
     processes of a job itself. ``COCON_PRELOAD=0`` turns it off.
@@ -72,7 +81,7 @@ def preload_jobs(expected: Sequence[str] = ()) -> None:
         if not _started:
             stack = contextlib.ExitStack()
             atexit.register(stack.close)
-            _started.append(stack.enter_context(server(["-m", __name__, *expected], {"cocon": "cocon"})))
+            _started.append(stack.enter_context(server(["-m", __name__, *expected], _CLIENTS)))
         os.environ["PATH"] = os.pathsep.join([str(_started[0]), os.environ.get("PATH", os.defpath)])
 
 
@@ -123,6 +132,14 @@ def import_command(command: Sequence[str]) -> None:
         importlib.import_module(name)
         if name == "numba":
             start_numba()
+
+
+def import_extractors() -> None:
+    """Import the modules that a command of ``view-extractors`` is likely to need."""
+    installed_plugins()
+    for name in _OF_EXTRACTIONS:
+        importlib.import_module(name)
+    start_numba()
 
 
 @functools.cache
@@ -317,6 +334,9 @@ def _leave(status: Sequence[int]) -> None:
 
 
 def _prepare(command: Sequence[str]) -> Sequence[str]:
+    if command[0] == "view_extractors":
+        import_extractors()
+        return ()
     import_command(command)
     return all_commands()[command[1]].followed_by
 
