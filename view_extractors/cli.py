@@ -11,6 +11,7 @@ import math
 from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 from pydantic import BaseModel
 
@@ -31,7 +32,7 @@ from cocon.text.messages import Parser, of_command
 from cocon.text.terminal import aligned, say
 from cocon.versions import __version__
 from cocon.video.reading import Reading
-from view_extractors.base import Output, Resources
+from view_extractors.base import Output, Resources, SharedNetwork
 from view_extractors.pipeline import estimate
 from view_extractors.pipeline.progress import ConsoleProgress
 from view_extractors.pipeline.run import extract, files_there, from_manifest, from_names
@@ -101,7 +102,7 @@ def _parser() -> argparse.ArgumentParser:
 
 
 def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
-    parser.set_defaults(run=_extract, view=view)
+    parser.set_defaults(run=_extract_all, view=view)
     videos = parser.add_argument_group("videos").add_argument
     videos(
         "videos",
@@ -141,6 +142,19 @@ def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
         action="store_true",
         help="keep a hidden link to the output, from which the next run copies unchanged videos; for "
         "workflows that remove outputs before they run a job again",
+    )
+    views(
+        "--ahead",
+        action="store_true",
+        help="extract the videos that the outputs lack, but leave it to a later command to write each output",
+    )
+    views(
+        "--then",
+        nargs=2,
+        action="append",
+        default=[],
+        metavar=("MANIFEST", "NAME"),
+        help="then extract another manifest, into a file of this name beside each output; may be repeated",
     )
     views("--settings", default="{}", metavar="JSON", help="JSON or YAML, or a file (see below)")
     views(
@@ -233,7 +247,19 @@ def _add_device(add: Callable[..., object]) -> None:
     )
 
 
-def _extract(options: argparse.Namespace) -> None:
+def _extract_all(options: argparse.Namespace) -> None:
+    """Extract the command's own shard and those of ``--then``, and load each network once for all."""
+    networks: dict[Any, SharedNetwork] = {}
+    _extract(options, networks)
+    for manifest, name in options.then:
+        options.videos = []
+        options.manifest = Path(manifest)
+        options.output = options.output.parent / name
+        options.also = [(view, Path(path).parent / name) for view, path in options.also]
+        _extract(options, networks)
+
+
+def _extract(options: argparse.Namespace, networks: dict[Any, SharedNetwork]) -> None:
     """Extract the videos of one shard, as the command of a view asks."""
     if bool(options.videos) == bool(options.manifest):
         raise CoConError(
@@ -259,6 +285,8 @@ def _extract(options: argparse.Namespace) -> None:
             was_there=files_there(rows),
             checksums={key: row.source.sha256 for key, row in rows.items() if row.source.sha256},
             remember=options.remember,
+            ahead=options.ahead,
+            networks=networks,
             spans={key: row.span for key, row in rows.items() if row.span},
             **{key: getattr(options, key) for key in DECODING},
         )

@@ -299,7 +299,9 @@ def single_jobs_held_back() -> Iterator[None]:
             return is_new
         if text.startswith("This was a dry-run"):
             record.msg = "This was a dry-run (flag -n). With -v, it lists each job and its reason."
-        return event not in ("job_info", "group_info", "shellcmd") and not text.startswith("Reasons:")
+        if text.startswith(("Reasons:", "Would remove temporary output")):
+            return False
+        return event not in ("job_info", "group_info", "shellcmd")
 
     logger.addFilter(passes)
     try:

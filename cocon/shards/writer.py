@@ -55,6 +55,8 @@ class ShardWriter:
             video is not reused; a missing entry means unknown. It can also be a list with size and
             time (ns) of every file, or anything else that identifies their state.
         remember: keep a hidden hard link to the shard, from which its successor can reuse videos.
+        ahead: work ahead of another writer, which will :meth:`finish` the shard. The videos that the finished
+            shard holds are left to that one, so that they do not take their space twice meanwhile.
     """
 
     def __init__(
@@ -67,6 +69,7 @@ class ShardWriter:
         codec: Codec,
         sources: Mapping[str, FileState] | Any = None,
         remember: bool = False,
+        ahead: bool = False,
     ) -> None:
         repeated = [video_id for video_id, count in Counter(video_ids).items() if count > 1]
         if repeated:
@@ -85,6 +88,7 @@ class ShardWriter:
             self._settings["sources"] = fingerprint(sources)
         self.work = work_folder(self.path)
         self._remembers = remember
+        self._is_ahead = ahead
         self._rows: dict[str, VideoInfo] = {}
 
     def __enter__(self) -> Self:
@@ -122,6 +126,9 @@ class ShardWriter:
 
     def _resume(self) -> dict[str, VideoInfo]:
         """Return the valid rows in the work folder. If it was made with other settings, empty it."""
+        former_work = work_folder(previous_shard(self.path))  # of an interrupted pass, up to release 0.14.0
+        if former_work.is_dir() and not self.work.exists():
+            former_work.rename(self.work)
         rows = [VideoInfo(**read_json(row)) for row in sorted((self.work / _ROWS).glob("[!.]*"))]
         if not self._has_same_settings(rows):
             if rows:
@@ -197,7 +204,9 @@ class ShardWriter:
                 is_unchanged = (
                     row.source.same_state(source) if row.source.known else source.modified < shard_time
                 )
-                if is_unchanged:
+                if is_unchanged and self._is_ahead:
+                    self._rows[video_id] = row
+                elif is_unchanged:
                     self.copy(old, video_id, video_id)
 
     def copy(self, shard: Shard, stored_id: str, video_id: str) -> None:

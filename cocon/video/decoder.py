@@ -137,6 +137,8 @@ class Instant(NamedTuple):
         The pair gets the same gain, because optical flow assumes constant brightness. Videos that share
         their grey levels are never amplified.
         """
+        import cv2
+
         if current_reading().levels:
             return self
         step = max(1, min(self.frame.shape[:2]) // _BRIGHTNESS_SAMPLES)
@@ -147,7 +149,8 @@ class Instant(NamedTuple):
         if gain <= 1:
             return self
         levels = np.rint(np.arange(256) * gain).clip(0, 255).astype(np.uint8)
-        return self._replace(frame=levels[self.frame], pair=tuple(levels[frame] for frame in self.pair))
+        pair = tuple(cv2.LUT(frame, levels) for frame in self.pair)
+        return self._replace(frame=cv2.LUT(self.frame, levels), pair=pair)
 
 
 class _Decoded(NamedTuple):

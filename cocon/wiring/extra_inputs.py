@@ -16,31 +16,38 @@ def lost_videos(session: Session, dataset: str) -> list[str]:
 
 
 @cache
-def _one_pass_views(session: Session, dataset: str, shard: str) -> list[str]:
-    """Return the views that are decoded together: only on one machine, and for targets that need them all."""
+def _passes(session: Session, dataset: str) -> dict[str, one_pass.Pass]:
+    """Return the passes over all views by shard: only on one machine, and for targets that need all views."""
     asked = session.workflow.dag_settings
     needs_all_views = any(f"{verb}_{dataset}" in session.targets for verb in ("extract", "eval", "model"))
     if not needs_all_views or session.is_partial or asked.allowed_rules or session.machine.is_cluster():
-        return []
-    return one_pass.choose_views(session.project, session.machine.gpus, dataset, shard)
+        return {}
+    cores = session.workflow.resource_settings.cores or 1
+    return one_pass.plan_passes(session.project, session.machine.gpus, dataset, cores)
 
 
 def after_one_pass(session: Session, dataset: str, shard: str, view: str = "pose") -> list[str]:
     """Return the input by which the extraction of a view waits for the pass over all views, if any."""
-    if view not in _one_pass_views(session, dataset, shard):
+    its_pass = _passes(session, dataset).get(shard)
+    if its_pass is None or view not in its_pass.views:
         return []
-    return [session.project.paths.one_pass(dataset, shard)]
+    return [session.project.paths.one_pass(dataset, its_pass.shards[0])]
 
 
 def one_pass_models(session: Session, dataset: str, shard: str) -> list[str]:
     """Return the receipts of the pretrained models that the pass over all views of a shard needs."""
-    views = session.config.published_views_of(dataset).keys() & _one_pass_views(session, dataset, shard)
+    views = session.config.published_views_of(dataset).keys() & _passes(session, dataset)[shard].views
     return [session.project.paths.download(dataset, view) for view in sorted(views)]
+
+
+def one_pass_listing(session: Session, dataset: str, shard: str) -> str:
+    """Return the shell command that lists the videos of the pass over all views of a shard."""
+    return one_pass.listing_command(session.project, dataset, _passes(session, dataset)[shard].shards)
 
 
 def one_pass_arguments(session: Session, dataset: str, shard: str) -> list[str]:
     """Return the arguments of ``view-extractors`` for the pass over all views of a shard."""
-    return one_pass.arguments(session.project, dataset, shard, _one_pass_views(session, dataset, shard))
+    return one_pass.arguments(session.project, dataset, _passes(session, dataset)[shard])
 
 
 def one_pass_threads(session: Session, dataset: str) -> int:

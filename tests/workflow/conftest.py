@@ -178,10 +178,12 @@ def runs(output: str, command: str, *options: str) -> bool:
 
 
 def jobs_in(output: str) -> dict[str, int]:
-    """The table 'Job stats' of Snakemake's output."""
+    """The table 'Job stats' of Snakemake's output, without the pass that works ahead of the extractions."""
     table = output[output.rindex("Job stats:") :]
     found = {name: int(count) for name, count in re.findall(r"^([\w.-]+) +(\d+)$", table, re.M)}
     found.pop("total")
+    if found.pop("extract_in_one_pass", 0):
+        assert found.keys() & {"extract", "extract_persons"}
     return found
 
 

@@ -108,6 +108,7 @@ def extract(
     was_there: Mapping[str, bool] | None = None,
     checksums: Mapping[str, str] | None = None,
     remember: bool = False,
+    ahead: bool = False,
     fps: float = 0.0,
     brighten: bool = False,
     as_displayed: bool = False,
@@ -141,6 +142,8 @@ def extract(
         checksums: sha256 by id, of those videos of which it is known.
         remember: keep a hidden second name of each shard, for the next run, in case the shard is removed
             first.
+        ahead: write no shards, but leave the videos that they lack in their work folders, as a killed run
+            does. A later call for each output then decodes nothing.
         fps: frames per second that are stored, the same ones in every view; 0: all.
         brighten: amplify dark frames, for all views.
         as_displayed: tone-map HDR, stretch pixels that are not square, and scale grey of more than 8 bit.
@@ -197,6 +200,7 @@ def extract(
                 codec=output.extractor.codec,
                 sources=_sources_of(output, videos, sources),
                 remember=remember,
+                ahead=ahead,
             )
             stack.enter_context(writer)
             log.debug("%s: %d of %d videos to do", output.path, len(writer.pending), len(sources))
@@ -207,14 +211,15 @@ def extract(
             group = {
                 writer: extractor
                 for writer, extractor in writers.items()
-                if is_scaled == (scale_early and not extractor.reads_detail)
+                if writer.pending and is_scaled == (scale_early and not extractor.reads_detail)
             }
-            if any(writer.pending for writer in group):
+            if group:
                 options = decoding_options._replace(scale_early=is_scaled)
                 stages = Stages(group, resources, batch_size, progress, was_there, options, networks)
                 summary = stages.run(videos, spans)
         missing = [video_id for video_id, there in was_there.items() if not there]
-        for writer in writers:
+        for writer in () if ahead else writers:
+            summary.backends[writer.view] = writers[writer].backend
             summary.nobody[writer.view] = nobody.share(writer.finish(max_failed_fraction, missing))
     progress.finish(summary)
     return summary

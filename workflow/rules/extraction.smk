@@ -183,16 +183,15 @@ rule extract_in_one_pass:
         runtime=JOBS.extract.runtime_minutes,
         gpu=0,
     params:
-        listing=bind_wildcards(extraction.listing),
-        table=f"{RESULTS}/{{dataset}}/logs/extract/all_{{shard}}.videos.csv",
+        listing=bind_wildcards(extra_inputs.one_pass_listing),
         code=CODE_FOLDER,
         python="python",
         arguments=bind_wildcards(extra_inputs.one_pass_arguments),
     message:
         "Extracting all views of {wildcards.dataset} in one pass, shard {wildcards.shard}"
     shell:
-        "cocon index {params.listing:q} --output {params.table:q} > {log:q} 2>&1 && "
-        f"{EXTRACT} {{params.arguments:q}} --manifest {{params.table:q}} --threads {{threads}} >> {{log:q}} 2>&1"
+        "({params.listing}) > {log:q} 2>&1 && "
+        f"{EXTRACT} {{params.arguments:q}} --threads {{threads}} >> {{log:q}} 2>&1"
 
 
 rule extract:

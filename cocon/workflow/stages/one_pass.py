@@ -1,35 +1,45 @@
-"""Decodes large videos once for all views.
+"""Decodes each video once for all views that are extracted on the CPU.
 
-The job of each view decodes its videos, which at 1080p takes longer than most networks. So one job goes
-ahead of them and extracts all views of a shard in a single pass. It leaves them where a job looks for the
-videos of its previous shard (:func:`cocon.shards.writer.previous_shard`). The views' own jobs copy and check
-them, so that files, records and reruns are the same with and without it.
+One job goes ahead of the views' own jobs, and extracts in a single pass the videos that a shard lacks. It
+leaves them in the work folder of each view (:func:`cocon.shards.writer.work_folder`). The views' own jobs
+find them there as after an interruption, so that files, records and reruns are the same with and without it.
 """
 
+import math
+import shlex
+from collections import defaultdict
 from collections.abc import Sequence
 from pathlib import Path
+from typing import NamedTuple
 
-from cocon.datasets.manifest import Video
-from cocon.shards.writer import previous_shard, work_folder
 from cocon.workflow.jobs import cli_options
 from cocon.workflow.project import Project
 from cocon.workflow.stages.extraction import (
     command,
     environment,
+    extract,
     extraction_options,
+    listing,
     python,
     settings_of_extraction,
 )
 from cocon.workflow.stages.resources import Gpus
 
-#: with smaller frames decoding is cheap, and separate jobs share the cores more evenly
-_FEWEST_PIXELS = 640 * 480
+#: the most shards of one pass, which keeps its command line short
+_MOST_SHARDS = 8
+
+
+class Pass(NamedTuple):
+    """A job that extracts some ``views`` of some ``shards``. It is named after the first of the shards."""
+
+    views: Sequence[str]
+    shards: Sequence[str]
 
 
 def choose_views(project: Project, gpus: Gpus, dataset: str, shard: str) -> list[str]:
     """Return the views of a shard that are extracted in one pass: none, or at least two.
 
-    They have never been extracted, and need neither a GPU nor another environment.
+    Their jobs are due, and need neither a GPU nor another environment.
     """
     config = project.config
     if config.shard_storage:
@@ -37,44 +47,76 @@ def choose_views(project: Project, gpus: Gpus, dataset: str, shard: str) -> list
     views = [
         view
         for view in [*config.views_of(dataset), *config.published_views_of(dataset)]
-        if _is_new(project, dataset, view, shard)
-        and not gpus.of_extraction(dataset, view)
+        if not gpus.of_extraction(dataset, view)
         and not environment(config, dataset, view)
         and python(config, dataset, view) == "python"
+        and _is_due(project, dataset, view, shard)
     ]
-    return views if len(views) > 1 and _are_large(project.lists.shards(dataset)[int(shard)]) else []
+    return views if len(views) > 1 else []
 
 
-def arguments(project: Project, dataset: str, shard: str, views: Sequence[str]) -> list[str]:
-    """Return the arguments of ``view-extractors`` for these views, without manifest and threads."""
+def plan_passes(project: Project, gpus: Gpus, dataset: str, cores: int) -> dict[str, Pass]:
+    """Return the pass of each shard that has one.
+
+    A few added videos fall into as many shards, and loading the networks takes longer than extracting one.
+    So the shards that have only other videos share one pass per core.
+    """
+    passes = []
+    updated_by_views = defaultdict(list)
+    for number in range(project.config.shard_count(dataset)):
+        shard = f"{number:05d}"
+        views = tuple(choose_views(project, gpus, dataset, shard))
+        if not views:
+            continue
+        if all(
+            project.records.has_only_other_videos(extract(project, dataset, shard, view)) for view in views
+        ):
+            updated_by_views[views].append(shard)
+        else:
+            passes.append(Pass(views, [shard]))
+    for views, shards in updated_by_views.items():
+        count = max(cores, math.ceil(len(shards) / _MOST_SHARDS))
+        passes += [Pass(views, shards[first::count]) for first in range(count)]
+    return {shard: one_pass for one_pass in passes for shard in one_pass.shards}
+
+
+def listing_command(project: Project, dataset: str, shards: Sequence[str]) -> str:
+    """Return the shell command that writes the table of videos of each shard."""
+    commands = [
+        ["cocon", "index", *listing(project, dataset, shard), "--output", _table(project, dataset, shard)]
+        for shard in shards
+    ]
+    return " && ".join(map(shlex.join, commands))
+
+
+def arguments(project: Project, dataset: str, one_pass: Pass) -> list[str]:
+    """Return the arguments of ``view-extractors`` for a pass, except for its threads."""
     config = project.config
-    outputs = {view: str(previous_shard(Path(project.paths.shard(dataset, view, shard)))) for view in views}
+    views = one_pass.views
+    shard, *later_shards = one_pass.shards
+    outputs = {view: project.paths.shard(dataset, view, shard) for view in views}
     first, *others = views
     options = extraction_options(project, dataset, first)
-    options["max_failed_fraction"] = 1  # the views' own jobs count the failures
+    options["manifest"] = _table(project, dataset, shard)
     options["device"] = config.device
-    words = [command(first), *cli_options(output=outputs[first], **options)]
+    words = [command(first), *cli_options(output=outputs[first], ahead=True, **options)]
     for view in others:
         words += ["--also", view, outputs[view]]
         words += ["--also-settings", view, settings_of_extraction(config, dataset, view)]
+    for later in later_shards:
+        name = Path(project.paths.shard(dataset, first, later)).name
+        words += ["--then", _table(project, dataset, later), name]
     return words
 
 
-def _is_new(project: Project, dataset: str, view: str, shard: str) -> bool:
-    path = Path(project.paths.shard(dataset, view, shard))
-    record = project.records.path(path.relative_to(project.config.results).as_posix())
-    return not any(trace.exists() for trace in (path, previous_shard(path), work_folder(path), record))
+def _table(project: Project, dataset: str, shard: str) -> str:
+    return f"{project.paths.dataset(dataset)}/logs/extract/all_{shard}.videos.csv"
 
 
-def _are_large(videos: Sequence[Video]) -> bool:
-    """Return whether the first readable one of the first three videos has large frames."""
-    from cocon.video import VideoError, open_video
-
-    for video in videos[:3]:
-        try:
-            with open_video(video.path) as reader:
-                next(iter(reader), None)
-                return reader.height * reader.width >= _FEWEST_PIXELS
-        except VideoError:
-            continue
-    return False
+def _is_due(project: Project, dataset: str, view: str, shard: str) -> bool:
+    """Return whether a shard has never been finished, or its videos or settings have changed."""
+    job = extract(project, dataset, shard, view)
+    path = project.paths.shard(dataset, view, shard)
+    if not Path(path).exists() and not project.records.settings(job):
+        return True
+    return bool(project.records.reasons(job))

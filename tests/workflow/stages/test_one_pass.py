@@ -1,17 +1,20 @@
-"""Large videos are decoded once for all views, and the shards are the same as without that."""
+"""Videos are decoded once for all views, and the shards are the same as without that."""
 
+import re
+import shutil
 from pathlib import Path
 
 import pytest
 
 from benchmarks.video_files import moving, write
+from cocon.shards import shard_of
 from cocon.shards.reader import verify
 from cocon.workflow.project import Project
 from cocon.workflow.stages.one_pass import choose_views
 from cocon.workflow.stages.resources import Gpus
 from tests import tiny
 from tests.tiny_published import tiny_model
-from tests.workflow.conftest import FEW_VIDEOS, VIEWS, Workflow, config_with, document_with
+from tests.workflow.conftest import FEW_VIDEOS, VIEWS, Workflow, config_with, document_with, jobs_in
 
 RULE = "extract_in_one_pass"
 RECIPE = FEW_VIDEOS | {
@@ -20,10 +23,10 @@ RECIPE = FEW_VIDEOS | {
 }
 
 
-def write_videos(folder: Path, height: int = 480) -> None:
+def write_videos(folder: Path) -> None:
     (folder / "videos").mkdir(parents=True)
     for name, frames in (("a", 4), ("b", 6)):
-        write(folder / "videos" / f"{name}.mp4", moving(frames, height, 640))
+        write(folder / "videos" / f"{name}.mp4", moving(frames, 96, 128))
     (folder / "videos" / "0.mp4").write_text("no video")
     (folder / "table.csv").write_text("video,label,split\n0.mp4,x,train\na.mp4,x,train\nb.mp4,x,test\n")
 
@@ -50,29 +53,61 @@ def test_the_shards_are_those_of_separate_jobs(tmp_path: Path) -> None:
     assert workflow.plan("extract_mine") == {}
 
     workflow.lose(tmp_path / "results/mine/shards/flow/00000.h5")
-    assert workflow.plan("extract_mine") == {"extract": 1, "extract_mine": 1}
+    alone = workflow.run("--dry-run", "extract_mine")
+    assert jobs_in(alone) == {"extract": 1, "extract_mine": 1}
+    assert RULE not in alone
+
+
+def test_added_videos_of_several_shards_share_a_pass_that_decodes_only_them(tmp_path: Path) -> None:
+    write_videos(tmp_path)
+    workflow = Workflow(tmp_path)
+    keys = {"jobs": {"extract": {"max_failed_fraction": 1}}, "views": ["rgb", "flow"]}
+    workflow.configure(document_with(RECIPE, {"shards": 2}, **keys))
+    workflow.run("extract_mine")
+    added = {"c": 5, "d": 7}
+    assert {shard_of(name, 2) for name in added} == {0, 1}
+    with (tmp_path / "table.csv").open("a") as table:
+        for name, frames in added.items():
+            write(tmp_path / "videos" / f"{name}.mp4", moving(frames, 96, 128))
+            table.write(f"{name}.mp4,x,train\n")
+    logs = tmp_path / "results/mine/logs/extract"
+    shutil.rmtree(logs)
+
+    workflow.run("extract_mine", "--cores", "1")
+
+    decoded = {log.name: re.findall(r"(\w+): \d+ frames, ok", log.read_text()) for log in logs.glob("*.log")}
+    assert sorted(decoded.pop("all_00000.log")) == ["c", "d"]
+    assert not any(decoded.values())
+    assert not list(tmp_path.glob("results/mine/shards/*/.*.work"))
+    workflow.configure(document_with(RECIPE, {"shards": 2}, results="apart", **keys))
+    workflow.run("extract_mine", "--until", "extract")
+    for shard in ("rgb/00000.h5", "rgb/00001.h5", "flow/00000.h5", "flow/00001.h5"):
+        assert verify(tmp_path / "results/mine/shards" / shard) == verify(
+            tmp_path / "apart/mine/shards" / shard
+        )
 
 
 def test_a_target_of_one_view_extracts_no_other(workflow: Workflow) -> None:
     write_videos(workflow.folder)
     workflow.configure(document_with(RECIPE))
-    assert workflow.plan("results/mine/shards/flow/00000.h5") == {"extract": 1}
+    alone = workflow.run("--dry-run", "results/mine/shards/flow/00000.h5")
+    assert jobs_in(alone) == {"extract": 1}
+    assert RULE not in alone
 
 
 @pytest.mark.parametrize(
-    ("height", "keys", "gpus", "expected"),
+    ("keys", "gpus", "expected"),
     [
-        (480, {}, 0, VIEWS),
-        (360, {}, 0, ()),
-        (480, {}, 1, ("rgb", "mask", "pose")),
-        (480, {"interpreters": {"tvl1": "other/python"}}, 0, ("rgb", "mask", "pose")),
-        (480, {"views": ["rgb", "flow"]}, 1, ()),
+        ({}, 0, VIEWS),
+        ({}, 1, ("rgb", "mask", "pose")),
+        ({"interpreters": {"tvl1": "other/python"}}, 0, ("rgb", "mask", "pose")),
+        ({"views": ["rgb", "flow"]}, 1, ()),
     ],
 )
 def test_which_views_share_the_pass(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, height: int, keys: dict, gpus: int, expected: tuple
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, keys: dict, gpus: int, expected: tuple
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    write_videos(tmp_path, height)
+    write_videos(tmp_path)
     config = config_with(RECIPE, **keys)
     assert choose_views(Project(config), Gpus(config, gpus, lambda: False), "mine", "00000") == list(expected)
