@@ -13,6 +13,7 @@ Task = TypeVar("Task")
 Result = TypeVar("Result")
 #: The words for :func:`progress_of`.
 READING = ("reading", "read", "videos")
+COMPARING = ("comparing", "compared", "videos")
 RENDERING = ("rendering", "rendered", "clips")
 
 

@@ -6,10 +6,13 @@ selects a few candidates, which are then compared frame by frame. Cropped or pad
 """
 
 import math
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cache
 from itertools import islice
 
 import numpy as np
+
+from cocon.datasets.progress import COMPARING, progress_of
 
 FRAMES = 100
 """A signature holds at most this many frames, from the beginning of a video."""
@@ -22,6 +25,7 @@ _CANDIDATE_SIMILARITY = 0.6
 _COPY_SIMILARITY = 0.85
 _MIN_OVERLAP = 0.75  # the share of the shorter video that must be compared
 _QUERIES_AT_ONCE = 128
+_MANY = 500  # from so many queries on, the search takes seconds, and shows its progress
 _NOISE = 2.0  # grey levels: fainter texture does not survive compression
 _STILL = 0.01  # squared grey levels: without any motion, the pictures decide
 
@@ -71,8 +75,21 @@ def find_copies(
         return
     if sketches is None:
         sketches = {video: sketch(frames) for side in (queries, gallery) for video, frames in side.items()}
-    query_ids = list(queries)
-    gallery_ids = list(gallery)
+    nearest = _candidates(list(queries), list(gallery), sketches)
+    if len(queries) >= _MANY:
+        nearest = progress_of(nearest, len(queries), len(queries), COMPARING)
+    for video, candidates in nearest:
+        for other, is_mirrored in candidates:
+            query_THW = queries[video][..., ::-1] if is_mirrored else queries[video]
+            score = similarity(query_THW, gallery[other], exact_from=_COPY_SIMILARITY)
+            if score >= _COPY_SIMILARITY:
+                yield video, other, score
+
+
+def _candidates(
+    query_ids: Sequence[str], gallery_ids: Sequence[str], sketches: Mapping[str, np.ndarray]
+) -> Iterator[tuple[str, list[tuple[str, bool]]]]:
+    """Yield each query with the videos whose sketches are like its own, and whether they mirror it."""
     gallery_GD = np.stack([sketches[video].ravel() for video in gallery_ids])
     count = min(_CANDIDATES + 1, len(gallery_ids))  # one may be the query itself
     for start in range(0, len(query_ids), _QUERIES_AT_ONCE):
@@ -83,19 +100,16 @@ def find_copies(
         for video, plain_G, mirrored_G in zip(ids, plain_QG, mirrored_QG, strict=True):
             best_G = np.maximum(plain_G, mirrored_G)
             nearest = sorted(np.argpartition(-best_G, count - 1)[:count], key=lambda row: -best_G[row])
-            candidates = [row for row in nearest if gallery_ids[row] != video][:_CANDIDATES]
-            for row in candidates:
-                if best_G[row] >= _CANDIDATE_SIMILARITY:
-                    query_THW = queries[video]
-                    if mirrored_G[row] > plain_G[row]:
-                        query_THW = query_THW[..., ::-1]
-                    score = similarity(query_THW, gallery[gallery_ids[row]])
-                    if score >= _COPY_SIMILARITY:
-                        yield video, gallery_ids[row], score
+            others = [row for row in nearest if gallery_ids[row] != video][:_CANDIDATES]
+            alike = [row for row in others if best_G[row] >= _CANDIDATE_SIMILARITY]
+            yield video, [(gallery_ids[row], bool(mirrored_G[row] > plain_G[row])) for row in alike]
 
 
-def similarity(first_THW: np.ndarray, second_THW: np.ndarray) -> float:
-    """Return the lower of two signatures' correlations of motion and of texture, when best aligned."""
+def similarity(first_THW: np.ndarray, second_THW: np.ndarray, exact_from: float = -1.0) -> float:
+    """Return the lower of two signatures' correlations of motion and of texture, when best aligned.
+
+    A result below ``exact_from`` is only an upper bound, which takes half the time.
+    """
     a_THW = first_THW.astype(np.float32)
     b_THW = second_THW.astype(np.float32)
     versions = [(a_THW, b_THW)]
@@ -103,7 +117,7 @@ def similarity(first_THW: np.ndarray, second_THW: np.ndarray) -> float:
         versions += [
             (_interpolate_frames(a_THW, part), _interpolate_frames(b_THW, 1 - part)) for part in (0.25, 0.75)
         ]
-    return max(_aligned_similarity(*_aligned(*pair)) for pair in versions)
+    return max(_aligned_similarity(*_aligned(*pair), exact_from) for pair in versions)
 
 
 def _interpolate_frames(x_THW: np.ndarray, part: float) -> np.ndarray:
@@ -128,17 +142,32 @@ def _aligned(a_THW: np.ndarray, b_THW: np.ndarray) -> tuple[np.ndarray, np.ndarr
     return a_THW[max(-shift, 0) :][:length], b_THW[max(shift, 0) :][:length]
 
 
-def _aligned_similarity(a_THW: np.ndarray, b_THW: np.ndarray) -> float:
+def _aligned_similarity(a_THW: np.ndarray, b_THW: np.ndarray, exact_from: float) -> float:
     """Correlate the fine details only, since two repetitions of an exercise agree in all coarser ones."""
-    from scipy.ndimage import uniform_filter
-
-    details = [x - uniform_filter(x, (1, 3, 3)) for x in (a_THW, b_THW)]
+    details = [x - _local_mean(x, 3) for x in (a_THW, b_THW)]
     motions = [x - x.mean(0) for x in details]
+    of_motion = _correlation(motions[0], motions[1], _STILL)
+    if of_motion < exact_from:
+        return of_motion
     # Divided by the local contrast, a faint background counts as much as a bright object.
     sampled = [x[:: max(1, len(x) // SKETCH_FRAMES)] for x in details]
-    textures = [x / np.sqrt(uniform_filter(x**2, (1, 5, 5)) + _NOISE**2) for x in sampled]
-    return min(_correlation(motions[0], motions[1], _STILL), _correlation(textures[0], textures[1], 1e-6))
+    textures = [x / np.sqrt(_local_mean(x**2, 5) + _NOISE**2) for x in sampled]
+    return min(of_motion, _correlation(textures[0], textures[1], 1e-6))
+
+
+def _local_mean(x_THW: np.ndarray, size: int) -> np.ndarray:
+    """Average each frame over squares of ``size`` px. On thumbnails, products are faster than a filter."""
+    window_SS = _window(size)
+    return np.asarray(window_SS @ x_THW @ window_SS.T)
+
+
+@cache
+def _window(size: int) -> np.ndarray:
+    from scipy.ndimage import uniform_filter1d
+
+    return np.asarray(uniform_filter1d(np.eye(_SIDE, dtype=np.float32), size, axis=0))
 
 
 def _correlation(a: np.ndarray, b: np.ndarray, floor: float) -> float:
-    return float(((a * b).mean() + floor) / np.sqrt(((a * a).mean() + floor) * ((b * b).mean() + floor)))
+    ab, aa, bb = (float(np.vdot(x, y)) / a.size + floor for x, y in ((a, b), (a, a), (b, b)))
+    return ab / math.sqrt(aa * bb)

@@ -114,16 +114,11 @@ def _links_by_key(keys: Sequence[str | int]) -> list[tuple[int, int]]:
 
 
 def _connected_components(count: int, pairs: Iterable[tuple[int, int]]) -> list[int]:
-    """Return for each video the lowest index that the pairs connect it to (union-find)."""
-    roots = list(range(count))
+    """Return for each video the lowest index that the pairs connect it to."""
+    from scipy.cluster.hierarchy import DisjointSet
 
-    def root(video: int) -> int:
-        while roots[video] != video:
-            roots[video] = roots[roots[video]]
-            video = roots[video]
-        return video
-
+    components = DisjointSet(range(count))
     for pair in pairs:
-        first, second = sorted(map(root, pair))
-        roots[second] = first
-    return [root(video) for video in range(count)]
+        components.merge(*pair)
+    lowest: dict[int, int] = {}
+    return [lowest.setdefault(components[video], video) for video in range(count)]

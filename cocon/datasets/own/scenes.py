@@ -86,10 +86,10 @@ def _neighbours(looks_ND: np.ndarray, classes_N: np.ndarray) -> Pairs:
         for row, distances_N in enumerate(1 - looks_ND[first : first + _ROWS_AT_ONCE] @ looks_ND.T, first):
             distances_N[row] = np.inf
             classmates = np.flatnonzero((classes_N == classes_N[row]) & (distances_N < np.inf))
-            nearest = np.argsort(distances_N, kind="stable")[:count]
+            nearest = _smallest(distances_N, count)
             min_scale = _MIN_SCALE * np.median(np.delete(distances_N, row))
             scales_N[row] = max(distances_N[nearest].mean(), min_scale, 0.01)
-            nearest_classmates = classmates[np.argsort(distances_N[classmates], kind="stable")[:count]]
+            nearest_classmates = classmates[_smallest(distances_N[classmates], count)]
             for other in (*nearest, *nearest_classmates):
                 distances[min(row, other), max(row, other)] = max(float(distances_N[other]), 0)
     pairs = {}
@@ -99,6 +99,13 @@ def _neighbours(looks_ND: np.ndarray, classes_N: np.ndarray) -> Pairs:
             relative_distance *= _OTHER_CLASS
         pairs[int(decoded[a]), int(decoded[b])] = relative_distance
     return pairs
+
+
+def _smallest(values_N: np.ndarray, count: int) -> np.ndarray:
+    """Return the indices of the smallest values as a stable sort does, without sorting all."""
+    limit = np.partition(values_N, count)[count] if count < len(values_N) else np.inf
+    candidates = np.flatnonzero(values_N <= limit)
+    return candidates[np.argsort(values_N[candidates], kind="stable")[:count]]
 
 
 def split_by_scenes(
