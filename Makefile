@@ -48,7 +48,7 @@ demo: .venv/run
 	@echo
 	@$(BIN)/cocon render --recording wave walk squat box jumping_jack --root $(RECORDING)
 	$(BIN)/cocon predict $(RECORDING)/recording.mp4 --model results/demo/model --timeline \
-		--output results/demo/timeline.html --output results/demo/timeline.csv
+		--output results/demo/timeline.html --output results/demo/timeline.csv > /dev/null
 	@echo
 	@awk -F, '{ printf "%7s %7s  %-19s %s\n", $$2, $$3, $$4, $$5 }' results/demo/timeline.csv
 	@echo

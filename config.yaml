@@ -31,10 +31,10 @@ datasets:
     recipe: demo
     shards: 2
     root: data/demo
-    train_subjects: 6   # people to learn from
-    test_subjects: 3    # other people to be tested on
+    train_subjects: 8   # people to learn from
+    test_subjects: 10   # other people to be tested on
     validation_subjects: 0   # again other people, to choose settings with: see demo_validation
-    takes: 2            # clips per person and action
+    takes: 1            # clips per person and action
     frames: 24          # per clip, at 16 frames/s
     size: 128           # px
 

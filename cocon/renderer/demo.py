@@ -5,6 +5,7 @@ Importing this module is cheap; the renderer and its compiler are loaded by the 
 
 import shutil
 from functools import partial
+from itertools import chain
 from pathlib import Path
 
 from cocon.config.schema import DemoDataset
@@ -40,7 +41,9 @@ def render(settings: DemoDataset, processes: int = 1) -> None:
     work = settings.root.parent / f".{settings.root.name}-{key}"
     with file_lock(work.with_suffix(".lock")):
         pending = [video for video in videos if not _is_done(settings, work, video)]
-        rendered = in_processes(partial(_render_clip, settings, work), pending, processes)
+        render_clip = partial(_render_clip, settings, work)
+        # The first clip compiles the kernels, so that the workers find them cached.
+        rendered = chain(map(render_clip, pending[:1]), in_processes(render_clip, pending[1:], processes))
         for video_id in progress_of(rendered, len(pending), len(videos), RENDERING):
             (work / f"{video_id}.done").touch()
         for video in videos:
@@ -73,7 +76,7 @@ def _is_done(settings: DemoDataset, work: Path, video: Video) -> bool:
 
 
 def _render_clip(settings: DemoDataset, work: Path, video: Video) -> str:
-    """Render one clip; runs in a worker process."""
+    """Render one clip, and return its id."""
     import cv2
 
     from cocon.renderer.clip import ClipKey, make_clip, write_video

@@ -1,4 +1,4 @@
-"""Keeps the videos of a demo that was rendered before the data set ``demo`` of ``config.yaml`` shrank."""
+"""Keeps the videos of a demo that was rendered before the data set ``demo`` of ``config.yaml`` changed."""
 
 from collections.abc import Sequence
 from pathlib import Path
@@ -10,14 +10,16 @@ from cocon.config.reading import read_file
 from cocon.config.typed import expanded
 from cocon.errors import CoConError
 
-_SMALLER_SINCE = "0.11.0"
-#: The value of each changed key before that release, and since.
+#: By release, the value of each changed key before it and since.
 _CHANGES = {
-    "shards": (4, 2),
-    "train_subjects": (8, 6),
-    "test_subjects": (4, 3),
-    "frames": (40, 24),
-    "size": (160, 128),
+    "0.11.0": {
+        "shards": (4, 2),
+        "train_subjects": (8, 6),
+        "test_subjects": (4, 3),
+        "frames": (40, 24),
+        "size": (160, 128),
+    },
+    "0.15.0": {"train_subjects": (6, 8), "test_subjects": (3, 10), "takes": (2, 1)},
 }
 
 
@@ -30,7 +32,8 @@ def with_former_demo(document: dict[str, Any], files: Sequence[Path]) -> dict[st
         document: the merged settings.
         files: the files that they were read from. Those without the key ``release`` are the user's own.
     """
-    if not _demo_is_older(document):
+    changes = _changes_since_results(document)
+    if not changes:
         return document
     chosen: set[str] = set()
     for file in files:
@@ -40,18 +43,24 @@ def with_former_demo(document: dict[str, Any], files: Sequence[Path]) -> dict[st
     shipped = {key: value for key, value in flat(document).items() if key not in chosen}
     former = {
         key: before
-        for key, (before, since) in _CHANGES.items()
+        for key, (before, since) in changes.items()
         if str(shipped.get(f"datasets.demo.{key}")) == str(since)  # values of files are still text
     }
     return merged(document, {"datasets": {"demo": former}}) if former else document
 
 
-def _demo_is_older(document: dict[str, Any]) -> bool:
-    """Return whether the settings have the smaller demo, and the results the larger one."""
+def _changes_since_results(document: dict[str, Any]) -> dict[str, tuple[int, int]]:
+    """Return the value of each changed key in the release of the results, and in that of the settings."""
     try:
         results = Path(expanded(str(document.get("results", "results"))))
         of_results = number(release_of(results / "demo"))
         of_settings = number(document.get("release", "0"))
     except (ValueError, CoConError):  # reported later, with its place
-        return False
-    return of_results < number(_SMALLER_SINCE) <= of_settings
+        return {}
+    changes: dict[str, tuple[int, int]] = {}
+    for release, keys in _CHANGES.items():
+        if of_results < number(release) <= of_settings:
+            for key, (before, since) in keys.items():
+                oldest = changes[key][0] if key in changes else before
+                changes[key] = (oldest, since)
+    return changes

@@ -27,6 +27,12 @@ def test_only_a_new_demo_is_smaller() -> None:
     assert demo(TODAY, "results: new")["frames"] == 24
 
 
+def test_a_demo_of_three_test_persons_keeps_them() -> None:
+    keep_release(Path("later/demo"), "0.14.0")
+    kept = {"shards": 2, "train_subjects": 6, "test_subjects": 3, "takes": 2, "frames": 24, "size": 128}
+    assert demo(TODAY, "results: later") == kept
+
+
 def test_the_users_values_stay_also_where_they_equal_todays() -> None:
     assert demo(TODAY, "datasets: {demo: {frames: 24}}") == FORMER | {"frames": 24}
     assert demo(TODAY.replace("frames: 24 ", "frames: 30 ")) == FORMER | {"frames": 30}
