@@ -24,12 +24,17 @@ from cocon.files import videos_below
 ADDED = 5
 
 
+def cpu_seconds_of_children() -> float:
+    """Return the CPU time of all child processes that have been waited for, and of theirs."""
+    times = os.times()
+    return times.children_user + times.children_system
+
+
 def cpu_seconds_of_run(project: Path, options: Sequence[str]) -> float:
     """Run ``cocon run videos`` in a folder, and return the CPU time of all its processes."""
-    before = os.times()
+    before = cpu_seconds_of_children()
     subprocess.run([sys.executable, "-m", "cocon", "run", "videos", *options], cwd=project, check=True)
-    after = os.times()
-    return after.children_user + after.children_system - before.children_user - before.children_system
+    return cpu_seconds_of_children() - before
 
 
 def copy_clips(clips: Sequence[Path], source: Path, target: Path) -> None:
