@@ -141,9 +141,26 @@ def test_a_guided_way_names_files_that_exist(repository: Path, way: str) -> None
         ] == []
 
 
+def python_blocks(page: Path) -> list[str]:
+    return re.findall(r"```python\n(.*?)```", page.read_text(), re.S)
+
+
 def python_of(page: Path) -> str:
     """The blocks of Python on a page, as one program."""
-    return "\n".join(re.findall(r"```python\n(.*?)```", page.read_text(), re.S))
+    return "\n".join(python_blocks(page))
+
+
+def test_a_new_block_of_python_needs_a_test_that_runs_it(repository: Path) -> None:
+    tested = {
+        "README.md": 1,  # tests/test_python_pages.py
+        "api.md": 2,  # the same
+        "own_code.md": 3,  # tests/test_own_code.py
+        "plugins.md": 4,  # tests/plugins/
+        "serve.md": 1,  # tests/inference/test_service.py
+        "shard_format.md": 4,  # tests/shards/test_specification.py
+    }
+    pages = [repository / "README.md", *repository.glob("docs/*.md")]
+    assert {page.name: len(blocks) for page in pages if (blocks := python_blocks(page))} == tested
 
 
 def test_the_api_has_all_that_examples_and_pages_import(repository: Path) -> None:

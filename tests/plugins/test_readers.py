@@ -11,6 +11,7 @@ from cocon.signals import outline
 from cocon.signals.finding import recording_name, signal_files
 from cocon.signals.read import read_signal
 from tests.plugins.conftest import Load, temporary_plugins
+from tests.test_documents import python_blocks
 
 READER = "import numpy as np\nplugins.reader('lab', suffixes=['.LAB', '.dat'])(lambda path: {})"
 
@@ -69,3 +70,12 @@ def test_an_edited_reader_reads_again_in_the_next_process(load: Load, file: Path
         outline._cached_outline.cache_clear()
         outline._last_read.clear()
     assert len(checksums) == 2
+
+
+def test_the_reader_of_the_manual(repository: Path, load: Load, tmp_path: Path) -> None:
+    load(next(block for block in python_blocks(repository / "docs/plugins.md") if "read_logger" in block))
+    samples = np.array([[0, 1, 2, 3], [0.5, 4, 6, 8], [1, 7, 5, 0]], "<f4")
+    samples.tofile(tmp_path / "walk.imu")
+    signal = read_signal(tmp_path / "walk.imu")
+    np.testing.assert_allclose(signal.times_N, samples[:, 0])
+    np.testing.assert_allclose(signal.values_NPD.reshape(3, 3), samples[:, 1:])
