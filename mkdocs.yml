@@ -33,7 +33,7 @@ nav:
       - Speed: speed.md
   - Limits: limits.md
   - Reference:
-      - Commands: commands.md
+      - Installation and commands: commands.md
       - Configuration: configuration.md
       - Python API: api.md
       - Glossary: glossary.md
