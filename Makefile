@@ -51,9 +51,6 @@ demo: .venv/run
 		--output results/demo/timeline.html --output results/demo/timeline.csv > /dev/null
 	@echo
 	@awk -F, '{ printf "%7s %7s  %-19s %s\n", $$2, $$3, $$4, $$5 }' results/demo/timeline.csv
-	@echo
-	@echo "What each encoder has learned without labels (top-1 of a linear probe on new people, %):"
-	@$(BIN)/cocon summary --show results/demo/summary.json | sed -n '/^Untrained/p'
 
 # Test files run in parallel, with one thread each. The ten slowest tests are listed.
 PARALLEL := OMP_NUM_THREADS=1 $(BIN)/python -m pytest -n auto --maxprocesses 4 --dist loadfile \

@@ -37,7 +37,7 @@ REPORT_SECTIONS = {
     ),
     "cocon.report.sections.labels": ReportSection("labels", "Labels: what to do next", "Labels"),
     "cocon.report.sections.confusion": ReportSection(
-        "confusion", "Confusion matrix and accuracy per class", "Confusion", needs=TEST_VIDEOS
+        "confusion", "Confusion matrix and recall per class", "Confusion", needs=TEST_VIDEOS
     ),
     "cocon.report.sections.observed": ReportSection("observed", "Tracks and sensors", "Tracks and sensors"),
     "cocon.report.sections.sheets": ReportSection("sheets", "Extracted views", "Views", needs=VIDEOS),
