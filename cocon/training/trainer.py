@@ -170,7 +170,8 @@ class Trainer(Loop[Clips]):
                 network.predictor.requires_grad_(False)
         # The code of a plugin may rely on contiguous weights.
         has_plugins = any(isinstance(child, PluginModule) for child in module.modules())
-        if settings.optimiser == "muon" and world.device.type == "cpu" and not has_plugins:
+        is_layout_free = settings.channels_last_3d is None and not has_plugins
+        if settings.optimiser == "muon" and world.device.type == "cpu" and is_layout_free:
             put_taps_before_channels(module)
         # The accuracy of a probe takes few values, so ties occur; then the later epoch wins.
         on_a_tie: Literal["first", "last"] = "first" if choosing is None else "last"
