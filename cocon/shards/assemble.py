@@ -42,7 +42,7 @@ class VideoSpool:
     """Writes the frames of one video to a spool file; see :meth:`cocon.shards.ShardWriter.video`.
 
     Memory use is a few bytes per frame. The file holds the frames, their times if known, then their lengths
-    and checksums; it gets its final name when it is complete and synced to disk.
+    and checksums; it gets its final name when it is complete.
 
     Args:
         video_id: id of the video.
@@ -50,6 +50,7 @@ class VideoSpool:
         codecs: the allowed codecs. All frames must use the same one.
         source: the state of the file that the video is read from.
         keep: a callback that receives the row of the finished video.
+        durable: whether the file must survive a power cut, which costs two waits for the disk.
     """
 
     def __init__(
@@ -59,12 +60,14 @@ class VideoSpool:
         codecs: set[str],
         source: FileState,
         keep: Callable[[VideoInfo], None],
+        durable: bool = True,
     ) -> None:
         self._id = video_id
         self._path = path
         self._codecs = codecs
         self._source = source
         self._keep = keep
+        self._is_durable = durable
         self._part = path.with_name(f"{path.name}.part")
         self._index = bytearray()
         self._crc32 = 0
@@ -122,7 +125,7 @@ class VideoSpool:
         times: Sequence[float] | np.ndarray | None = None,
         end: float | None = None,
     ) -> None:
-        """Finish the video, sync it to disk and record its row.
+        """Finish the video and record its row.
 
         Args:
             height: the height of the stored frames, px.
@@ -150,11 +153,13 @@ class VideoSpool:
                 raise ValueError(f"the times of video '{self._id}' are not finite and in order")
             self._file.write(edges.tobytes())
         self._file.write(self._index)
-        self._file.flush()
-        os.fsync(self._file.fileno())
+        if self._is_durable:
+            self._file.flush()
+            os.fsync(self._file.fileno())
         self._file.close()
         self._part.replace(self._path)
-        sync_folder(self._path.parent)
+        if self._is_durable:
+            sync_folder(self._path.parent)
         sizes = self.frames, height, width, source_height, source_width
         self._keep(VideoInfo(self._id, *sizes, fps, status, reason, self._crc32, *self._source))
 

@@ -9,7 +9,7 @@ import warnings
 import zlib
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import asdict, replace
+from dataclasses import asdict
 from operator import index
 from pathlib import Path
 from typing import Any, Self
@@ -207,10 +207,23 @@ class ShardWriter:
                 if is_unchanged and self._is_ahead:
                     self._rows[video_id] = row
                 elif is_unchanged:
-                    self.copy(old, video_id, video_id)
+                    self._copy_frames(old, video_id, self._transient_spool(video_id))
+
+    def _transient_spool(self, video_id: str) -> VideoSpool:
+        """Return a spool that no later run resumes from, for a video which that run can copy again."""
+
+        def keep(row: VideoInfo) -> None:
+            self._rows[row.id] = row
+
+        self._file(_ROWS, video_id).unlink(missing_ok=True)  # it would describe other frames
+        file = self._file(_DATA, video_id)
+        return VideoSpool(video_id, file, self._codecs, self._sources[video_id], keep, durable=False)
 
     def copy(self, shard: Shard, stored_id: str, video_id: str) -> None:
         """Add a video whose frames another shard holds with the same parameters, under any id."""
+        self._copy_frames(shard, stored_id, self.video(video_id))
+
+    def _copy_frames(self, shard: Shard, stored_id: str, spool: VideoSpool) -> None:
         row = shard.videos[stored_id]
         frames: Iterable[bytes | np.ndarray]
         if self.codec == "keypoints":
@@ -220,7 +233,7 @@ class ShardWriter:
         else:
             frames = shard.stored(stored_id, range(row.frames))
         times = shard.times(stored_id) if shard.has_times(stored_id) else None
-        self._store(replace(row, id=video_id), frames, times)
+        _fill(spool, row, frames, times)
 
     @property
     def pending(self) -> list[str]:
@@ -244,28 +257,7 @@ class ShardWriter:
         frames = record.keypoints if self.codec == "keypoints" else record.frames
         if frames is None:
             raise ValueError(f"video '{record.id}' does not belong in a {self.codec} shard")
-        self._store(record, frames)
-
-    def _store(
-        self,
-        record: VideoRecord | VideoInfo,
-        frames: Iterable[bytes | np.ndarray],
-        times: np.ndarray | None = None,
-    ) -> None:
-        with self.video(record.id) as spool:
-            for frame in frames:
-                spool.append(frame)
-            spool.commit(
-                height=record.height,
-                width=record.width,
-                source_height=record.source_height,
-                source_width=record.source_width,
-                fps=record.fps,
-                status=record.status,
-                reason=record.reason,
-                times=None if times is None else times[:-1],
-                end=None if times is None else times[-1],
-            )
+        _fill(self.video(record.id), record, frames)
 
     def skip(self, video_id: str, reason: str) -> None:
         """Record that a video has no frames, and why."""
@@ -318,6 +310,29 @@ class ShardWriter:
                 f"(max_failed_fraction is {allowed:g}):\n{examples}",
                 "repair or remove these videos, or raise max_failed_fraction",
             )
+
+
+def _fill(
+    spool: VideoSpool,
+    record: VideoRecord | VideoInfo,
+    frames: Iterable[bytes | np.ndarray],
+    times: np.ndarray | None = None,
+) -> None:
+    """Write a whole video to its spool. ``times`` are when each frame begins and the last one ends."""
+    with spool:
+        for frame in frames:
+            spool.append(frame)
+        spool.commit(
+            height=record.height,
+            width=record.width,
+            source_height=record.source_height,
+            source_width=record.source_width,
+            fps=record.fps,
+            status=record.status,
+            reason=record.reason,
+            times=None if times is None else times[:-1],
+            end=None if times is None else times[-1],
+        )
 
 
 def essential(view: str, parameters: Mapping[str, Any]) -> dict[str, Any]:

@@ -17,6 +17,7 @@ from cocon.files import fingerprint, read_json
 from cocon.shards import Shard, ShardWriter, VideoRecord
 from cocon.shards.codecs import encode_as
 from cocon.shards.format import FileState
+from cocon.shards.writer import previous_shard
 from tests import full_disk
 from tests.shards.written import MASKS, PICTURES, write_shard
 
@@ -285,3 +286,27 @@ def test_a_replaced_shard_is_never_read_at_old_offsets(path: Path) -> None:
     np.testing.assert_array_equal(newest.read("a", [0]), PICTURES[[9]])
     with pytest.raises(ShardError, match="was replaced"):
         unopened.read("a", [0])
+
+
+def test_reused_videos_wait_for_no_disk_and_are_copied_again_after_a_power_cut(
+    path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    sources = dict.fromkeys("abcd", FileState(100, MS))
+    run(path, [*"abc"], finish=True, sources=sources)
+    run(path, ["d"], sources=sources)
+    synced: list[int] = []
+    monkeypatch.setattr(os, "fsync", synced.append)
+    with writer(path, [*"abcd"], sources=sources) as interrupted:
+        assert (interrupted.pending, synced) == ([], [])
+    (interrupted.work / "data" / fingerprint("b")).write_bytes(b"")
+
+    assert run(path, [*"abcd"], finish=True, sources=sources) == []
+    at_once = path.with_name("1.h5")
+    run(at_once, [*"abcd"], finish=True, sources=sources)
+    assert path.read_bytes() == at_once.read_bytes()
+
+
+def test_an_interrupted_pass_of_release_0_14_keeps_its_videos(path: Path) -> None:
+    run(previous_shard(path), ["a"])
+    assert run(path, ["a", "b"], finish=True) == ["b"]
+    assert list(path.parent.glob(".*.work")) == []
