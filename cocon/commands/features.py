@@ -78,16 +78,21 @@ def run(args: argparse.Namespace) -> None:
     else:
         compute = partial(_frozen, args, settings, shards)
     if args.reuse:
-        features = with_reused(args.reuse, _keys(args, settings, videos_to_encode(shards, ids)), compute)
+        keys = _keys(args, settings, shards, videos_to_encode(shards, ids))
+        features = with_reused(args.reuse, keys, compute)
     else:
         features = compute(ids)
     write_features(args.output, features)
 
 
-def _keys(args: argparse.Namespace, settings: ClipFeaturesSettings, ids: Sequence[str]) -> dict[str, str]:
+def _keys(
+    args: argparse.Namespace, settings: ClipFeaturesSettings, shards: ShardSet, ids: Sequence[str]
+) -> dict[str, str]:
     """Return for each video a fingerprint of its frames, the encoder and the settings."""
     views = stored_views([args.view], settings.clip or Clip())
-    stored = [open_view(args.shards, view, args.shard_count) for view in views]
+    stored = [
+        shards if view == args.view else open_view(args.shards, view, args.shard_count) for view in views
+    ]
     encoder = sha256_of(args.checkpoint) if args.checkpoint else args.pretraining
     # The caches of earlier releases have keys without the new setting.
     keys = settings.model_dump(

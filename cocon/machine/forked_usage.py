@@ -14,11 +14,13 @@ import time
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass
+from itertools import chain, repeat
 from pathlib import Path
 
 #: The name of the file, beside the client. It has a line of JSON for each job that has ended.
 FILE = "usage"
-_SAMPLE_SECONDS = 2.0
+#: The waits between the samples of memory, each of which reads all processes. The last one repeats.
+_SAMPLE_SECONDS = (2, 2, 4, 8, 15)
 _MIB = 2**20
 _BLOCK_BYTES = 512
 
@@ -50,8 +52,8 @@ def wait_and_note(job: int, client: int, folder: Path) -> int:
 
     def sample() -> None:
         nonlocal sampled
-        while True:
-            time.sleep(_SAMPLE_SECONDS)
+        for seconds in chain(_SAMPLE_SECONDS, repeat(_SAMPLE_SECONDS[-1])):
+            time.sleep(seconds)
             sampled = max(sampled, _resident_bytes(job))
 
     threading.Thread(target=sample, daemon=True).start()

@@ -10,6 +10,7 @@ DAILY_USE = "daily use"
 DATA_AND_HARDWARE = "data and hardware"
 WORKFLOW_STEPS = "steps of the workflow, which `cocon run` starts"
 
+_OF_CLASSIFIERS = ("sklearn.linear_model", "scipy.cluster.hierarchy")
 #: The first optimiser imports torch._dynamo.
 _OF_TRAINING = ("torch._dynamo", "numba", "cv2", "tensorboard.summary.writer.record_writer")
 
@@ -72,7 +73,7 @@ COMMANDS = {
         "cocon.commands.evaluate",
         WORKFLOW_STEPS,
         "evaluate features: linear probe, retrieval",
-        slow_imports=("sklearn.linear_model",),
+        slow_imports=_OF_CLASSIFIERS,
     ),
     "finetune": Command(
         "cocon.commands.finetune",
@@ -81,7 +82,10 @@ COMMANDS = {
         slow_imports=_OF_TRAINING,
     ),
     "ensemble": Command(
-        "cocon.commands.ensemble", WORKFLOW_STEPS, "combine the views in an ensemble and evaluate it"
+        "cocon.commands.ensemble",
+        WORKFLOW_STEPS,
+        "combine the views in an ensemble and evaluate it",
+        slow_imports=_OF_CLASSIFIERS,
     ),
     "summary": Command(
         "cocon.commands.summary", WORKFLOW_STEPS, "collect metrics in one summary, or print a summary"
@@ -94,7 +98,12 @@ COMMANDS = {
         WORKFLOW_STEPS,
         "plot nearest-neighbour precision over the steps of training runs",
     ),
-    "audit": Command("cocon.commands.audit", WORKFLOW_STEPS, "find near duplicates and likely label errors"),
+    "audit": Command(
+        "cocon.commands.audit",
+        WORKFLOW_STEPS,
+        "find near duplicates and likely label errors",
+        slow_imports=_OF_CLASSIFIERS,
+    ),
     "report": Command(
         "cocon.commands.report",
         WORKFLOW_STEPS,

@@ -217,3 +217,18 @@ def test_cocon_is_forked_unless_that_is_unsafe(tmp_path: Path, setting: dict[str
     )
     assert b"usage: cocon lease" in done.stdout
     assert bool(preloader.PEAK_MEMORY.search((tmp_path / "log").read_text())) == (not setting)
+
+
+def test_a_lease_gives_the_server_only_the_extractions_of_our_python(tmp_path: Path) -> None:
+    for name in ("cocon", "view-extractors", "python"):
+        (tmp_path / name).write_text(f'#!/bin/sh\necho {name} "$@"')
+        (tmp_path / name).chmod(0o700)
+
+    def leased(python: object) -> str:
+        lease = [warm.folder() / "cocon", "lease", "--gpus", "0", "--"]
+        return output("env", f"PATH={tmp_path}", *lease, python, "-m", "view_extractors", "extract")
+
+    assert leased("python") == "python -m view_extractors extract"
+    (tmp_path / forked_usage.FILE).touch()
+    assert leased("python") == "view-extractors extract"
+    assert leased(tmp_path / "python") == "python -m view_extractors extract"
