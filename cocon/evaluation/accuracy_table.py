@@ -199,7 +199,7 @@ def _format_table(dataset: str, table: AccuracyTable) -> str:
 
 
 def _columns(table: AccuracyTable, pretraining: str) -> list[list[str]]:
-    """Return a pretraining's columns of text: accuracy and, where they apply, class mean and weight."""
+    """Return a pretraining's columns of text: accuracy and, where they apply, mean per class and weight."""
     cells = [row.get(pretraining) for row in table.cells.values()]
     spreads = [_spread(cell) if cell else "" for cell in cells]
     width = max(map(len, spreads))
@@ -207,7 +207,7 @@ def _columns(table: AccuracyTable, pretraining: str) -> list[list[str]]:
     texts = [f"{figure} {spread:<{width}}" for figure, spread in zip(figures, [*spreads, ""], strict=True)]
     columns = [[column_title(pretraining), *texts]]
     if table.unequal:
-        columns.append(["class mean", *map(_class_mean, cells), ""])
+        columns.append(["mean per class", *map(_class_mean, cells), ""])
     if weights := table.weights(pretraining):
         columns.append(
             ["weight", *(f"{weights[view]:.2f}" if view in weights else "" for view in table.cells), ""]

@@ -162,3 +162,8 @@ def block_shape(view: str, clip: Clip) -> tuple[int, int, int, int]:
         return entry.channels, TCN_STEPS, 1, 1
     side = clip.crop_of(view)
     return entry.channels, clip.frames_per_block, side, side
+
+
+def has_plugins(module: nn.Module) -> bool:
+    """Return whether a module holds a user's encoder or term at any depth."""
+    return any(isinstance(child, PluginModule) for child in module.modules())

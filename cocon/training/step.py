@@ -17,7 +17,7 @@ from torch.nn.utils import clip_grads_with_norm_, get_total_norm
 from cocon.config.schema import Training
 from cocon.errors import CoConError
 from cocon.machine.host_to_device import PendingCopy
-from cocon.models.plugin import PluginModule
+from cocon.models.plugin import has_plugins
 from cocon.training.devices import World, autocast
 from cocon.training.parameter_groups import parameter_groups
 from cocon.training.schedule import Schedule
@@ -152,7 +152,7 @@ class Optimisation(ABC, Generic[BatchT]):
         self.updating = False
         self.batches_per_loss = batches_per_loss
         self.model = module
-        self.has_plugins = any(isinstance(child, PluginModule) for child in module.modules())
+        self.has_plugins = has_plugins(module)
         # DDP expects one backward pass per forward pass, which reaches every weight.
         self._averages_gradients = batches_per_loss > 1 or self.has_plugins
         if self._averages_gradients:

@@ -25,7 +25,7 @@ from cocon.machine.distributed import alone
 from cocon.machine.host_to_device import sent
 from cocon.machine.threads import divided_threads, parallel_networks
 from cocon.models.network import ViewNetwork
-from cocon.models.plugin import PluginModule
+from cocon.models.plugin import has_plugins
 from cocon.registry.pretrainings import TERMS
 from cocon.registry.views import view_named
 from cocon.training.collapse import likeness, terms_at_chance, without_collapse_figures
@@ -169,8 +169,7 @@ class Trainer(Loop[Clips]):
                 network.aggregator.requires_grad_(False)
                 network.predictor.requires_grad_(False)
         # The code of a plugin may rely on contiguous weights.
-        has_plugins = any(isinstance(child, PluginModule) for child in module.modules())
-        is_layout_free = settings.channels_last_3d is None and not has_plugins
+        is_layout_free = settings.channels_last_3d is None and not has_plugins(module)
         if settings.optimiser == "muon" and world.device.type == "cpu" and is_layout_free:
             put_taps_before_channels(module)
         # The accuracy of a probe takes few values, so ties occur; then the later epoch wins.

@@ -92,3 +92,17 @@ def test_float32_is_near_float64_on_a_gradient_of_low_rank() -> None:
     x = (torch.randn(128, 32) * torch.logspace(0, -3, 32)) @ torch.randn(32, 512)
     exact = orthogonal(x.double())
     assert (orthogonal(x) - exact).norm() < 0.01 * exact.norm()
+
+
+def test_float64_takes_over_where_float32_does_not_converge(monkeypatch: pytest.MonkeyPatch) -> None:
+    x = torch.randn(4, 27)
+    expected = orthogonal(x)
+    eigh = torch.linalg.eigh
+
+    def only_in_float64(gram: torch.Tensor) -> object:
+        if gram.dtype != torch.float64:
+            raise torch.linalg.LinAlgError("the algorithm failed to converge")
+        return eigh(gram)
+
+    monkeypatch.setattr(torch.linalg, "eigh", only_in_float64)
+    torch.testing.assert_close(orthogonal(x), expected)

@@ -108,7 +108,7 @@ def _candidates(
 def similarity(first_THW: np.ndarray, second_THW: np.ndarray, exact_from: float = -1.0) -> float:
     """Return the lower of two signatures' correlations of motion and of texture, when best aligned.
 
-    A result below ``exact_from`` is only an upper bound, which takes half the time.
+    A result below ``exact_from`` is only an upper bound, which is quicker to find.
     """
     a_THW = first_THW.astype(np.float32)
     b_THW = second_THW.astype(np.float32)
