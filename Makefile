@@ -1,6 +1,7 @@
 # make demo: from rendered clips to a model, and with it the timeline of a new recording.
 # make test: the quick tests, of every package. Both create .venv first.
 # make test-slow: whole workflows, earlier releases, several processes; tests/slow.txt lists them.
+# make test-thorough: costly cases, such as the middle releases and a dry run of every command in the manual.
 # make test-slurm: those that need SLURM; its daemons are installed where apt-get can, and run for the tests alone.
 # make test-backends: the tests of the backends that need an environment of their own (6 GB).
 # make test-conda: the conda environments, created from conda-forge in .venv-conda, with Detectron2 and MMPose.
@@ -41,7 +42,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: demo coverage lint lint-systems format schema lock docs clean conda-environments release-environments
 .PHONY: test test-slow test-snakemake test-journeys test-workstation test-cluster test-release
 .PHONY: test-slurm test-backends test-conda test-hub test-browser test-gpu test-simulated-gpu test-s3
-.PHONY: test-windows test-macos test-oldest test-all-releases
+.PHONY: test-windows test-macos test-oldest test-thorough
 
 demo: .venv/run
 	@$(BIN)/cocon run eval_demo model_demo
@@ -128,8 +129,8 @@ test-snakemake: .venv/dev
 			$(BIN)/python -m pytest tests/workflow/test_snakemake.py -k another_version; \
 	done
 
-test-all-releases: .venv/dev
-	COCON_ALL_RELEASES=1 $(PARALLEL) tests/releases
+test-thorough: .venv/dev
+	$(PARALLEL) -m 'thorough and not slurm'
 
 test-oldest: .venv/dev .venv/oldest.txt
 	COCON_TESTS_OLDEST="$(CURDIR)/.venv/oldest" $(BIN)/python -m pytest tests/test_oldest_packages.py

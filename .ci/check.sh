@@ -3,7 +3,8 @@
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 logs=$(mktemp -d)
-trap 'jobs -p | xargs -r kill; tail -n 30 "$logs"/*.log 2> /dev/null; rm -rf "$logs"' EXIT
+in_memory="" # a folder for the files of the tests, if the script makes one
+trap 'jobs -p | xargs -r kill; tail -n 30 "$logs"/*.log 2> /dev/null; rm -rf "$logs" "$in_memory"' EXIT
 # Targets run side by side, so further threads would only wait for each other, and a test takes longer.
 export OMP_NUM_THREADS=1 PYTEST_TIMEOUT=1500
 

@@ -241,6 +241,7 @@ def dry_runs() -> list[str]:
 @pytest.mark.parametrize(
     "line", [pytest.param(line, marks=[pytest.mark.slurm] * ("slurm" in line)) for line in dry_runs()]
 )
+@pytest.mark.thorough
 def test_runs_are_planned(clone: Path, line: str, tmp_path: Path) -> None:
     if re.match(r"cocon run (imu/|videos/ .*-view )", line):
         clone = tmp_path

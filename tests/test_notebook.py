@@ -23,6 +23,7 @@ TINY = {
 
 @pytest.mark.e2e
 @pytest.mark.usefixtures("warm_python")
+@pytest.mark.thorough
 def test_the_tour_leads_from_rendered_clips_to_neighbours_and_predictions(
     repository: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -39,13 +39,12 @@ _MODULES = {
 #: transformers, and with it the hub's client, which would not see the ``HF_`` variables of a test.
 _WORKERS = {"serve": "view_extractors.serve", "published": "view_extractors.published"}
 _OF_WORKERS = (
+    "view_extractors.serve",
     "view_extractors.published.networks",
     "transformers.models.auto.modeling_auto",
     "transformers.models.auto.tokenization_auto",
     "transformers.models.x_clip.modeling_x_clip",
 )
-#: what extractors import when they run
-_EXTRACTORS = ("view_extractors.cli", "view_extractors.serve", "view_extractors.flow.tvl1.extractor")
 #: what Snakemake imports for a workflow
 _WORKFLOW = (
     "snakemake.benchmark",
@@ -55,6 +54,7 @@ _WORKFLOW = (
     "snakemake.executors.dryrun",
     "smart_open",
     "cocon.commands.summary",
+    "cocon.timelines.workflow.events",
     "cocon.wiring.targets",
 )
 
@@ -134,16 +134,9 @@ def _read_configuration() -> None:
     load_config(PROGRAM / "config.yaml", overrides=as_snakemake_reads(PROGRAM / "config.yaml"))
 
 
-@functools.cache
-def _prepare_extractors() -> None:
-    for name in _EXTRACTORS:
-        importlib.import_module(name)
-    preloader.start_numba()
-
-
 def _prepare(command: Sequence[str]) -> None:
     if command[0] == "view_extractors":
-        _prepare_extractors()
+        preloader.import_extractors()
     if command[0] == "snakemake" or command[1:2] == ["run"]:
         _prepare_workflows()
     if command[0] == "cocon":
@@ -154,7 +147,7 @@ def _prepare(command: Sequence[str]) -> None:
 
 @functools.cache
 def _prepare_workers() -> None:
-    _prepare_extractors()
+    preloader.import_extractors()
     once.run_litert_once()
     for name in _OF_WORKERS:
         importlib.import_module(name)

@@ -59,6 +59,7 @@ def test_decode_reports_its_worst_ratio_and_hides_less_damage() -> None:
     assert ours["files_with_wrong_frames_unreported"] < theirs["files_with_wrong_frames_unreported"]
 
 
+@pytest.mark.thorough
 def test_flow_compares_methods_that_find_the_same_flow() -> None:
     found = smoke("flow")
     methods = found["rendered_320x240"]
@@ -73,6 +74,7 @@ def test_one_pass_is_compared_with_the_three_of_the_workflow(timed: Timed) -> No
     assert (found["320x240"]["one_pass"], found["320x240"]["separate"], found["ratio"]) == (5, 7, 1.4)
 
 
+@pytest.mark.thorough
 def test_plan_counts_the_jobs_of_every_shard() -> None:
     found = smoke("plan")
     assert list(found["curve"]) == [str(found["shards"])] == ["2"]
@@ -89,6 +91,7 @@ def test_shards_are_compared_with_the_best_other_store() -> None:
     assert found["ratio"] == min(found["ratio_by_workers"].values())
 
 
+@pytest.mark.thorough
 def test_startup_runs_the_same_jobs_with_the_fork_server_and_without() -> None:
     found = smoke("startup")
     forked, started = found["forked"], found["started"]

@@ -60,6 +60,7 @@ def task(seconds: float = 600) -> Task:
     return Task("cpu", quick=True, end=time.time() + seconds, peaks={})
 
 
+@pytest.mark.thorough
 def test_all_rows_on_a_cpu(monkeypatch, capsys):
     monkeypatch.setattr("sys.argv", ["gpu", "--device", "cpu", "--quick"])
     assert gpu.main() == 0

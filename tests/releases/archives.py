@@ -46,13 +46,14 @@ training. That changes no format.
 
 import atexit
 import functools
-import os
 import shutil
 import tarfile
 from collections.abc import Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TypeVar
+
+import pytest
 
 RELEASES = (
     *("0.1.0", "0.2.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"),
@@ -64,20 +65,22 @@ PAIRED = "paired/ --view side=side/ --view imu=imu/"
 Case = TypeVar("Case", str, tuple[str, ...])
 
 
-def oldest_and_newest(cases: Sequence[Case]) -> list[Case]:
-    """Return the first and the last release of a test; under `make test-all-releases`, all of them.
+def oldest_and_newest(cases: Sequence[Case]) -> list[object]:
+    """Return the parameters of a test, with all but the first and the last release marked as thorough.
 
     A case is a release, or a tuple of a release, a command and anything else. Commands count apart if their
     first folders differ, so that each kind of project is still tested.
     """
-    if os.environ.get("COCON_ALL_RELEASES"):
-        return list(cases)
     by_kind: dict[str, list[Case]] = {}
     for case in cases:
         kind = "" if isinstance(case, str) else case[1].partition("/")[0]
         by_kind.setdefault(kind, []).append(case)
     ends = {case for of_kind in by_kind.values() for case in (of_kind[0], of_kind[-1])}
-    return [case for case in cases if case in ends]
+    parameters: list[object] = []
+    for case in cases:
+        values = [case] if isinstance(case, str) else case
+        parameters.append(pytest.param(*values, marks=() if case in ends else pytest.mark.thorough))
+    return parameters
 
 
 def unpacked(release: str, folder: Path) -> Path:

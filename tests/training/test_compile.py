@@ -50,6 +50,7 @@ def network(encoder: str) -> Network:
 
 
 @pytest.mark.parametrize("encoder", SHAPES)
+@pytest.mark.thorough
 def test_every_view_is_compiled_once_and_losses_stay(context: RunContext, encoder: str) -> None:
     shape = network(encoder)
     views = VIEWS if encoder == "resnet2d3d" else VIEWS[:1]  # deep ones take long to trace
@@ -79,6 +80,7 @@ def test_evaluation_is_not_compiled_and_names_stay(context: RunContext) -> None:
     assert made() == before
 
 
+@pytest.mark.thorough
 def test_the_layout_of_weights_stays(context: RunContext, monkeypatch: pytest.MonkeyPatch) -> None:
     """Here the backward pass is traced, too, which takes several times as long."""
     monkeypatch.setattr(nn.Module, "compile", partialmethod(nn.Module.compile, backend="aot_eager"))
@@ -91,6 +93,7 @@ def test_the_layout_of_weights_stays(context: RunContext, monkeypatch: pytest.Mo
     assert all(p.is_contiguous(memory_format=torch.channels_last_3d) for p in weights)
 
 
+@pytest.mark.thorough
 def test_under_ddp_losses_and_graphs_are_the_same(context: RunContext) -> None:
     shape = network("resnet2d3d")
     plain = losses(pretraining(context, "cocon", 4, VIEWS, shape))

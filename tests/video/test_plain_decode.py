@@ -68,6 +68,7 @@ def test_intact_files_of_cameras_and_cutters(path: Path) -> None:
         assert video.expected_frames == pytest.approx(EXPECTED[path.name], rel=0.7)
 
 
+@pytest.mark.thorough
 def test_real_clips(shared_data: Path) -> None:
     paths = [path for path in (shared_data / "clips").rglob("*") if path.suffix in (".avi", ".mkv", ".mp4")]
     assert sum(check(path) > 0 for path in paths if path.stat().st_size < 300_000) > 10

@@ -125,6 +125,7 @@ def render(folder: Path) -> None:
 
 
 @pytest.mark.e2e
+@pytest.mark.thorough
 def test_the_example_of_own_parts_from_an_ablation_to_a_prediction(
     repository: Path, installed: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -209,6 +210,7 @@ def read_rows(table: str) -> list[dict[str, str]]:
     ],
     ids=["camera_and_sensor", "no_video", "training_view"],
 )
+@pytest.mark.thorough
 def test_clips_with_observed_views(
     folder: str, options: str, needed: str, views: set[str], forked: Path, tmp_path: Path
 ) -> None:
@@ -271,7 +273,7 @@ def mark_excerpts(starts: list[int], count: int) -> None:
 
 
 @pytest.mark.e2e
-@pytest.mark.parametrize("kind", ["videos", "tracks"])
+@pytest.mark.parametrize("kind", ["videos", pytest.param("tracks", marks=pytest.mark.thorough)])
 def test_from_no_labels_over_motifs_to_a_model_of_marked_excerpts(
     kind: str, forked: Path, programs: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

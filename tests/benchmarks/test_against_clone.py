@@ -1,0 +1,31 @@
+"""Two clones side by side."""
+
+import os
+import sys
+from pathlib import Path
+
+import pytest
+
+from benchmarks.against_clone import Side, side_by_side
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the sides are pinned to cores by taskset")
+
+
+def side(folder: Path, program: str) -> Side:
+    folder.mkdir()
+    (folder / "work.py").write_text(program)
+    return Side(folder, folder, sorted(os.sched_getaffinity(0)))
+
+
+def test_each_clone_runs_its_own_code_and_gets_its_own_cpu_time(tmp_path: Path) -> None:
+    busy = side(tmp_path / "busy", "import time\nwhile time.process_time() < 1: pass")
+    idle = side(tmp_path / "idle", "print('idle')")
+    figures = side_by_side([busy, idle], [sys.executable, "-m", "work"], "project")
+    assert figures["this"] >= 1 > figures["other"]
+    assert (idle.folder / "project/output.log").read_text() == "idle\n"
+
+
+def test_a_failed_side_gives_its_output_instead_of_a_ratio(tmp_path: Path) -> None:
+    sides = [side(tmp_path / "sound", ""), side(tmp_path / "broken", "raise SystemExit('no videos')")]
+    with pytest.raises(SystemExit, match="no videos"):
+        side_by_side(sides, [sys.executable, "-m", "work"], "project")
