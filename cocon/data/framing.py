@@ -225,8 +225,9 @@ def cut_frames(
         return squares_THWC
     zoom_2 = np.float32(min(height, width) / zoom) / np.array([columns, rows], np.float32)
     zero = view_named(view).zero
-    vectors_THWC = (squares_THWC.astype(np.float32) - zero) * zoom_2 + zero
-    return np.asarray(vectors_THWC.round().clip(1, 255), np.uint8)
+    levels_L11 = np.arange(256, dtype=np.float32).reshape(-1, 1, 1)
+    zoomed_L12 = ((levels_L11 - zero) * zoom_2 + zero).round().clip(1, 255).astype(np.uint8)
+    return cv2.LUT(squares_THWC.reshape(-1, side, channels), zoomed_L12).reshape(squares_THWC.shape)
 
 
 def draw_keypoints(shards: ShardSet, video_id: str, indices: np.ndarray, box: Box, side: int) -> np.ndarray:

@@ -14,6 +14,8 @@ from cocon.shards import ShardSet
 
 #: a box that random crops are cut from is this much larger than they are
 _SLACK = 1.15
+#: by view, frames (F, H, W, C) and the row of each frame of a clip
+_FramesAndRows = dict[str, tuple[np.ndarray, np.ndarray]]
 
 
 class FrameCache:
@@ -59,15 +61,21 @@ class FrameCache:
         info = self._videos[view][video_id]
         pixels = side**2 or info.height * info.width
         video_bytes = info.frames * pixels * view_named(view).channels
-        torch_data = sys.modules.get("torch.utils.data")  # always imported in a loader's worker
-        worker = torch_data and torch_data.get_worker_info()
-        worker_count = worker.num_workers if worker else 1
-        if self._used_bytes + video_bytes <= self._limit_bytes // worker_count:
-            self._used_bytes += video_bytes
+        if self.reserve(video_bytes):
             self._frames[key] = self._decode(view, video_id, np.arange(info.frames), side)
             return self._frames[key], indices
         needed, rows = np.unique(indices, return_inverse=True)
         return self._decode(view, video_id, needed, side), rows
+
+    def reserve(self, size: int) -> bool:
+        """Count so many bytes as kept if this process still has room for them, and return whether it has."""
+        torch_data = sys.modules.get("torch.utils.data")  # always imported in a loader's worker
+        worker = torch_data and torch_data.get_worker_info()
+        worker_count = worker.num_workers if worker else 1
+        if self._used_bytes + size > self._limit_bytes // worker_count:
+            return False
+        self._used_bytes += size
+        return True
 
     def _decode(self, view: str, video_id: str, indices: np.ndarray, side: int) -> np.ndarray:
         frames_FHWC = self.shards[view].read(video_id, indices)
@@ -87,6 +95,8 @@ class ClipReader:
         self.shards = shards
         self.clip = clip
         self._cache = FrameCache(shards, cache_bytes)
+        self._visited: set[str] = set()
+        self._kept_clips: dict[tuple[str, bytes, bool], _FramesAndRows] = {}
 
     def frames_of(self, view: str, video_id: str) -> int:
         """Return the number of frames of a video."""
@@ -94,7 +104,7 @@ class ClipReader:
 
     def read(
         self, video_id: str, indices: np.ndarray, slack: bool, framed: np.ndarray | None = None
-    ) -> dict[str, tuple[np.ndarray, np.ndarray]]:
+    ) -> _FramesAndRows:
         """Return for each view the frames and their rows, as :meth:`FrameCache.read` does.
 
         Args:
@@ -108,6 +118,29 @@ class ClipReader:
         """
         if self.clip.framing == "centre":
             return {view: self._cache.read(view, video_id, indices) for view in self.shards}
+        span = self.clip.frames * self.clip.stride
+        is_short = all(self.frames_of(view, video_id) <= span for view in self.shards)
+        if is_short and framed is None and self.clip.follows:
+            return self._recurring_clip(video_id, indices, slack)
+        return self._boxed_clip(video_id, indices, slack, framed)
+
+    def _recurring_clip(self, video_id: str, indices: np.ndarray, slack: bool) -> _FramesAndRows:
+        """Return one of the few clips of a short video, and keep it for the next epochs."""
+        key = video_id, indices.tobytes(), slack
+        if key in self._kept_clips:
+            return self._kept_clips[key]
+        views = self._boxed_clip(video_id, indices, slack, framed=None)
+        size = sum(frames_FHWC.nbytes for frames_FHWC, _ in views.values())
+        # The first epoch leaves all room to decoded videos, which save more time.
+        if video_id in self._visited and self._cache.reserve(size):
+            self._kept_clips[key] = views
+        self._visited.add(video_id)
+        return views
+
+    def _boxed_clip(
+        self, video_id: str, indices: np.ndarray, slack: bool, framed: np.ndarray | None
+    ) -> _FramesAndRows:
+        """Find the box of a clip and cut it out of each view; see :meth:`read`."""
         factor = _SLACK if slack else 1.0
         needed, rows = np.unique(indices, return_inverse=True)
         followed = self.shards.get(self.clip.follows) or next(iter(self.shards.values()))

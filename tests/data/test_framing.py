@@ -98,3 +98,24 @@ def test_crops_of_other_views_follow_the_mask_from_clip_to_clip(tmp_path: Path) 
         assert crops_THWC.mean() / 255 == pytest.approx((16 / 22) ** 2, abs=0.01)
     elsewhere_THWC, _ = reader.read("a", np.arange(2), slack=False, framed=np.array([2, 3]))["rgb"]
     assert elsewhere_THWC.max() < 8
+
+
+@pytest.mark.parametrize(("spare_bytes", "is_kept"), [(3 * 22 * 22, True), (3 * 22 * 22 - 1, False)])
+def test_clips_of_a_short_video_are_kept_in_the_room_that_decoded_frames_leave(
+    tmp_path: Path, spare_bytes: int, is_kept: bool
+) -> None:
+    masks_THWC = np.zeros((4, 48, 144, 1), np.uint8)
+    for frame in range(4):
+        masks_THWC[frame, 16:32, 8 * frame**2 : 8 * frame**2 + 16] = 255
+    shards = {"mask": write(tmp_path, "mask", frames=[encode(mask, 95) for mask in masks_THWC])}
+    clip = Clip(crop={"mask": 22}, framing="mask")
+    reader = ClipReader(shards, clip, masks_THWC.nbytes + spare_bytes)
+    early = np.array([0, 1, 1, 2])
+    first, second, third = (reader.read("a", early, slack=False) for _ in range(3))
+    assert second is not first
+    assert (third is second) == is_kept
+
+    for indices, slack in [(early, False), (early, True), (early + 1, False)]:
+        np.testing.assert_equal(
+            reader.read("a", indices, slack), ClipReader(shards, clip).read("a", indices, slack)
+        )
