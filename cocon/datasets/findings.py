@@ -36,7 +36,7 @@ from cocon.files.videos import left_out_in_words, videos_below
 from cocon.registry.forms import CLIPS
 from cocon.shards.format import FileState
 from cocon.shards.ranges import chunk_of
-from cocon.text.words import look_alike
+from cocon.text.words import listed, look_alike
 from cocon.video import Footage
 from cocon.video.decoder import share_kept
 
@@ -448,11 +448,7 @@ def _videos_have(videos: Sequence[object]) -> str:
 
 def named(examples: Iterable[str], most: int = _EXAMPLES) -> str:
     """Join the first ``most`` examples for a message, and say how many more there are."""
-    items = list(examples)
-    text = ", ".join(items[:most])
-    if len(items) > most:
-        text += f" and {len(items) - most:,} more"
-    return text
+    return listed(examples, most, quoted=False)
 
 
 def without_file(videos: Sequence[Video]) -> list[Video]:

@@ -4,7 +4,6 @@ import logging
 import statistics
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from functools import cache
 from itertools import islice, pairwise
 from pathlib import Path
 
@@ -12,6 +11,7 @@ from cocon.config.schema.datasets import Dataset, FolderDataset, OwnDataset
 from cocon.datasets.joined_clips import doubt_about_clips
 from cocon.errors import DatasetError
 from cocon.files.videos import videos_below
+from cocon.text.messages import log_once
 from cocon.text.terminal import printable
 from cocon.text.words import counted, listed
 from cocon.video import Footage
@@ -89,7 +89,7 @@ def review_frame_folders(settings: Dataset, paths: Sequence[Path | str]) -> None
     """
     if folder := example_folder(paths):
         for sentence in _assumptions(folder, settings):
-            _warn_once(folder.absolute(), sentence)
+            log_once(log, logging.WARNING, folder.absolute(), printable(sentence))
         review_numbering(settings, paths)
 
 
@@ -109,7 +109,8 @@ def review_numbering(settings: Dataset, paths: Sequence[Path | str], origin: str
         if doubt := _doubt_about_numbering(_pictures(folder, reading), reading.rate or USUAL_FPS, origin):
             if settings.own and _has_timestamps(folder, replace(reading, timestamps=True)):
                 doubt += "; `timestamps: true` places them by their names"
-            _warn_once(folder.absolute(), f"by their names, the images of {folder} {doubt}")
+            sentence = f"by their names, the images of {folder} {doubt}"
+            log_once(log, logging.WARNING, folder.absolute(), printable(sentence))
             return
 
 
@@ -126,12 +127,6 @@ def _doubt_about_numbering(pictures: Sequence[Path], rate: float, origin: str) -
     if seconds and abs(named_rate / rate - 1) > _NOTICEABLE:
         return f"have {named_rate:.3g} frames per second: give `--rate {origin or 'video'}={named_rate:.3g}`"
     return ""
-
-
-@cache
-def _warn_once(folder: Path, sentence: str) -> None:
-    """Warn once per folder, although both ``cocon run`` and its workflow review it."""
-    log.warning("%s", printable(sentence))
 
 
 def _assumptions(folder: Path, settings: Dataset) -> Iterator[str]:

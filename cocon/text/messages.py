@@ -13,6 +13,8 @@ import platform
 import shlex
 import sys
 from collections.abc import Iterator, Sequence
+from functools import cache
+from pathlib import Path
 from time import perf_counter
 from typing import Any, NoReturn
 
@@ -105,6 +107,12 @@ def as_options() -> list[str]:
 def has_bars() -> bool:
     """Return whether to show progress bars, which need a terminal and are hidden by ``--quiet``."""
     return level() <= logging.INFO and sys.stderr is not None and sys.stderr.isatty()
+
+
+@cache
+def log_once(logger: logging.Logger, severity: int, path: Path, text: str) -> None:
+    """Log a text once for an absolute path, although a command may read that several times."""
+    logger.log(severity, "%s", text)
 
 
 def report(logger: logging.Logger, text: str) -> None:

@@ -15,13 +15,14 @@ import logging
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from functools import cache, partial
+from functools import partial
 from itertools import chain, dropwhile, islice
 from pathlib import Path
 from string import digits, whitespace
 from typing import Any, NamedTuple, TextIO
 
 from cocon.errors import CoConError, DatasetError
+from cocon.text.messages import log_once
 from cocon.text.words import counted, from_latin_1, look_alike
 from cocon.text.workbooks import Uncalculated, read_sheets
 
@@ -281,7 +282,7 @@ class Table:
         where = f" from line {self.first_line}" if self.first_line != 2 else ""
         if self._row_count is not None and (where or self._format_note or self.notes):
             rows = f"{self.path.name}: {counted(self._row_count, 'row')}{where}{self._format_note}"
-            _say_once(self.path.absolute(), "; ".join([rows, *self.notes]))
+            log_once(log, logging.INFO, self.path.absolute(), "; ".join([rows, *self.notes]))
 
     def _without_formulas(self, row: list[str]) -> list[str]:
         """Return the row with uncalculated formulas blanked. In a column that is read, they are an error."""
@@ -590,9 +591,3 @@ def check_text(text: str, column: str, where: str) -> None:
             f"{where}: the {column} '{decoded}' is not written in UTF-8",
             "save the table in UTF-8; Excel calls it 'CSV UTF-8'",
         )
-
-
-@cache
-def _say_once(path: Path, text: str) -> None:
-    """Log a text once per table, although a command may read the table several times."""
-    log.info("%s", text)

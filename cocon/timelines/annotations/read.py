@@ -6,7 +6,6 @@ import os
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
-from functools import cache
 from itertools import islice
 from pathlib import Path
 
@@ -15,6 +14,7 @@ from cocon.datasets.columns import check_found
 from cocon.errors import DatasetError
 from cocon.files.written import is_unchanged
 from cocon.signals.recordings import signal_at
+from cocon.text.messages import log_once
 from cocon.text.tables import Sheet, open_sheets
 from cocon.text.terminal import printable
 from cocon.text.words import counted, listed
@@ -146,10 +146,10 @@ def read_annotations(
     if not context.columns.label:
         _check_classes(source, annotations)
     for level, text in _messages(source, collected, annotations, dropped):
-        _say_once(source.absolute(), level, printable(text, keep="\n"))
+        log_once(log, level, source.absolute(), printable(text, keep="\n"))
     doubts = [doubt for export in exports for doubt in export.doubts]
     for doubt in [*second_opinions, *doubts][:_MOST_LINES]:
-        _say_once(source.absolute(), logging.WARNING, printable(str(doubt)))
+        log_once(log, logging.WARNING, source.absolute(), printable(str(doubt)))
     return Reading(
         annotations,
         classes={label for export in exports for label in export.classes},
@@ -319,9 +319,3 @@ def _messages(
             logging.WARNING,
             f"nobody has changed the predictions in {names}: these events are model-labelled",
         )
-
-
-@cache
-def _say_once(source: Path, level: int, text: str) -> None:
-    """Log a message once for each source, although a command may read it several times."""
-    log.log(level, "%s", text)
