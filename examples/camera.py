@@ -1,6 +1,6 @@
 """Labels the last seconds of a camera, a stream or a file, as often as a saved model manages.
 
-    python examples/camera.py results/videos/model 0
+    python examples/camera.py results/videos/model 0 [--fast]
 
 The source is whatever OpenCV opens; 0 is the first camera. Ctrl-C ends it.
 """
@@ -18,7 +18,7 @@ import cocon
 SECONDS = 2.0  # best about the length of the training clips
 
 
-def watch(model: cocon.VideoClassifier, source: str) -> None:
+def watch(model: cocon.VideoClassifier, source: str, fast: bool = False) -> None:
     """Print the time in the source and a label, until the source ends."""
     capture = cv2.VideoCapture(int(source) if source.isdecimal() else source)
     if not capture.isOpened():
@@ -30,7 +30,8 @@ def watch(model: cocon.VideoClassifier, source: str) -> None:
     recent = deque(maxlen=max(1, round(SECONDS * fps)))  # while the model is busy, old frames drop out
 
     def label(frames: list, count: int) -> None:
-        print(f"{count / fps:.1f} s: {model.predict(frames, rate=fps)[0]}", flush=True)
+        (result,) = model.annotate(frames, rate=fps, fast=fast)
+        print(f"{count / fps:.1f} s: {result.label}", flush=True)
 
     with ThreadPoolExecutor(1) as background:
         answer = None
@@ -53,7 +54,7 @@ def watch(model: cocon.VideoClassifier, source: str) -> None:
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 3:
+    if len(sys.argv) < 3 or sys.argv[3:] not in ([], ["--fast"]):
         sys.exit(__doc__)
     with cocon.load(sys.argv[1]).set_params(verbose=False) as model, suppress(KeyboardInterrupt):
-        watch(model, sys.argv[2])
+        watch(model, sys.argv[2], fast="--fast" in sys.argv)

@@ -165,13 +165,14 @@ def test_the_camera_labels_the_last_seconds_and_drops_frames_while_the_model_is_
         if len(pauses) == len(colours):
             has_ended.set()
 
-    def predict_slowly(frames: list[np.ndarray], rate: float) -> np.ndarray:
+    def annotate_slowly(frames: list[np.ndarray], **options: object) -> object:
+        assert options == {"rate": FPS, "fast": True}
         has_ended.wait()
-        return loaded.predict(frames, rate=rate)
+        return loaded.annotate(frames, **options)
 
     watch = runpy.run_path(str(EXAMPLE.with_name("camera.py")))["watch"]
     watch.__globals__["time"] = SimpleNamespace(sleep=sleep)
-    watch(SimpleNamespace(predict=predict_slowly), str(video))
+    watch(SimpleNamespace(annotate=annotate_slowly), str(video), fast=True)
     assert capsys.readouterr().out.splitlines() == [f"2.0 s: {CLASSES[0]}", f"6.0 s: {CLASSES[2]}"]
 
 
