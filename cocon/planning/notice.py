@@ -1,9 +1,10 @@
 """The estimate that opens the first run of a public data set: downloads, disk, device, time and settings."""
 
 import math
+import shlex
 import shutil
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
@@ -51,6 +52,7 @@ class Notice:
         gpus: the number of GPUs that jobs may use on this machine.
         conda: where the environments of backends are created; None: they get none.
         listings: the lists that have been read, by data set.
+        targets: those that the user has named, for an advised command.
     """
 
     config: Config
@@ -60,6 +62,7 @@ class Notice:
     gpus: int
     conda: Path | None = None
     listings: Mapping[str, Listing] = field(default_factory=dict)
+    targets: Sequence[str] = ()
 
     def lines(self) -> list[str]:
         """Return the text of the notice: a title, and one entry per topic."""
@@ -229,8 +232,8 @@ class Notice:
         return self.config.device != "cpu" if self.cores is None else self.gpus > 0
 
     def _backends(self) -> list[str]:
-        verb = "extract" if self.verb == "ablation" else self.verb  # an ablation has a name of its own
-        return explain_choice(self.config, self.dataset, f"{verb}_{self.dataset}", has_gpu=self._has_gpu)
+        targets = shlex.join(self.targets) or f"{self.verb}_{self.dataset}"
+        return explain_choice(self.config, self.dataset, targets, has_gpu=self._has_gpu)
 
     def _differences_from_paper(self) -> list[str]:
         if self.verb == "extract" or self.config.datasets[self.dataset].kind not in TESTED_ON:

@@ -76,3 +76,4 @@ def test_the_papers_table_plans_its_downloads_and_names_what_it_does_not_downloa
     output = workflow.run("--dry-run", "reproduce_paper")
     assert jobs_in(output) == {"get": 2, "reproduce_paper": 1}
     assert "get_kinetics400" in output.partition("A run would stop before its downloads")[2]
+    assert "cocon run reproduce_paper " in output, "the advice on backends keeps the target"

@@ -144,8 +144,8 @@ def _rows(path: Path) -> Iterator[tuple[str, str, str]]:
     if not path.is_file():
         raise DatasetError(
             f"the table {path} is missing",
-            "get them with `cocon run get_NAME`, or put the official train.csv and val.csv of "
-            f"Kinetics-400 into {path.parent}",
+            "get the dataset with `cocon run get_NAME` (about 380 GB), or put the official train.csv and "
+            f"val.csv of Kinetics-400 into {path.parent}",
         )
     with open_table(path, COLUMNS) as table:
         table.need(*COLUMNS)

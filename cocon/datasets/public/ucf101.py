@@ -77,7 +77,7 @@ def list_videos(settings: Ucf101Dataset) -> list[Video]:
         if not path.is_file():
             raise DatasetError(
                 f"the split list {path} is missing",
-                f"get them with `cocon run get_NAME`, or unpack {_ZIP} "
+                f"get it with `cocon run get_NAME`, or unpack {_ZIP} "
                 f"(https://www.crcv.ucf.edu/data/UCF101.php) so that its files are in {path.parent}",
             )
         # Lines are "Class/name.avi 1" (train) or "Class/name.avi" (test), with CRLF.
