@@ -239,6 +239,8 @@ def run(args: argparse.Namespace) -> None:
             errors = [] if level() == logging.DEBUG else running.enter_context(errors_held_back())
             if options.dryrun and level() != logging.DEBUG and not options.printshellcmds:
                 running.enter_context(single_jobs_held_back())
+            elif options.dryrun and options.quiet:  # our profile hides the reasons
+                options.quiet = {topic for topic in options.quiet if topic != snakemake.Quietness.REASON}
             if not _run_snakemake(snakemake, options, parser):
                 raise _error("\n".join(errors) or "Snakemake ended with the error above", options.targets)
             return
@@ -408,6 +410,8 @@ def _parsed(arguments: Sequence[str]) -> tuple[Any, Any, argparse.Namespace]:
         if isinstance(end.code, str):  # of the profile, about a configuration file
             raise ConfigError(end.code.removeprefix("error: ")) from None
         fault = stderr.getvalue().strip().rpartition("error: ")[2]
+        if fault.startswith("unrecognized arguments: ") and " -" not in fault:
+            raise ConfigError(fault, "name all folders and targets before the options") from None
         raise ConfigError(fault, _OPTIONS) from None
     return cli, parser, options
 
@@ -526,4 +530,6 @@ def _error(fault: str, targets: Sequence[str]) -> CoConError:
                 "give a table as `cocon run FOLDER --table FILE`; a dataset of your own needs its settings: "
                 "--configfile FILE",
             )
+    if "No rule to produce " in fault:
+        return ConfigError(fault.partition(" (if you use")[0], "--list-rules names the stages")
     return CoConError(fault)

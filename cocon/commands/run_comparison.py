@@ -71,7 +71,7 @@ def compare_accuracy(config: Config, name: str) -> str:
         return ""
     clips = counted(now.tested, f"{now.role} clip")
     line = (
-        f"accuracy: {_percent(now.accuracy)} of {clips}; "
+        f"top-1 accuracy: {_percent(now.accuracy)} of {clips}; "
         f"the previous run had {_percent(before.accuracy)} of {before.tested:,}"
     )
     shared = now.hits.keys() & before.hits.keys()

@@ -299,7 +299,9 @@ def single_jobs_held_back() -> Iterator[None]:
             return is_new
         if text.startswith("This was a dry-run"):
             record.msg = "This was a dry-run (flag -n). With -v, it lists each job and its reason."
-        if text.startswith(("Reasons:", "Would remove temporary output")):
+        if text.startswith(
+            ("Reasons:", "Would remove temporary output", "Assuming unrestricted", "Config file ")
+        ):
             return False
         return event not in ("job_info", "group_info", "shellcmd")
 

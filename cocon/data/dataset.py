@@ -62,7 +62,10 @@ class ShardDataset(Dataset[dict[str, Any]]):
             if all(shard_set.has(video.id) for shard_set in shards.values())
         ]
         if not self._videos:
-            raise DatasetError(f"split {split} of {results} has no {role} video with {', '.join(views)}")
+            raise DatasetError(
+                f"split {split} of {results} has no {role} video with {', '.join(views)}",
+                "the roles are train, validation and test",
+            )
         ids = [video.id for video in self._videos]
         self._clips = ClipDataset(shards, ids, clip or Clip(framing="whole"), augmentation)
 

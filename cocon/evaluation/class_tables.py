@@ -28,8 +28,8 @@ def class_note(result: ByClass, most: int | None = None) -> str:
     sentences = []
     if any(counts.with_training for counts in shown):
         sentences.append(
-            f"{_MARK} Fewer than {FEWEST_TEST_CLIPS} test clips, so also judged by the held-out scores of "
-            "the training clips."
+            f"{_MARK} Fewer than {FEWEST_TEST_CLIPS} test clips, so the row also counts the training clips, "
+            "each held out in turn. The overall figures do not."
         )
         if not all(counts.with_training for counts in shown):
             sentences.append("The other rows count only test clips.")

@@ -54,7 +54,7 @@ def gain_sentence(pretrained: Accuracy, gain: PairedDifference, only_view: str) 
     interval = f"paired 95 % interval {100 * gain.low:+.1f} to {100 * gain.high:+.1f}"
     verdict = "" if gain.clear or not gain.difference else ", which may be chance"
     return (
-        f"With {baseline} {100 * untrained:.1f} %. "
+        f"With {baseline} {100 * untrained:.1f} % in top-1. "
         f"Pretraining changes that by {100 * gain.difference:+.1f} points ({interval}){verdict}."
     )
 

@@ -214,6 +214,24 @@ def test_a_dry_run_ends_with_the_sentence_of_its_error(clips: Path) -> None:
     assert not re.search("Traceback|Exception", output)
 
 
+def test_a_dry_run_gives_single_jobs_and_their_reasons_only_when_verbose(clips: Path) -> None:
+    put(clips, [*WALKING, *RUNNING])
+    described(clips)
+    brief = cocon_run(str(clips), "-n")
+    assert brief.count("Job stats") == 1
+    assert not re.search(r"Job \d|Reason|Assuming|Config file", brief)
+    assert re.search(r"Job \d+: Listing .*\nReason: Missing output", cocon_run(str(clips), "-n", "-v"))
+
+
+@pytest.mark.parametrize(
+    ("words", "hint"), [("eval_demo", "before the options"), ("--forcerun extract_flow", "--list-rules")]
+)
+def test_a_misplaced_target_and_an_unknown_stage_get_a_hint(clips: Path, words: str, hint: str) -> None:
+    put(clips, [*WALKING, *RUNNING])
+    described(clips)
+    assert hint in cocon_run(str(clips), "-n", *words.split(), status=2)
+
+
 def test_a_file_may_change_single_keys_of_the_data_set_of_a_folder(clips: Path) -> None:
     put(clips, [*WALKING, *RUNNING])
     described(clips)

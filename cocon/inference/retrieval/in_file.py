@@ -97,7 +97,7 @@ def rank_file(
     if isinstance(query, str) and query not in file.index.ids:
         hint = (
             "to search by text, use a project, or "
-            f"`cocon embed VIDEOS --published-models {DEFAULT_TEXT_MODEL} --output index.h5`"
+            f"`cocon embed VIDEOS --published-models {DEFAULT_TEXT_MODEL} --per-window --output index.h5`"
         )
         view = text_view(file.published, str(path), hint)
         _check_weights(file, space_of_published(list(file.published.values()), machine))
