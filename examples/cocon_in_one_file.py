@@ -3,12 +3,16 @@
     cocon run extract_demo results/demo/manifest.csv
     python examples/cocon_in_one_file.py results/demo
 
-Each view has its own network. It encodes the N blocks of a clip to features z, and makes predictions p of the
-last P blocks from the others. Stage 1 trains each view alone with L_cpc. Stage 2 trains them together with
+A view is one picture of a clip, such as its colours or its flow, and a block is a few consecutive frames.
+Each view has its own network: a ResNet encodes the N blocks to unit vectors z, and a GRU makes predictions p
+of the last P blocks from the others. Stage 1 trains each view alone with L_cpc, and stage 2 all together with
 
     L = Σ_views L_cpc + λ · Σ_pairs (L_sync + α · L_sim)
 
 A tensor's name ends in its axes: B clips, N or P blocks, D features, S × S locations, M = B · N instances.
+
+It takes about two CPU minutes, and raises flow from about 30 to 60 %. So small a run shows how the method
+works, but not what cooperation gains: λ = 0 scores much the same. docs/results.md has that comparison.
 """
 
 import sys
@@ -26,7 +30,7 @@ from cocon.config.schema import Augmentation, Clip, Network
 from cocon.data.dataset import ShardDataset
 from cocon.models.network import ViewNetwork
 
-# These values suit the demo on a CPU. `Clip()` and `Network()` have the paper's sizes.
+# These values suit the demo on a CPU, and give S = 1. `Clip()` and `Network()` have the paper's sizes.
 CHANNELS = {"rgb": 3, "flow": 2, "mask": 1}  # the paper also has "pose": 17
 CLIP = Clip(
     blocks=4,
