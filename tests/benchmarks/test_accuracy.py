@@ -10,6 +10,7 @@ from benchmarks.accuracy import main
 
 
 @pytest.mark.usefixtures("warm_python")
+@pytest.mark.thorough
 def test_it_prints_the_table_of_a_set(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
     (folder := tmp_path / "colours").mkdir()
     rows = ["video,label,split"]

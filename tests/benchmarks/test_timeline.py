@@ -9,6 +9,7 @@ from tests.inference.project import CLASSES, Project, write_video
 
 
 @pytest.mark.usefixtures("warm_python")
+@pytest.mark.thorough
 def test_it_scores_the_joined_recordings(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     project = Project.made_in(tmp_path / "results" / "colours", published=False)
     shutil.move(project.model(tmp_path / "model", ["rgb"]), project.folder)

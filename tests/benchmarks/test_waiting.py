@@ -9,6 +9,7 @@ from tests.releases.archives import unpacked
 
 
 @pytest.mark.usefixtures("warm_python")
+@pytest.mark.thorough
 def test_the_ratios_of_a_finished_model(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     project = unpacked("0.7.0", tmp_path)
     main([str(project / "new"), "--model", str(project / "results" / "rec"), "--repeats", "1"])

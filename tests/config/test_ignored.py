@@ -154,6 +154,7 @@ def documents(keys: dict[str, Any]) -> list[Any]:
     return [*depends(document, PRESETS), *(job.depends for job in [*more, ablations.relations(*where, "1")])]
 
 
+@pytest.mark.thorough
 def test_named_keys_change_nothing_and_others_change_something() -> None:
     """Every key of a recipe in turn, with another value: what is named is what no result depends on."""
     before = documents({})

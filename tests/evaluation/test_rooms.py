@@ -60,6 +60,7 @@ def rendered() -> tuple[Split, dict[str, Features]]:
 
 
 @pytest.mark.parametrize("settings", [Linear(), Retrieval(standardise=True)])
+@pytest.mark.thorough
 def test_the_ensemble_is_not_misled(
     rendered: tuple[Split, dict[str, Features]], settings: Linear | Retrieval
 ) -> None:

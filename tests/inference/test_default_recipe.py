@@ -26,6 +26,7 @@ def rendered(action: str, person: int) -> Path:
 
 @pytest.mark.e2e
 @pytest.mark.usefixtures("warm_python")
+@pytest.mark.thorough
 def test_it_labels_the_actions_of_a_new_person(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     videos = [rendered(action, person) for person in (1, 2, 3, 4, 5) for action in ACTIONS]

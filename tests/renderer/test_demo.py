@@ -87,6 +87,7 @@ def _rendered(root: Path, ids: list[str], repetitions: int) -> dict[str, list[st
     return sums
 
 
+@pytest.mark.thorough
 def test_two_renderings_are_equal_byte_for_byte(tmp_path):
     """Videos and truths, in processes that compete for the cores, whatever was rendered before."""
     ids = ["wave/wave_s01_t1", "run/run_s01_t1", "kick/kick_s02_t1"]

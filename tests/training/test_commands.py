@@ -78,6 +78,7 @@ def test_help_needs_no_torch() -> None:
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
+@pytest.mark.thorough
 def test_a_killed_command_goes_on(arguments: list[str], tmp_path: Path, number: signal.Signals) -> None:
     longer = settings(stage1={"epochs": 15, "batch_size": 4})
     arguments += ["--settings", longer.model_dump_json()]

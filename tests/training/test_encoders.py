@@ -50,6 +50,7 @@ def poses(manifest: Path, shards: Path) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("name", OTHERS)
+@pytest.mark.thorough
 def test_learns_and_goes_on_after_an_interruption(job: Job, name: str, tmp_path: Path) -> None:
     stage = {"epochs": 4, "batch_size": 8, "learning_rate": 3e-3}
     data = poses(job().manifest, tmp_path / "shards") if name == "keypoint_mlp" else {}

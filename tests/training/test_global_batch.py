@@ -54,6 +54,7 @@ def result(folder: Path, size: int, rank: int = 0) -> dict[str, Any]:
 
 @pytest.mark.parametrize("case", CASES)
 @pytest.mark.parametrize("size", [1, 2])
+@pytest.mark.thorough
 def test_a_step_is_that_of_four_processes(folder: Path, size: int, case: str) -> None:
     tolerance = 2e-2 if case == "mixed precision" else 2e-3
     four = result(folder, 4)["steps"][case]
@@ -67,6 +68,7 @@ def test_a_step_is_that_of_four_processes(folder: Path, size: int, case: str) ->
 
 
 @pytest.mark.parametrize("size", [2, 4])
+@pytest.mark.thorough
 def test_a_stopped_training_continues_with_more_processes(folder: Path, size: int) -> None:
     rows = result(folder, size)["rows"]
     before_the_stop = read_log(next(folder.glob("stopped/state/*/log.jsonl")))

@@ -14,6 +14,7 @@ from tests.training.small import Job, assert_resumes, assert_same_result, run, s
 
 
 @pytest.mark.parametrize("preset", PRESETS)
+@pytest.mark.thorough
 def test_the_loss_of_every_preset_falls(together: Job, preset: str) -> None:
     """What has no stage 1 has the epochs of both stages."""
     stage = {"batch_size": 4, "learning_rate": 3e-3}

@@ -143,6 +143,7 @@ def test_cosine_and_warm_up_also_when_resumed(job: Job) -> None:
 
 
 @pytest.mark.parametrize(("amp", "epochs"), [("bf16", 8), ("fp16", 20)])
+@pytest.mark.thorough
 def test_reduced_precision_learns_too(
     job: Job, amp: str, epochs: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:

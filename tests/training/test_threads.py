@@ -17,6 +17,7 @@ from tests.training.small import assert_same_result, job_of, run
         {"preset": "cmc_sync", "optimiser": "muon", "decoupled_weight_decay": True},
     ],
 )
+@pytest.mark.thorough
 def test_results_do_not_depend_on_the_number_of_threads(
     dataset: Path, tmp_path: Path, changes: dict[str, Any]
 ) -> None:

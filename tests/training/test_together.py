@@ -75,6 +75,7 @@ def assert_same_losses(one: list[Row], two: list[Row]) -> None:
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="looks into /proc")
+@pytest.mark.thorough
 def test_stopped_by_a_signal_to_one_process_and_gone_on_it_has_the_losses_of_one(
     dataset: Path, manifest: Path, tmp_path: Path
 ) -> None:

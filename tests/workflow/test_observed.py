@@ -87,6 +87,7 @@ def project(trained: Path, tmp_path: Path) -> Iterator[None]:
 
 
 @pytest.mark.usefixtures("project")
+@pytest.mark.thorough
 def test_a_tremor_is_found_in_the_test_and_by_the_finished_model() -> None:
     evaluation = json.loads(Path("results/tracks/events/events.json").read_text())
     assert evaluation["delivered"]["figures"]["frame_f1"] > 0.9

@@ -119,6 +119,7 @@ def test_encoders_of_another_data_set(public) -> None:
 
 
 @pytest.mark.parametrize("dataset", ["ucf101", "hmdb51"])
+@pytest.mark.thorough
 def test_the_official_lists_give_the_whole_plan(workflow, shared_data: Path, dataset: str) -> None:
     lists = shared_data / "splits" / dataset
     with_videos(workflow, {dataset: PUBLIC[dataset] | {"lists": str(lists), "shards": 40}})
@@ -268,6 +269,7 @@ def test_keys_that_nothing_reads_are_named_once(workflow) -> None:
     assert output.count(line) == 1
 
 
+@pytest.mark.thorough
 def test_the_shipped_ablation_shares_the_encoders_and_renders_its_own_people_once(shipped) -> None:
     plan = shipped.plan("ablation_demo", "ablation_demo_validation")
     assert (plan["render"], plan["render_demo_large"]) == (1, 1)

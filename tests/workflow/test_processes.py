@@ -40,6 +40,7 @@ def assert_same_losses(one: Path, two: Path) -> None:
     assert second[1] == pytest.approx(first[1], rel=5e-3)
 
 
+@pytest.mark.thorough
 def test_two_processes_to_the_table_with_the_losses_of_one(workflow, tmp_path: Path) -> None:
     """As one process with batches of twice the size, up to the order of summation."""
     processes = {"gpus": 2, "threads": 2}

@@ -106,7 +106,8 @@ def project(finished: Trained, tmp_path: Path) -> Trained:
     return Trained(shutil.copytree(finished.folder, tmp_path / "copy", symlinks=True))
 
 
-@pytest.mark.parametrize("seed", [0, pytest.param(1, marks=pytest.mark.thorough)])
+@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.thorough
 def test_any_sequence_ends_with_the_results_of_a_clean_run(project: Trained, seed: int) -> None:
     chance = random.Random(seed)
     steps = ["edit", "edit", "edit", "undo", "look", "force", "interrupt", "interrupt", "run until"]

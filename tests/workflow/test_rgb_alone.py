@@ -102,6 +102,7 @@ def test_the_estimator_fits_a_model_of_its_model_views(tmp_path: Path) -> None:
 
 
 @pytest.mark.e2e
+@pytest.mark.thorough
 def test_a_finetuned_model_gives_the_scores_of_its_table_with_and_without_torch(tmp_path: Path) -> None:
     start(tmp_path, merged(SMALL, FINETUNED))
     assert "Fine-tuning, top-1, all views" in said(tmp_path, f"{RUN} --published-models none")

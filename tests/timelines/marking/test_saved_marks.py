@@ -147,6 +147,7 @@ class Lab(RuleBasedStateMachine):
         assert start_run("all") == sorted(set().union(*self.tables.values()))
 
 
+@pytest.mark.thorough
 def test_every_page_has_each_saved_mark_once(unlabelled: Path) -> None:
     effort = settings(
         phases=[Phase.generate],

@@ -21,6 +21,7 @@ LAYOUT = (
 )
 
 
+@pytest.mark.thorough
 def test_arenas_of_divided_files_are_learned_and_predicted(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -8,6 +8,7 @@ from tests.commands.test_run import cocon_run
 from tests.releases.archives import unpacked
 
 
+@pytest.mark.thorough
 def test_the_agreement_stands_beside_the_model(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(unpacked("0.8.0", tmp_path))
     head, *rows = Path("events.csv").read_text().splitlines()

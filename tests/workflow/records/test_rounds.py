@@ -39,6 +39,7 @@ def classes() -> list[str]:
     return list(json.loads((RESULTS / "model" / "model.json").read_text())["classes"])
 
 
+@pytest.mark.thorough
 def test_labels_come_in_rounds(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     for number in range(12):

@@ -93,6 +93,7 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Workflow:
         ),
     ],
 )
+@pytest.mark.thorough
 def test_what_draws_the_figure_again(project: Workflow, path: str, value: Any, planned: Any) -> None:
     project.configure(with_keys(DOCUMENT, {path: value}))
     plan = project.plan("ablation_few")

@@ -105,6 +105,7 @@ def test_the_files_of_a_large_sweep_fit_a_command_line() -> None:
     assert sorted(expanded(packed(paths))) == sorted(paths)
 
 
+@pytest.mark.thorough
 def test_from_videos_to_the_table(workflow: Workflow) -> None:
     """The second variant reads the shards and the stage 1 of rgb from the first, and has its own of flow."""
     recipe = tiny.RECIPE | {
