@@ -14,6 +14,7 @@ CONFIG = load_config(REPOSITORY / "config.yaml", REPOSITORY / "config" / "ut_int
 
 
 @pytest.mark.parametrize("name", CONFIG.recipes)
+@pytest.mark.thorough
 def test_every_recipe_can_be_measured(name: str) -> None:
     """With its own pretraining; its network has few channels, and its frames are small."""
     views, recipe = ["flow", "mask"], CONFIG.recipes[name]

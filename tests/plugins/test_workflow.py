@@ -46,6 +46,7 @@ def project(finished: Path, tmp_path: Path) -> Workflow:
     return Workflow(shutil.copytree(finished, tmp_path / "copy", symlinks=True))
 
 
+@pytest.mark.thorough
 def test_the_protocol_evaluates_the_data_set(finished: Path) -> None:
     (row,) = json.loads((finished / "results/mine/summary.json").read_text())["rows"]
     assert (row["pretraining"], row["protocol"], row["n"]) == ("correlated", "knn", 10)

@@ -273,7 +273,8 @@ def mark_excerpts(starts: list[int], count: int) -> None:
 
 
 @pytest.mark.e2e
-@pytest.mark.parametrize("kind", ["videos", pytest.param("tracks", marks=pytest.mark.thorough)])
+@pytest.mark.parametrize("kind", ["videos", "tracks"])
+@pytest.mark.thorough
 def test_from_no_labels_over_motifs_to_a_model_of_marked_excerpts(
     kind: str, forked: Path, programs: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -319,6 +320,7 @@ def test_from_no_labels_over_motifs_to_a_model_of_marked_excerpts(
     assert seconds_by_class()["shake"] == pytest.approx(15, abs=3)
 
 
+@pytest.mark.thorough
 def test_the_small_installation_draws_a_timeline_and_says_how_to_train(
     programs: Path, tmp_path: Path
 ) -> None:

@@ -92,6 +92,7 @@ def test_table_model_export_and_cards_have_only_rgb(tmp_path: Path) -> None:
 
 @pytest.mark.e2e
 @pytest.mark.usefixtures("warm_python")
+@pytest.mark.thorough
 def test_the_estimator_fits_a_model_of_its_model_views(tmp_path: Path) -> None:
     own_videos(tmp_path)
     untrained = merged(SMALL, {"evaluation": {"pretrainings": ["random"]}})

@@ -71,6 +71,7 @@ def test_features_that_are_all_the_same_have_one_place(n: int, noise: float) -> 
 @pytest.mark.filterwarnings("error")
 @pytest.mark.parametrize("n", [2, 3, 4, 5, 20])
 @pytest.mark.parametrize("dimensions", [1, 2, 5])
+@pytest.mark.thorough
 def test_duplicates_and_dimensions_without_variance_have_places(n: int, dimensions: int) -> None:
     x = np.random.default_rng(0).normal(size=(n, dimensions))
     half = np.where(np.arange(n)[:, None] < n // 2, 1.0, x)

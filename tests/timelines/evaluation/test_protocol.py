@@ -177,6 +177,7 @@ def test_unknown_time_is_no_background() -> None:
     assert f1_of(evaluation)["groom"] == 1
 
 
+@pytest.mark.thorough
 def test_a_model_has_all_views_and_cost_chooses_only_the_fast_ones() -> None:
     evaluation, classifiers = train(*made_up("abc", noise={"rgb": 30, "flow": 0.15, "xclip": 0.15}), "whole")
     assert evaluation.delivered.views == tuple(classifiers[EVENTS].projections) == ("rgb", "flow", "xclip")

@@ -37,6 +37,7 @@ KINDS = {
 
 
 @pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.thorough
 def test_the_report_is_the_prediction(kind: str, monkeypatch: pytest.MonkeyPatch) -> None:
     step, pattern = KINDS[kind]
     for name in ("FULL", "PROBE"):

@@ -24,6 +24,7 @@ def only(features: StepFeatures, names: str) -> StepFeatures:
 
 
 @pytest.mark.parametrize("with_sensor", ["ab", "a"])
+@pytest.mark.thorough
 def test_time_is_learned_from_and_predicted_with_the_views_that_it_has(with_sensor: str) -> None:
     rows, features = made_up("abc", noise={"flow": 0.15, "acc.measures": 0.15})
     features["acc.measures"] = only(features["acc.measures"], with_sensor)
