@@ -299,9 +299,9 @@ def single_jobs_held_back() -> Iterator[None]:
             return is_new
         if text.startswith("This was a dry-run"):
             record.msg = "This was a dry-run (flag -n). With -v, it lists each job and its reason."
-        if text.startswith(
-            ("Reasons:", "Would remove temporary output", "Assuming unrestricted", "Config file ")
-        ):
+        if text.startswith(("Reasons:", "Would remove temporary output", "Assuming unrestricted")):
+            return False
+        if "is extended by additional config" in text:
             return False
         return event not in ("job_info", "group_info", "shellcmd")
 

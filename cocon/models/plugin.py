@@ -97,10 +97,10 @@ class PluginEncoder(PluginModule, EncoderNetwork):
         expected = (x_FCKHW.shape[0], self.features)
         if isinstance(output, Tensor) and output.dim() in (2, 4) and output.shape[:2] == expected:
             return output if output.dim() == 4 else output[:, :, None, None]
-        found = tuple(output.shape) if isinstance(output, Tensor) else f"a {type(output).__name__}"
+        returned = tuple(output.shape) if isinstance(output, Tensor) else f"a {type(output).__name__}"
         raise ConfigError(
-            f"{self.title} maps {tuple(x_FCKHW.shape)} to {found}, but it must return vectors {expected} or "
-            f"maps ({expected[0]}, {self.features}, S, S)",
+            f"{self.title} maps {tuple(x_FCKHW.shape)} to {returned}, but it must return vectors {expected} "
+            f"or maps ({expected[0]}, {self.features}, S, S)",
             f"the axes are the blocks and network.features, which is {self.features}",
         )
 

@@ -5,7 +5,7 @@ A file records its kind: an encoder, one file per view, or a classifier
 """
 
 import json
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, TypeVar
@@ -30,6 +30,7 @@ from cocon.models.tcn import Tcn
 from cocon.registry.parts import PARTS, missing_part
 from cocon.registry.plugins import load_plugins
 from cocon.registry.views import view_named
+from cocon.text.words import listed
 from cocon.training.source_code import plugin_code, warn_of_changed_plugins
 
 AGAIN = "give a file that CoCon wrote; if this is one, delete it and run the command that wrote it again"
@@ -208,7 +209,7 @@ def check_weights(whose: str, tensors: Mapping[str, Tensor]) -> None:
     bad = [name for name, x in tensors.items() if x.is_floating_point() and _has_diverged(name, x)]
     if bad:
         raise CheckpointError(
-            f"{whose} has weights that are not finite numbers: {_first_few(bad)}",
+            f"{whose} has weights that are not finite numbers: {listed(bad, _SHOWN, quoted=False)}",
             "its training diverged: lower the learning rate and train it again",
         )
 
@@ -347,13 +348,9 @@ def built_with(
     ours = {(name, x.shape, x.dtype) for name, x in model.state_dict().items()}
     theirs = {(name, x.shape, x.dtype) for name, x in tensors.items()}
     if wrong := {name for name, _, _ in ours ^ theirs}:
-        raise CheckpointError(f"{mismatch}: {_first_few(sorted(wrong))}", AGAIN)
+        raise CheckpointError(f"{mismatch}: {listed(sorted(wrong), _SHOWN, quoted=False)}", AGAIN)
     model.load_state_dict(dict(tensors))
     return model
-
-
-def _first_few(names: Sequence[str]) -> str:
-    return ", ".join(names[:_SHOWN]) + (f" and {len(names) - _SHOWN} more" if len(names) > _SHOWN else "")
 
 
 def _with_article(kind: str) -> str:

@@ -221,7 +221,7 @@ class Downloads:
             if not self._downloader(name):
                 with suppress(CoConError):  # missing videos are reported after the notice
                     listings[name] = self._project.lists.listing(name)
-        targets = sorted(workflow.dag_settings.targets)
+        targets = sorted(map(str, workflow.dag_settings.targets))
         notice = Notice(self._config, verb, dataset, cores, gpus, conda_prefix, listings, targets)
         self._room_checks.append(notice.check_room)
         logger.warning(printable("\n".join(notice.lines()), keep="\n"))
