@@ -530,6 +530,4 @@ def _error(fault: str, targets: Sequence[str]) -> CoConError:
                 "give a table as `cocon run FOLDER --table FILE`; a dataset of your own needs its settings: "
                 "--configfile FILE",
             )
-    if "No rule to produce " in fault and "hint:" not in fault:
-        return ConfigError(fault.partition(" (if you use")[0], "--list-rules names the stages")
     return CoConError(fault)

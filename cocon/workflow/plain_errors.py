@@ -63,8 +63,9 @@ class PlainErrors(logging.Filter):
         """Add this filter to Snakemake's logger, replacing the one that a profile has installed."""
         from snakemake.logging import logger
 
-        logger.filters = [other for other in logger.filters if not isinstance(other, PlainErrors)]
-        logger.addFilter(self)
+        others = [other for other in logger.filters if not isinstance(other, PlainErrors)]
+        # It comes first, because a filter of `cocon run` collects the errors and passes none on.
+        logger.filters = [self, *others]
 
     def filter(self, record: logging.LogRecord) -> bool:
         """Shorten a record that reports a user's error, and return whether the record is shown."""

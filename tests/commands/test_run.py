@@ -224,7 +224,8 @@ def test_a_dry_run_gives_single_jobs_and_their_reasons_only_when_verbose(clips: 
 
 
 @pytest.mark.parametrize(
-    ("words", "hint"), [("eval_demo", "before the options"), ("--forcerun extract_flow", "--list-rules")]
+    ("words", "hint"),
+    [("eval_demo", "before the options"), ("--forcerun pretrain_stage_2", "did you mean pretrain_stage2?")],
 )
 def test_a_misplaced_target_and_an_unknown_stage_get_a_hint(clips: Path, words: str, hint: str) -> None:
     put(clips, [*WALKING, *RUNNING])
