@@ -17,11 +17,16 @@ def side(folder: Path, program: str) -> Side:
     return Side(folder, folder, sorted(os.sched_getaffinity(0)))
 
 
-def test_each_clone_runs_its_own_code_and_gets_its_own_cpu_time(tmp_path: Path) -> None:
-    busy = side(tmp_path / "busy", "import time\nwhile time.process_time() < 1: pass")
+def test_each_clone_runs_its_own_code_and_gets_its_own_cpu_time(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    clock = iter([10.0, 16.0, 16.0, 18.0])  # before and after each side has ended
+    monkeypatch.setattr("benchmarks.against_clone.cpu_seconds_of_children", lambda: next(clock))
+    busy = side(tmp_path / "busy", "print('busy')")
     idle = side(tmp_path / "idle", "print('idle')")
     figures = side_by_side([busy, idle], [sys.executable, "-m", "work"], "project")
-    assert figures["this"] >= 1 > figures["other"]
+    assert figures == {"this": 6.0, "other": 2.0, "ratio": 3.0}
+    assert (busy.folder / "project/output.log").read_text() == "busy\n"
     assert (idle.folder / "project/output.log").read_text() == "idle\n"
 
 
