@@ -173,6 +173,7 @@ def test_a_forked_process_predicts(model: cocon.VideoClassifier, loaded_by: str)
 
 
 @pytest.mark.e2e
+@pytest.mark.thorough
 def test_parallel_folds_get_their_own_models() -> None:
     """The second fold has the labels the other way round, so that each model is recognised."""
     paths = np.array([f"videos/{name}/{take}.mp4" for take in range(4) for name in ("jump", "walk")])

@@ -111,6 +111,7 @@ def test_under_ddp_losses_and_graphs_are_the_same(context: RunContext) -> None:
 
 
 @pytest.mark.parametrize("frozen", [False, True])
+@pytest.mark.thorough
 def test_fine_tuning(context: RunContext, frozen: bool) -> None:
     def tuned(**settings: Any) -> list[float]:
         torch.manual_seed(0)  # of the new layer

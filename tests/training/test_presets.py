@@ -43,6 +43,7 @@ def test_the_loss_of_every_preset_falls(together: Job, preset: str) -> None:
 
 
 @pytest.mark.parametrize("preset", ["nce", "coclr"])
+@pytest.mark.thorough
 def test_resumed_is_the_same_as_uninterrupted(together: Job, preset: str) -> None:
     """Three steps an epoch, three epochs before views find positives and two after; the queue is resumed."""
     rows = assert_resumes(together(preset, validation_fraction=0.2), 2, 9, 13)

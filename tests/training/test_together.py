@@ -103,6 +103,7 @@ def test_stopped_by_a_signal_to_one_process_and_gone_on_it_has_the_losses_of_one
 @pytest.mark.parametrize(
     ("preset", "changes"), [("cocon", {}), ("cmc_sync", {"optimiser": "muon", "loss": {"earned": 20}})]
 )
+@pytest.mark.thorough
 def test_stage_2_of_two_processes_has_the_losses_of_one(
     dataset: Path, manifest: Path, tmp_path: Path, preset: str, changes: dict[str, object]
 ) -> None:

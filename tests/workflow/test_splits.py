@@ -113,6 +113,7 @@ def test_encoders_of_all_videos_are_trained_once(together: Workflow) -> None:
         (changed(0, label="b"), {"index": 3, **BOTH_JUDGED, **END}),
     ],
 )
+@pytest.mark.thorough
 def test_a_change_of_one_split(each: Workflow, rows: list[str], plan: dict[str, int]) -> None:
     assert after(each, rows) == plan
 

@@ -36,6 +36,7 @@ def test_time_is_learned_from_and_predicted_with_the_views_that_it_has(with_sens
     assert sensor.lacking_seconds == pytest.approx(40 + 120 * (3 - len(with_sensor)))
 
 
+@pytest.mark.thorough
 def test_the_loss_without_a_view_is_that_of_a_model_that_never_had_it() -> None:
     rows, features = made_up("abc", noise={"flow": 5, "acc.measures": 0.15})
     evaluation, classifiers = train(rows, features, "whole")

@@ -269,6 +269,7 @@ def test_kept_features_give_way_to_other_settings_and_are_mended(
     assert written(2)[0] == 2
 
 
+@pytest.mark.thorough
 def test_after_a_correction_the_model_comes_before_the_probes_of_untrained_encoders(
     project: tuple[Path, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

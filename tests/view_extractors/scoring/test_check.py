@@ -62,6 +62,7 @@ def test_wrong_results_are_refused(view: str, result: np.ndarray, ending: str) -
 
 @pytest.mark.usefixtures("movenet_weights", "blazepose_weights")
 @pytest.mark.parametrize("view", ["mask", "pose"])
+@pytest.mark.thorough
 def test_blazepose_passes_on_real_clips(view: str, shared_data: Path, tmp_path: Path, capsys) -> None:
     assert check(view, sorted(shared_data.glob("sets/jhmdb/videos/*/*.avi")), tmp_path) == 0
     assert f"the {view}s of blazepose agree with MoveNet on " in capsys.readouterr().out

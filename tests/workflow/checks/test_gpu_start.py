@@ -92,6 +92,7 @@ def test_a_training_that_cannot_fit_stops_the_run(caplog: pytest.LogCaptureFixtu
     assert "at least 4.0 GiB, and the GPU RTX has 5.0 GiB; if it runs out of memory, lower" in caplog.text
 
 
+@pytest.mark.thorough
 def test_memory_is_counted_in_another_process(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.undo()
     (footprint,) = gpu_start._footprints(config_with().recipe_of("mine"), ["mask"]).values()
