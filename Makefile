@@ -219,10 +219,11 @@ docs: .venv-docs/ready .venv/run
 	@touch $@
 
 # They stand before those of .venv on the path. Its torch stays, since another one would take 5 GB.
+# Snakemake imports every plugin that it finds, so those of .venv need versions that fit as well.
 .venv/oldest.txt: .venv-lock/ready pyproject.toml | .venv/dev
 	@rm -rf .venv/oldest
 	$(LOCK)/uv pip compile --quiet --no-annotate --python $(BIN)/python --resolution lowest-direct \
-		pyproject.toml --extra all | grep -vE '^(torch|triton|nvidia-|cuda-|sympy)' > $@.part
+		pyproject.toml --extra all --extra slurm --extra s3 | grep -vE '^(torch|triton|nvidia-|cuda-|sympy)' > $@.part
 	$(LOCK)/uv pip install --quiet --python $(BIN)/python --no-deps --target .venv/oldest --requirements $@.part
 	@mv $@.part $@
 
