@@ -1,8 +1,10 @@
 """Two clones side by side."""
 
 import os
+import subprocess
 import sys
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -20,8 +22,18 @@ def side(folder: Path, program: str) -> Side:
 def test_each_clone_runs_its_own_code_and_gets_its_own_cpu_time(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    clock = iter([10.0, 16.0, 16.0, 18.0])  # before and after each side has ended
-    monkeypatch.setattr("benchmarks.against_clone.cpu_seconds_of_children", lambda: next(clock))
+    usage = SimpleNamespace(children_user=10.0, children_system=0.0)
+    user_seconds = iter([5.0, 1.0])
+    real_wait = subprocess.Popen.wait
+
+    def wait(process: subprocess.Popen) -> int:
+        """Count a child's time once it has been waited for, as the system does."""
+        usage.children_user += next(user_seconds)
+        usage.children_system += 1.0
+        return real_wait(process)
+
+    monkeypatch.setattr(subprocess.Popen, "wait", wait)
+    monkeypatch.setattr("os.times", lambda: usage)
     busy = side(tmp_path / "busy", "print('busy')")
     idle = side(tmp_path / "idle", "print('idle')")
     figures = side_by_side([busy, idle], [sys.executable, "-m", "work"], "project")
