@@ -22,10 +22,8 @@ from cocon.wiring.patches import options, planning
 from cocon.workflow.compat.records import take_over
 from cocon.workflow.jobs import Job
 from cocon.workflow.project import Project
-from cocon.workflow.records import backups
 from cocon.workflow.records.copies import Fingerprints
 from cocon.workflow.records.leeway import Leeway, forget_pretrained_clips
-from cocon.workflow.records.store import read
 from cocon.workflow.stages import given_encoders
 
 _MARKER = Path(".snakemake/settings_changed")
@@ -51,7 +49,7 @@ class Reruns:
         self._project = project
         self._records = project.records
         self._job_functions: dict[object, Callable[[Any], Job]] = {}
-        self._records_at_start: dict[Any, dict[str, Any]] = {}
+        self._prepared_nodes: set[Any] = set()
         self._forced_rules: set[Any] = set()
         self._forced_files: set[str] = set()
         self._said: set[str] = set()
@@ -91,8 +89,7 @@ class Reruns:
                 self._project.lists.use_current_roles(dataset)
 
     def repair(self, dataset: str) -> None:
-        """Put the results of a data set in order after a killed run, an upgrade, or copying."""
-        self._settle_backups(dataset)
+        """Put the results of a data set in order after an upgrade, or copying."""
         take_over(self._records, dataset, _SNAKEMAKE_METADATA)
         times = self._records.original_times(dataset)
         Fingerprints(self._project.lists, dataset).recognise(was_copied=bool(times), save=True)
@@ -111,7 +108,7 @@ class Reruns:
     def note_videos(self) -> None:
         """Store what later runs, and a copy of the project, need to recognise the videos of the plan."""
         dag = self._workflow.dag
-        for node, job in self._with_jobs(dag.jobs):
+        for node, job in self.with_jobs(dag.jobs):
             if isinstance(job.leeway, Leeway):
                 job.leeway.note(self._records.settings(job), will_run=dag.needrun(node))
         for dataset in sorted(self._project.lists.identified & self.datasets):
@@ -165,7 +162,7 @@ class Reruns:
                 for node in dag.needrun_jobs()
                 if self._own_name(node.rule.name).startswith("pretrain_stage")
             ]
-            for _, job in self._with_jobs(pretrainings):
+            for _, job in self.with_jobs(pretrainings):
                 given_encoders.refuse_to_overwrite(self._project, job)
         self._warn_of_edited_code()
         self._say_whether_encoders_stay()
@@ -176,7 +173,7 @@ class Reruns:
         if self._workflow.touch or not any(dag.needrun_jobs()):
             return
         trainings = defaultdict(list)
-        for node, job in self._with_jobs(dag.jobs):
+        for node, job in self.with_jobs(dag.jobs):
             if isinstance(job.leeway, Leeway) and (drift := job.leeway.drift(self._records.settings(job))):
                 trainings[job.dataset].append((drift, node))
         for _, drifts in sorted(trainings.items()):
@@ -190,7 +187,7 @@ class Reruns:
         dag = self._workflow.dag
         folders: set[str] = set()
         rules_by_dataset = defaultdict(set)
-        for node, job in self._with_jobs(node for node in dag.jobs if not dag.needrun(node)):
+        for node, job in self.with_jobs(node for node in dag.jobs if not dag.needrun(node)):
             if edited := self._records.edited_code(job):
                 folders.update(edited)
                 rules_by_dataset[job.dataset].add(node.rule.name)
@@ -201,19 +198,17 @@ class Reruns:
             )
 
     def before_jobs(self) -> None:
-        """Mark forced jobs and their successors as pending, drop their caches, and back up trainings."""
+        """Mark forced jobs and their successors as pending, and drop their caches."""
         dag = self._workflow.dag
-        nodes = [node for node in dag.needrun_jobs() if node not in self._records_at_start]
+        nodes = [node for node in dag.needrun_jobs() if node not in self._prepared_nodes]
+        self._prepared_nodes.update(nodes)
         # Nothing but the command line repeats these, so the next command would not know of them.
         forced = [node for node in nodes if dag.reason(node).forced or self._is_repeated_for_code(node)]
         pending = set(dag.bfs(dag.depending, *forced))
-        for _, job in self._with_jobs(pending.intersection(nodes)):
+        for _, job in self.with_jobs(pending.intersection(nodes)):
             self._records.mark_pending(job)
         self._records.save()
-        for node, job in self._with_jobs(nodes):
-            self._records_at_start[node] = read(self._records.path(job.results[0]))
-            if job.is_training:
-                backups.back_up(self._records, job, [Path(file) for file in node.output])
+        for node, job in self.with_jobs(nodes):
             is_forced = node.rule in self._forced_rules or self._forced_files.intersection(node.output)
             if is_forced or self._records.edited_code(job):
                 for cache in job.caches:
@@ -221,21 +216,7 @@ class Reruns:
             elif job.take_over and self._records.has_only_other_videos(job):
                 job.take_over()
 
-    def after_jobs(self) -> None:
-        """Put back the trainings that were not replaced, and keep unfinished jobs planned."""
-        for dataset in self.datasets:
-            self._settle_backups(dataset)
-        # If a run is stopped just as a job ends, Snakemake deletes its outputs, but it has a new record.
-        for node, job in self._with_jobs(self._records_at_start):
-            has_new_record = read(self._records.path(job.results[0])) != self._records_at_start[node]
-            if has_new_record and not self._workflow.dag.finished(node):
-                self._records.mark_pending(job)
-        self._records.save()
-
-    def _settle_backups(self, dataset: str) -> None:
-        planning.forget_interruption(self._workflow, backups.settle(self._records, dataset))
-
-    def _with_jobs(self, nodes: Iterable[Any]) -> Iterator[tuple[Any, Job]]:
+    def with_jobs(self, nodes: Iterable[Any]) -> Iterator[tuple[Any, Job]]:
         """Yield the nodes that keep a record, each with its job."""
         for node in nodes:
             if job_function := self._job_function_of(node.rule):
@@ -251,7 +232,7 @@ class Reruns:
 
     def _has_changed(self, node: Any, kind: str) -> bool:
         """Return whether the ``code`` of a node has changed; for any other kind, its settings or videos."""
-        jobs = [job for _, job in self._with_jobs([node])]
+        jobs = [job for _, job in self.with_jobs([node])]
         if kind != "code":
             return any(self._records.reasons(job) for job in jobs)
         if any(self._records.edited_code(job) for job in jobs):

@@ -33,6 +33,7 @@ from cocon.text import messages
 from cocon.text.terminal import printable
 from cocon.wiring import checked
 from cocon.wiring.downloads import Downloads
+from cocon.wiring.finished import FinishedResults
 from cocon.wiring.machine import Machine
 from cocon.wiring.patches import cluster, conda, internal, options, planning, rule_names, scheduler
 from cocon.wiring.reruns import Reruns
@@ -89,6 +90,7 @@ class Session:
         self.machine = Machine(workflow, self.project, self.own_name)
         self.downloads = Downloads(workflow, self.project, self.machine, checkpoints, self.own_name)
         self.reruns = Reruns(workflow, self.project, self.own_name)
+        self._finished = FinishedResults(workflow, self.project.records, self.reruns)
         self._locks = RunLocks(Path.cwd())
         self._is_part_of_another = False
         self._earlier_rules = {rule.name for rule in workflow.rules}
@@ -181,6 +183,7 @@ class Session:
         self.reruns.before_planning(self._own_rules)
         for dataset in self.config.datasets:
             if self._is_real_run and not self._locks.is_in_use(dataset):
+                self._finished.settle(dataset)
                 self.reruns.repair(dataset)
             else:
                 self.reruns.assume_repaired(dataset)
@@ -292,7 +295,7 @@ class Session:
         try:
             self._start()
         except BaseException:
-            self.reruns.after_jobs()  # Snakemake does not call on_error in this case
+            self._finished.after_jobs()  # Snakemake does not call on_error in this case
             raise
 
     def _start(self) -> None:
@@ -363,6 +366,7 @@ class Session:
             store_backends(self.config, dataset)
         if not self.workflow.touch:
             self.reruns.before_jobs()
+            self._finished.before_jobs()
         self.reruns.note_videos()
 
     @checked
@@ -370,12 +374,12 @@ class Session:
         """Put back what failed or interrupted jobs should have replaced, and name a full disk."""
         if reason := why_no_room(self.config.results):
             logger.error(reason)
-        self.reruns.after_jobs()
+        self._finished.after_jobs()
 
     @checked
     def on_success(self) -> None:
         """Delete the replaced results, and print the new ones."""
-        self.reruns.after_jobs()
+        self._finished.after_jobs()
         # `cocon run` prints them itself, also when there was nothing to do.
         under_cocon_run = "cocon" in self.workflow.output_settings.log_handler_settings
         has_foreign_default_target = self._is_part_of_another and not self.targets
