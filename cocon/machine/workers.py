@@ -69,8 +69,9 @@ def _pool(
             yield pool
         except BaseException:
             manager: Any = pool._executor_manager_thread  # after this shutdown, the pool does not wait for it
+            workers = list((pool._processes or {}).values())  # a calling program may have further children
             pool.shutdown(wait=False, cancel_futures=True)
-            for worker in multiprocessing.active_children():
+            for worker in workers:
                 worker.terminate()
             if manager:  # it closes a pipe that Python writes to at its exit
                 manager.join(_PATIENCE)

@@ -1,3 +1,5 @@
+import contextlib
+import multiprocessing
 import os
 import signal
 import subprocess
@@ -108,3 +110,18 @@ def test_no_thread_of_an_interrupted_pool_is_left() -> None:
 def test_a_process_with_threads_is_not_forked() -> None:
     with ThreadPoolExecutor(1) as other:
         assert other.submit(results_of, [os.getpid, int], 2).result() == [os.getpid(), 0]
+
+
+def test_an_error_ends_only_the_workers_of_the_pool() -> None:
+    other = multiprocessing.get_context("spawn").Process(target=time.sleep, args=(600,))
+    other.start()
+    try:
+        with contextlib.suppress(ZeroDivisionError), worker_pool(1) as pool:
+            worker = pool.submit(os.getpid).result()
+            pool.submit(time.sleep, 600)
+            raise ZeroDivisionError
+        assert_they_end([worker])
+    finally:
+        other.kill()
+        other.join()
+    assert other.exitcode == -signal.SIGKILL
