@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import importlib.util
+import os
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -37,11 +39,26 @@ def import_for(backend: str, module: str, install: str = "") -> Any:
         CoConError: it cannot be imported.
     """
     try:
-        return importlib.import_module(module)
+        with _without_chosen_plots():
+            return importlib.import_module(module)
     except ImportError as error:
         package = module.partition(".")[0]
         install = install or how_to_install(package)
         raise CoConError(*failed_import(f"the backend '{backend}'", package, error, install)) from error
+
+
+@contextlib.contextmanager
+def _without_chosen_plots() -> Iterator[None]:
+    """Hide ``MPLBACKEND`` from packages that import matplotlib, though nothing is drawn.
+
+    A notebook sets it to a module that a backend's own environment lacks, and the import would fail.
+    """
+    chosen = os.environ.pop("MPLBACKEND", None)
+    try:
+        yield
+    finally:
+        if chosen is not None:
+            os.environ["MPLBACKEND"] = chosen
 
 
 def uses_gpu(resources: Resources, part: str = "convolutions") -> bool:

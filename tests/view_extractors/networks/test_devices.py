@@ -1,4 +1,6 @@
+import os
 from functools import partial
+from pathlib import Path
 from unittest.mock import Mock
 
 import numpy as np
@@ -10,7 +12,15 @@ from cocon.errors import CoConError
 from cocon.machine import gpu
 from view_extractors.base import Resources
 from view_extractors.flow.raft import Raft
-from view_extractors.networks.devices import at_once, half_precision, is_gpu, placed, torch_device, upload
+from view_extractors.networks.devices import (
+    at_once,
+    half_precision,
+    import_for,
+    is_gpu,
+    placed,
+    torch_device,
+    upload,
+)
 from view_extractors.networks.openmmlab import import_packages
 from view_extractors.networks.rcnn import KeypointRcnn, MaskRcnn
 
@@ -114,3 +124,13 @@ def test_missing_torchvision_is_named(network, forget):
     with pytest.raises(CoConError, match="needs the package torchvision") as error:
         start(Resources())
     assert "pip install" in error.value.hint
+
+
+def test_a_package_is_imported_without_the_plots_of_a_notebook(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "draws_plots.py").write_text("import os\nBACKEND = os.environ.get('MPLBACKEND')")
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setenv("MPLBACKEND", "module://matplotlib_inline.backend_inline")
+    assert import_for("mmpose", "draws_plots").BACKEND is None
+    assert os.environ["MPLBACKEND"] == "module://matplotlib_inline.backend_inline"
