@@ -34,11 +34,11 @@ from cocon.datasets.progress import READING, in_processes, progress_of
 from cocon.datasets.splits import evaluated_splits
 from cocon.errors import DatasetError
 from cocon.files import (
+    add_byte_order_mark,
     atomic_path,
     file_lock,
     fingerprint,
     full_disk_named,
-    prepare_for_spreadsheets,
     sha256_of,
 )
 from cocon.shards.format import FileState
@@ -81,7 +81,7 @@ def check(
     facts = inspect(videos)
     of_observed = list(about_observed_views(settings, listing, inspect))
     write_manifest(output, videos, facts)
-    prepare_for_spreadsheets(output)
+    add_byte_order_mark(output)
     say("\n".join(count_table(videos, facts, evaluated_splits(settings, videos))))
     if ranges := [video for video in videos if video.span]:
         files = len(by_file(ranges))

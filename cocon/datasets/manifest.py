@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cocon.errors import DatasetError
-from cocon.files import atomic_text
+from cocon.files import atomic_text, from_spreadsheet_cell, spreadsheet_cell
 from cocon.registry.backends import PRECOMPUTED
 from cocon.shards.format import UNKNOWN, FileState, sha256_in, shard_of
 from cocon.text.tables import open_table
@@ -179,7 +179,7 @@ def write_manifest(path: Path, videos: Sequence[Video], facts: Mapping[str, Fact
     """Write a manifest with the columns id, path, label, split_1, split_2, ..., group, and the facts.
 
     If any video is a range, ``start`` and ``end`` (seconds) follow the group. If any is a copy, there is a
-    last column ``copy_of``.
+    last column ``copy_of``. Text that a spreadsheet would run as a formula gets an apostrophe in front.
 
     Args:
         path: the CSV file.
@@ -216,7 +216,8 @@ def write_manifest(path: Path, videos: Sequence[Video], facts: Mapping[str, Fact
             cells += [video.precomputed.get(view) or "" for view in precomputed]
             if copy_columns:
                 cells.append(video.copy_of)
-            writer.writerow([video.id, video.path, video.label, *roles, video.group, *times, *cells])
+            row = [video.id, video.path, video.label, *roles, video.group, *times, *cells]
+            writer.writerow([spreadsheet_cell(str(cell)) for cell in row])
 
 
 def read_manifest(path: Path) -> list[Video]:
@@ -242,6 +243,8 @@ def read_manifest(path: Path) -> list[Video]:
         }
         videos = []
         for line, row in table.rows():
+            if "'" in "".join(row):  # few rows have one, and a manifest may have 300,000
+                row[:] = map(from_spreadsheet_cell, row)
             row.append("")
             video_id, location, label, group, size, modified, checksum, status, start, end = cells(row)
             if not video_id or not location:

@@ -3,6 +3,7 @@
 File names are bytes on Linux: names that are not UTF-8 are preserved in text files (surrogateescape).
 """
 
+import codecs
 import contextlib
 import csv
 import errno
@@ -269,14 +270,21 @@ def from_spreadsheet_cell(cell: str) -> str:
 def prepare_for_spreadsheets(path: Path) -> None:
     """Rewrite a CSV file in place so that spreadsheets show its text unchanged.
 
-    Cells that look like formulas are escaped. A table with characters outside ASCII gets a byte order mark,
-    without which Excel assumes another encoding.
+    Cells that look like formulas are escaped, and the encoding is marked as by :func:`add_byte_order_mark`.
     """
     with path.open(newline="", encoding="utf-8", errors="surrogateescape") as handle:
         rows = [list(map(spreadsheet_cell, row)) for row in csv.reader(handle)]
-    is_ascii = all(cell.isascii() for row in rows for cell in row)
-    with atomic_text(path, "utf-8" if is_ascii else "utf-8-sig") as handle:
+    with atomic_text(path) as handle:
         csv.writer(handle).writerows(rows)
+    add_byte_order_mark(path)
+
+
+def add_byte_order_mark(path: Path) -> None:
+    """Mark a file as UTF-8 if it has characters outside ASCII; Excel would assume another encoding."""
+    content = path.read_bytes()
+    if not content.isascii():
+        with atomic_path(path) as temporary:
+            temporary.write_bytes(codecs.BOM_UTF8 + content)
 
 
 def fingerprint(value: Any) -> str:

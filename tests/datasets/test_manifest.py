@@ -47,3 +47,13 @@ def test_a_table_made_by_hand(tmp_path: Path) -> None:
 def test_a_missing_manifest_is_named(tmp_path: Path) -> None:
     with refusal("no manifest"):
         read_manifest(tmp_path / "m.csv")
+
+
+@pytest.mark.parametrize("text", ["=1+1", "@home", "-20 C", "'=1+1"])
+def test_text_is_no_formula_and_is_read_back(tmp_path: Path, text: str) -> None:
+    videos = [Video(f"{text}/a", f"{text}/a.mp4", text, text, {"1": "train"}, copy_of=f"{text}/b")]
+    write_manifest(tmp_path / "manifest.csv", videos)
+    cells = (tmp_path / "manifest.csv").read_text().splitlines()[1].split(",")
+    assert cells[:5] == [f"'{text}/a", f"'{text}/a.mp4", f"'{text}", "train", f"'{text}"]
+    assert read_manifest(tmp_path / "manifest.csv") == videos
+    assert read_manifest(tmp_path / "manifest.csv")[0].copy_of == f"{text}/b"

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from cocon.errors import DatasetError
-from cocon.files import atomic_text
+from cocon.files import atomic_text, from_spreadsheet_cell, spreadsheet_cell
 from cocon.files.checked import reading
 from cocon.timelines.annotations import NONE as NONE
 
@@ -32,9 +32,10 @@ class Event(NamedTuple):
 
 
 def write_events(path: Path, events: Sequence[Event]) -> None:
-    """Write the rows as CSV."""
+    """Write the rows as CSV. Text that a spreadsheet would run as a formula gets an apostrophe in front."""
+    rows = [[spreadsheet_cell(cell) if isinstance(cell, str) else cell for cell in event] for event in events]
     with atomic_text(path) as handle:
-        csv.writer(handle).writerows([Event._fields, *events])
+        csv.writer(handle).writerows([Event._fields, *rows])
 
 
 def read_events(path: Path) -> list[Event]:
@@ -44,5 +45,5 @@ def read_events(path: Path) -> list[Event]:
         reading(path, "table of events", DatasetError, missing="run `cocon run` first", damaged=hint),
         path.open(newline="", encoding="utf-8", errors="surrogateescape") as handle,
     ):
-        _, *rows = csv.reader(handle)
+        _, *rows = (map(from_spreadsheet_cell, row) for row in csv.reader(handle))
         return [Event(name, float(start), float(end), *rest) for name, start, end, *rest in rows]

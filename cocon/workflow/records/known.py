@@ -11,7 +11,7 @@ from cocon.datasets.known.files import whole_id
 from cocon.datasets.known.store import write_known_files
 from cocon.datasets.listing import Listing
 from cocon.errors import CoConError
-from cocon.files import atomic_text
+from cocon.files import atomic_text, from_spreadsheet_cell, spreadsheet_cell
 from cocon.shards.ranges import range_of
 
 
@@ -31,7 +31,10 @@ def _correct_paths(manifest: Path, paths: Mapping[str, str]) -> None:
     state = manifest.stat()
     with manifest.open(newline="", encoding="utf-8", errors="surrogateescape") as handle:
         header, *rows = csv.reader(handle)
-    corrected = [[name, paths.get(range_of(name)[0], path), *cells] for name, path, *cells in rows]
+    corrected = []
+    for name, former_path, *cells in rows:
+        path = paths.get(range_of(from_spreadsheet_cell(name))[0])
+        corrected.append([name, spreadsheet_cell(path) if path else former_path, *cells])
     if corrected != rows:
         with atomic_text(manifest) as handle:
             csv.writer(handle).writerows([header, *corrected])
