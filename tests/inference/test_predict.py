@@ -237,6 +237,13 @@ def test_a_finished_model_is_scored_on_new_videos(capfd: pytest.CaptureFixture[s
     assert accuracy == (
         "accuracy 75.0 % of 4 videos (95 % interval: 30.1 to 95.4); balanced 83.3 %; all are new to the model"
     )
+    header, *rows = (line.split(",") for line in Path("x.csv").read_text("utf-8-sig").splitlines())
+    assert header == ["video", "label", "score", "reason", "true_label"]
+    assert [(row[1], row[4]) for row in rows] == [
+        *[("'=green", "'=green")] * 2,
+        ("blue ü", "'=green"),
+        ("blue ü", "blue ü"),
+    ]
 
 
 def test_copies_of_training_videos_are_counted_and_left_out(

@@ -10,7 +10,7 @@ import argparse
 import contextlib
 import logging
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -43,6 +43,9 @@ if TYPE_CHECKING:
     from cocon.inference.views.features import FeatureExtractor
 
 log = logging.getLogger(__name__)
+
+#: By the id of a video, its true label if it has one. It is empty unless whole videos are evaluated.
+TrueLabels = Mapping[str, str | None]
 
 _EXAMPLES = """examples:
   cocon predict new/ --model results/videos/model --output labels.csv
@@ -103,8 +106,8 @@ def run(args: argparse.Namespace) -> None:
     reads_scores = any(Path(name).suffix.lower() == ".npz" for name in args.videos)
     with contextlib.nullcontext() if reads_scores else head_start(args.threads):
         _check(args)
-        with _from_kept_scores(args) if reads_scores else _from_videos(args) as results:
-            _deliver(args, results)
+        with _from_kept_scores(args) if reads_scores else _from_videos(args) as (results, true):
+            _deliver(args, results, true)
     if failed := [result for result in results if not result.usable]:
         listed = "".join(f"\n    {result.video}: {result.reason}" for result in failed[:5])
         what = "recordings" if any(result.signals for result in results) else "videos"
@@ -156,7 +159,7 @@ def _check(args: argparse.Namespace) -> None:
 
 
 @contextlib.contextmanager
-def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
+def _from_videos(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels]]:
     """Yield the results of the videos. Scores stay beside the output until the block has succeeded."""
     from cocon.datasets.given_views import GivenViews
     from cocon.datasets.inputs import videos_from
@@ -209,7 +212,7 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
         make_predictor = partial(predictor, scorer, args.timeline, args.fast)
         classes = scorer.config.classes if isinstance(scorer, Model) else scorer.classes
         with own_files(videos):
-            evaluate = _evaluation(args, videos, classes, model) if args.evaluate else None
+            evaluate, true = _evaluation(args, videos, classes, model) if args.evaluate else (None, {})
         if output:
             job = [model and model.config.checksum, args.labels, args.timeline, args.fast]
             job += filter(None, map(Reading.parameters, videos[0].readings.values()))
@@ -221,11 +224,11 @@ def _from_videos(args: argparse.Namespace) -> Iterator[Results]:
                 resumed(videos, make_predictor(kept), output, job) as scored,
             ):
                 results = _decoded(args, Results(scored, args.timeline))
-                yield results
+                yield results, true
         else:
             predict = make_predictor()
             results = _decoded(args, Results(list(predict(videos)), args.timeline))
-            yield results
+            yield results, true
     if evaluate:
         with own_files(videos):
             say(evaluate(results) if args.output and not args.timeline else f"\n{evaluate(results)}")
@@ -260,8 +263,8 @@ def _decoded(args: argparse.Namespace, results: Results) -> Results:
 
 def _evaluation(
     args: argparse.Namespace, videos: Sequence[Video], classes: Sequence[str], model: Model | None
-) -> Callable[[Results], str]:
-    """Return a function that scores results. The true labels are read now, so a fault shows at once."""
+) -> tuple[Callable[[Results], str], TrueLabels]:
+    """Return a function that scores results, and the true labels. These are read now, so a fault shows."""
     from cocon.inference.metrics import (
         classification_metrics,
         describe,
@@ -279,7 +282,7 @@ def _evaluation(
     if args.timeline:
         training = model.config.table if model else {}
         annotated = true_events(Path(args.videos[0]), args.table, training, columns_of(args), args.unmarked)
-        return lambda results: scored_timelines(annotated, results, classes, learned).describe()
+        return lambda results: scored_timelines(annotated, results, classes, learned).describe(), {}
     true = true_labels(videos, classes)
 
     def accuracies(results: Results) -> str:
@@ -291,11 +294,11 @@ def _evaluation(
             text += f"\n{describe_refusals(true, results, classes)}"
         return text
 
-    return accuracies
+    return accuracies, {video.id: label for video, label in zip(videos, true, strict=True)}
 
 
 @contextlib.contextmanager
-def _from_kept_scores(args: argparse.Namespace) -> Iterator[Results]:
+def _from_kept_scores(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels]]:
     """Yield the results in a file of scores, decoded with the present options."""
     from cocon.inference.outputs.results import Results, check_format
 
@@ -315,16 +318,22 @@ def _from_kept_scores(args: argparse.Namespace) -> Iterator[Results]:
         raise ConfigError(f"{args.videos[0]} has the scores of whole videos", "leave out --timeline")
     for path in args.output:
         check_format(path, args.timeline, results)
-    yield _decoded(args, results)
+    yield _decoded(args, results), {}
 
 
-def _deliver(args: argparse.Namespace, results: Results) -> None:
+def _deliver(args: argparse.Namespace, results: Results, true: TrueLabels) -> None:
     """Write the results to the outputs or the terminal, followed by their summary and warnings."""
-    from cocon.inference.outputs.results import KEPT, as_text, log_warnings
+    from cocon.files.written import replacing
+    from cocon.inference.outputs.results import KEPT, as_text, log_warnings, write_table
     from cocon.inference.outputs.summary import fixed_columns
 
     for path in args.output:
-        if path.suffix.lower() in (".csv", KEPT) or any(result.usable for result in results):
+        if true and path.suffix.lower() == ".csv":
+            rows = [row | {"true_label": true[row["video"]]} for row in results.rows(args.top_k or 1)]
+            with replacing(path):
+                write_table(path, rows)
+            log.info("wrote %s", path)
+        elif path.suffix.lower() in (".csv", KEPT) or any(result.usable for result in results):
             results.save(path, top_k=args.top_k or 1)
             log.info("wrote %s", path)
     if args.summary:
