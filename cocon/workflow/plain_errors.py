@@ -3,10 +3,14 @@
 import difflib
 import logging
 import re
+import sys
 import textwrap
 from collections.abc import Callable, Collection
 
 from cocon.config.under_snakemake import configfile_option
+from cocon.errors import CoConError
+from cocon.machine.exit_status import explain
+from cocon.text.terminal import printable
 
 #: how Snakemake begins an error: its class and place; of an input function, then the class of the cause
 _HEADER = re.compile(
@@ -36,11 +40,33 @@ _OTHER_DRIVE = (
     "drive as your own (the option uid), or work on another one and leave only the videos here"
 )
 _PREFIX = "error: "
+_TRACEBACK = ("Traceback (most recent call last)", "  + Exception Group Traceback")
 
 
 def sentence(text: str) -> str:
-    """Return Snakemake's error message without the place in the rules, wildcards and traceback."""
+    """Return Snakemake's error message without the place in the rules, wildcards and traceback.
+
+    One that is nothing but a traceback reports a bug, and stays whole.
+    """
+    if text.startswith(_TRACEBACK):
+        return "\n".join(filter(None, text.splitlines()))
     return textwrap.dedent(_TRAILER.sub("", _HEADER.sub("", text))).strip().removeprefix(_PREFIX)
+
+
+def _fault_of_system(error: BaseException | None) -> CoConError | None:
+    """Return the sentence for an error such as a full disk, also if Snakemake has wrapped it in its own."""
+    while error is not None:
+        if explained := explain(error):
+            return explained
+        if isinstance(error, OSError) and error.strerror:
+            return CoConError(f"the system reports an error: {error.strerror}")
+        if isinstance(error, BaseExceptionGroup):
+            error = error.exceptions[0]
+        elif type(error).__module__.startswith("snakemake"):
+            error = error.__cause__ or error.__context__
+        else:
+            return None
+    return None
 
 
 def _without_conda() -> str:
@@ -66,6 +92,8 @@ class PlainErrors(logging.Filter):
         others = [other for other in logger.filters if not isinstance(other, PlainErrors)]
         # It comes first, because a filter of `cocon run` collects the errors and passes none on.
         logger.filters = [self, *others]
+        # On a full disk, each line that Snakemake cannot add to its log file would print a traceback.
+        logging.raiseExceptions = False
 
     def filter(self, record: logging.LogRecord) -> bool:
         """Shorten a record that reports a user's error, and return whether the record is shown."""
@@ -82,6 +110,9 @@ class PlainErrors(logging.Filter):
         elif match := _OPTION_ERROR.match(text):
             hint = "an option takes all words up to the next one as its values, so name the targets first"
             record.msg = f"{_PREFIX}{match[1]}\n  hint: {hint}"
+            record.args = ()
+        elif getattr(record, "exception", None) and (fault := _fault_of_system(sys.exception())):
+            record.msg = _PREFIX + printable(fault, keep="\n")
             record.args = ()
         return not _FAILED_COMMAND.match(text)
 
