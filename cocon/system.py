@@ -57,6 +57,9 @@ _PR_SET_PDEATHSIG = 1
 _M_TRIM_THRESHOLD = -1
 _M_MMAP_MAX = -4
 _M_ARENA_MAX = -8
+#: Arguments of Linux's renameat2(2). The flag is also RENAME_SWAP of renamex_np(2) on macOS.
+_AT_FDCWD = -100
+_RENAME_EXCHANGE = 2
 
 #: What Windows shares, exFAT and FUSE answer to a call that they lack.
 _UNSUPPORTED = {errno.EPERM, errno.EINVAL, errno.ENOSYS, errno.ENOTSUP, errno.EOPNOTSUPP}
@@ -115,6 +118,21 @@ def sync_folder(path: Path) -> None:
                 os.fsync(descriptor)
         finally:
             os.close(descriptor)
+
+
+def exchange(first: Path, second: Path) -> bool:
+    """Let two existing folders swap their names in one step. Return False where that is not possible.
+
+    Windows, NFS and older C libraries cannot.
+    """
+    names = os.fsencode(first), os.fsencode(second)
+    with contextlib.suppress(OSError, AttributeError):
+        if sys.platform == "linux":
+            status = ctypes.CDLL(None).renameat2(_AT_FDCWD, names[0], _AT_FDCWD, names[1], _RENAME_EXCHANGE)
+            return bool(status == 0)
+        if sys.platform == "darwin":
+            return bool(ctypes.CDLL(None).renamex_np(*names, _RENAME_EXCHANGE) == 0)
+    return False
 
 
 def lock(descriptor: int, *, wait: bool) -> bool:
@@ -280,6 +298,23 @@ def block_signals(numbers: Iterable[int], *, blocked: bool) -> None:
     """Hold signals back from this thread and from its forks, or let them through again."""
     if sys.platform != "win32":
         signal.pthread_sigmask(signal.SIG_BLOCK if blocked else signal.SIG_UNBLOCK, numbers)
+
+
+def is_running(process: int) -> bool:
+    """Return whether a process with this number runs on this machine. On Windows, any is taken to."""
+    if sys.platform == "win32":
+        return True
+    else:
+        try:
+            os.kill(process, 0)
+        except ProcessLookupError:
+            return False
+        except PermissionError:  # it is another user's
+            return True
+        with contextlib.suppress(OSError):  # in a container, nothing may collect an ended orphan
+            state = Path(f"/proc/{process}/stat").read_bytes().rpartition(b") ")[2]
+            return not state.startswith(b"Z")
+        return True
 
 
 def end_with_parent() -> None:

@@ -1,5 +1,6 @@
 """The checks that an exported encoder and a model share: each is a folder that a JSON file describes."""
 
+import contextlib
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, TypeVar
@@ -81,6 +82,15 @@ class FolderFormat:
             raise ConfigError(
                 f"{output} exists and is not {self.article} {self.noun}", "give another --output"
             )
+
+
+def describes_itself(folder: Path) -> bool:
+    """Return whether a folder has the JSON file of any of our formats, so that its command replaces it."""
+    for path in folder.glob("*.json"):
+        with contextlib.suppress(OSError):
+            if b'"format": "cocon-' in path.read_bytes():
+                return True
+    return False
 
 
 def _too_new(folder: Path, detail: str) -> CheckpointError:

@@ -1,9 +1,6 @@
 """Exports checkpoints to a self-contained folder: weights, ``config.json`` and model card."""
 
-import contextlib
-import os
-import shutil
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -26,14 +23,14 @@ from cocon.export.config import (
 from cocon.export.embedder import Embedder, metadata
 from cocon.export.observed import ObservedSettings
 from cocon.export.parameters import settings_of
-from cocon.files import full_disk_named, sha256_of, sync_folder, write_json, write_text
+from cocon.files import sha256_of, write_json, write_text
+from cocon.files.folders import replaced_folder
 from cocon.losses.cocon import canonical_order
 from cocon.models.network import ViewNetwork
 from cocon.registry.views import ENSEMBLE, ENSEMBLE_TRAINED, ENSEMBLES, by_origin, shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters, differences
 from cocon.shards.writer import VERSIONS
-from cocon.system import sync_file
 from cocon.training.network_file import PLUGIN, EncoderInfo, load_network, to_bytes
 from cocon.training.provenance import provenance
 from cocon.training.source_code import extraction_code
@@ -243,25 +240,3 @@ def _followed_view_parameters(
             f"add the encoder of {view}, or pass the folder of the training shards as --shards",
         )
     return common_parameters(ShardSet.of_folder(folder / view, count).shards)
-
-
-@contextlib.contextmanager
-def replaced_folder(final: Path) -> Iterator[Path]:
-    """Yield a temporary folder that replaces ``final`` once the block has finished without an error."""
-    final.parent.mkdir(parents=True, exist_ok=True)
-    temporary = final.with_name(f".{final.name}.{os.getpid()}.tmp")
-    old = final.with_name(f".{final.name}.{os.getpid()}.old")
-    temporary.mkdir()
-    try:
-        with full_disk_named(final, temporary):
-            yield temporary
-            for path in filter(Path.is_file, temporary.rglob("*")):
-                sync_file(path)
-        sync_folder(temporary)
-        if final.exists():
-            final.rename(old)
-        temporary.rename(final)
-        sync_folder(final.parent)
-    finally:
-        shutil.rmtree(temporary, ignore_errors=True)
-        shutil.rmtree(old, ignore_errors=True)

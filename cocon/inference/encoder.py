@@ -24,6 +24,7 @@ from cocon.export.embedder import Embedder, metadata
 from cocon.export.embeddings import Embeddings
 from cocon.features.clips.encode import apply_to_windows
 from cocon.files.checked import check_finite, parse_object, reading
+from cocon.files.folders import unmixed
 from cocon.inference.embedding import EmbeddingSpace
 from cocon.inference.in_memory import write_losslessly
 from cocon.inference.observed import with_files_to_embed
@@ -280,11 +281,15 @@ def load_encoder(folder: str | os.PathLike[str], device: str = "auto") -> Encode
         >>> encoder.embed(["a.mp4", "b.mp4"]).ids
         ['a.mp4', 'b.mp4']
     """
-    folder = Path(folder)
+    config, networks = _read_export(Path(folder))
+    return Encoder(config, networks, resolve_device(device))
+
+
+@unmixed
+def _read_export(folder: Path) -> tuple[EncoderConfig, dict[str, Embedder]]:
     config = read_config(folder)
     with borrowed_torch():
-        networks = {view: _load_embedder(folder, view, config) for view in config.views}
-    return Encoder(config, networks, resolve_device(device))
+        return config, {view: _load_embedder(folder, view, config) for view in config.views}
 
 
 def _load_embedder(folder: Path, view: str, config: EncoderConfig) -> Embedder:

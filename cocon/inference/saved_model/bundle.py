@@ -9,10 +9,11 @@ from typing import Any
 
 from cocon.errors import AssetError, CheckpointError, ConfigError
 from cocon.export.parameters import settings_of
-from cocon.export.write import replaced_folder
 from cocon.features.text import prepare
 from cocon.files import assets, weights, write_json, write_text
 from cocon.files.checked import read_object
+from cocon.files.folders import replaced_folder, unmixed
+from cocon.files.held import HeldFiles
 from cocon.files.hub import LEFT_OUT, model_files
 from cocon.inference.saved_model.config import CARD, FOLDER, NAME, ModelConfig, read_config
 from cocon.inference.saved_model.networks import NETWORKS, Network, networks_of, place_of
@@ -61,14 +62,13 @@ def write_bundle(model: Path, output: Path) -> list[Network]:
     Raises:
         CoConError: the model is damaged, a network is out of reach, or ``output`` is something else.
     """
-    config = read_config(model)
+    config, files = _opened(model)
     FOLDER.check_replaceable(output)
     _check_same_project(config, output)
     _warn_of_plugins(config)
     with replaced_folder(output) as folder:
-        for name in (*config.files, *onnx_names(model, config), NAME, CARD):
-            if (model / name).is_file():
-                shutil.copyfile(model / name, folder / name)
+        for name, path in files.items():
+            shutil.copyfile(path, folder / name)
         try:
             for kind in kinds_of(config):
                 write_onnx(folder, config, folder, kind)
@@ -81,6 +81,15 @@ def write_bundle(model: Path, output: Path) -> list[Network]:
         ]
         _write_licences(folder / NETWORKS, networks)
     return networks
+
+
+@unmixed
+def _opened(model: Path) -> tuple[ModelConfig, Mapping[str, Path]]:
+    """Verify a model. Return its settings, and its files by name, which outlast a new model in its place."""
+    config = read_config(model)
+    listed_names = (*config.files, *onnx_names(model, config), NAME, CARD)
+    names = {name: name for name in listed_names if (model / name).is_file()}
+    return config, HeldFiles(model, names).paths(names)
 
 
 def _check_same_project(config: ModelConfig, output: Path) -> None:

@@ -13,6 +13,7 @@ from cocon.errors import CheckpointError
 from cocon.export.folder import FolderFormat
 from cocon.export.observed import ObservedConfig
 from cocon.files import fingerprint, write_json
+from cocon.files.folders import unmixed
 from cocon.registry.backends import FROM_FILES
 from cocon.registry.parts import missing_part
 from cocon.registry.views import by_origin, view_named
@@ -171,6 +172,7 @@ def write_config(folder: Path, config: ModelConfig) -> None:
     write_json(folder / NAME, document | {"checksum": fingerprint(document)})
 
 
+@unmixed
 def read_config(folder: Path) -> ModelConfig:
     """Verify all files of a model, and return its settings.
 

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any, Self
 
 from cocon.files import full_disk_named
+from cocon.files.folders import unmixed
 from cocon.inference.saved_model.config import CARD, NAME, read_config
 from cocon.inference.saved_model.load import Model
 from cocon.inference.saved_model.onnx_files import onnx_names
@@ -42,9 +43,7 @@ class ModelCopy:
     @classmethod
     def of(cls, folder: Path) -> Self:
         """Read a folder; raises CheckpointError if it is no model, of a later release, or damaged."""
-        config = read_config(folder)
-        names = {*config.files, *onnx_names(folder, config), NAME, CARD}
-        return cls({path.name: path.read_bytes() for path in folder.iterdir() if path.name in names})
+        return cls(_contents(folder))
 
     def __reduce__(self) -> tuple[Any, ...]:
         return type(self), (self.files,)
@@ -90,6 +89,13 @@ class ModelCopy:
             with full_disk_named(folder / name):
                 (folder / name).write_bytes(content)
         return folder, remove
+
+
+@unmixed
+def _contents(folder: Path) -> dict[str, bytes]:
+    config = read_config(folder)
+    names = {*config.files, *onnx_names(folder, config), NAME, CARD}
+    return {path.name: path.read_bytes() for path in folder.iterdir() if path.name in names}
 
 
 def _names_in(folder: Path) -> set[str]:

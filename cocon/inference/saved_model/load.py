@@ -13,6 +13,8 @@ import numpy as np
 from cocon.classifiers.clips.fitted import LinearEnsemble, Similarity
 from cocon.errors import CheckpointError, ConfigError
 from cocon.files.checked import read_npz, reading
+from cocon.files.folders import unmixed
+from cocon.files.held import HeldFiles
 from cocon.inference.events import EventSegmenter
 from cocon.inference.labeller import Labeller
 from cocon.inference.saved_model.config import (
@@ -25,6 +27,7 @@ from cocon.inference.saved_model.config import (
     REFERENCE,
     SIMILARITY,
     Finetuned,
+    ModelConfig,
     classifier_file,
     encoder_file,
     observed_file,
@@ -57,8 +60,23 @@ def model_folder(folder: Path) -> Path:
     return folder
 
 
+@unmixed
+def _opened(folder: Path) -> tuple[ModelConfig, dict[Encodes, Mapping[str, Path]], HeldFiles]:
+    """Verify a model, and return its settings, its ONNX files by kind and view, and all its files."""
+    config = read_config(folder)
+    onnx_names = {
+        kind: {view: path.name for view, path in verified_onnx(folder.absolute(), config, kind).items()}
+        for kind in Encodes
+    }
+    all_onnx_names = [name for names in onnx_names.values() for name in names.values()]
+    files = HeldFiles(folder, [*config.files, *all_onnx_names])
+    return config, {kind: files.paths(names) for kind, names in onnx_names.items()}, files
+
+
 class Model:
     """A verified model. Its networks are loaded at their first use and stay until :meth:`close`.
+
+    It remains the same model if a run replaces its folder.
 
     Args:
         folder: written by ``cocon model``, or the ``results/<name>`` that has it.
@@ -78,16 +96,15 @@ class Model:
         origin: Path | None = None,
     ) -> None:
         folder = model_folder(Path(folder))
-        self.config = config = read_config(folder)
+        config, onnx, self._files = _opened(folder)
+        self.config = config
         warn_of_changed_plugins(folder, config.made_with, extraction_code(config.extraction, readers=True))
         self.folder = folder.absolute()
-        encoders = {
-            view: self.folder / encoder_file(view) for view in config.views if view_named(view).is_encoded
-        }
-        onnx = {kind: verified_onnx(self.folder, config, kind) for kind in Encodes}
+        encoded_views = [view for view in config.views if view_named(view).is_encoded]
+        encoders = self._files.paths({view: encoder_file(view) for view in encoded_views})
         reference = None
         if REFERENCE in config.files:
-            reference = Reference.model_validate_json((self.folder / REFERENCE).read_bytes())
+            reference = Reference.model_validate_json(self._files.path(REFERENCE).read_bytes())
         self.features = FeatureExtractor(
             config.clip,
             config.extraction_as_read,
@@ -123,7 +140,7 @@ class Model:
         """The footage whose labels it has learned; None for a model of a release that did not note it."""
         if LEARNED not in self.config.files:
             return None
-        return Learned.model_validate_json((self.folder / LEARNED).read_bytes())
+        return Learned.model_validate_json(self._files.path(LEARNED).read_bytes())
 
     @cached_property
     def similarity(self) -> Similarity:
@@ -211,13 +228,13 @@ class Model:
         from cocon.evaluation.ensemble import mean_of_views  # other models start sooner without it
 
         config = self.config
-        files = {view: self.folder / classifier_file(view) for view in finetuned.shares}
+        files = self._files.paths({view: classifier_file(view) for view in finetuned.shares})
         features = WindowProbabilities(self.features, files, finetuned.whole_height)
         fuse = partial(mean_of_views, weights=finetuned.shares, geometric=finetuned.geometric)
         return Labeller(features, config.classes, list(files), fuse, config.threshold, config.typical_frames)
 
     def _read(self, name: str, build: Callable[[Mapping[str, np.ndarray]], T]) -> T:
         """Build an object from the arrays of a file; raises CheckpointError if that is damaged."""
-        path = self.folder / name
+        path = self._files.path(name)
         with reading(path, "part of a model", CheckpointError, missing=COPY_AGAIN, damaged=COPY_AGAIN):
             return build(read_npz(path))

@@ -21,9 +21,9 @@ from cocon.evaluation.fusion import fit_classifier, fit_similarity, read_teacher
 from cocon.evaluation.retrieval import fit_scaler
 from cocon.evaluation.summary import read_results, read_summary
 from cocon.export.observed import ObservedSettings
-from cocon.export.write import replaced_folder
 from cocon.features.clips.table import Features, in_all, read_features
 from cocon.files import fingerprint, sha256_of, write_text
+from cocon.files.folders import replaced_folder
 from cocon.inference.saved_model.card import model_card
 from cocon.inference.saved_model.config import (
     CARD,

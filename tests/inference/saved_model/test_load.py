@@ -18,6 +18,7 @@ from cocon.datasets.manifest import TEST, TRAIN
 from cocon.errors import CheckpointError, ConfigError, ShardError
 from cocon.evaluation.scores import ClassScores
 from cocon.files import fingerprint, read_json
+from cocon.files.folders import replaced_folder
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.worker import Worker
@@ -64,6 +65,20 @@ def test_a_copy_gives_from_the_files_what_the_evaluation_stored(
         )
     best = np.take_along_axis(queries @ gallery.T, ranked["neighbours"].astype(int), 1)
     np.testing.assert_allclose(best, ranked["similarity"], atol=1e-4)
+
+
+def test_an_open_model_stays_itself_when_its_folder_is_replaced(
+    project: Project, folder: Path, model: Model, tmp_path: Path
+) -> None:
+    replaced = shutil.copytree(folder, tmp_path / "model")
+    with Model(replaced, Machine("cpu", 1)) as opened:
+        with replaced_folder(replaced) as successor:
+            for path in folder.iterdir():
+                (successor / path.name).write_text("of another model")
+        ((_, found_C),) = opened.labeller.predict(project.videos[:1])
+        assert opened.learned == model.learned
+    ((_, expected_C),) = model.labeller.predict(project.videos[:1])
+    np.testing.assert_array_equal(found_C, expected_C)
 
 
 def test_the_delivered_model_learns_from_all_labels_and_its_card_has_the_held_out_accuracy(

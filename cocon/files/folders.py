@@ -1,0 +1,85 @@
+"""Replaces a whole folder, such as a model, so that a reader gets either the former files or the new ones."""
+
+import contextlib
+import functools
+import glob
+import os
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import TypeVar
+
+from cocon import system
+from cocon.errors import CoConError
+from cocon.files import full_disk_named, leftovers
+
+T = TypeVar("T")
+
+#: how often a folder is read at most, if it is replaced each time
+_READINGS = 20
+#: how long a reader waits for a folder that is between its two renames
+_PAUSES = 100
+_PAUSE_SECONDS = 0.01
+
+
+@contextlib.contextmanager
+def replaced_folder(final: Path) -> Iterator[Path]:
+    """Yield a temporary folder that replaces ``final`` once the block has finished without an error."""
+    final.parent.mkdir(parents=True, exist_ok=True)
+    leftovers.clear_beside(final)
+    temporary = final.with_name(f".{final.name}.{os.getpid()}.tmp")
+    try:
+        with full_disk_named(final, temporary):
+            temporary.mkdir()
+            yield temporary
+            for path in filter(Path.is_file, temporary.rglob("*")):
+                system.sync_file(path)
+        system.sync_folder(temporary)
+        _put_in_place(temporary, final)
+        system.sync_folder(final.parent)
+    finally:
+        leftovers.clear_beside(final)
+
+
+def _put_in_place(new: Path, final: Path) -> None:
+    """Rename a folder. One that had this name gets the name of a leftover."""
+    if not os.path.lexists(final):
+        new.rename(final)
+    elif not system.exchange(new, final):
+        final.rename(new.with_suffix(leftovers.REPLACED))
+        new.rename(final)
+
+
+def unmixed(read: Callable[[Path], T]) -> Callable[[Path], T]:
+    """Decorate a function that reads a folder: it is called again if that was replaced meanwhile."""
+
+    @functools.wraps(read)
+    def read_until_unchanged(folder: Path) -> T:
+        for _ in range(_READINGS - 1):
+            identity = _identity(folder)
+            try:
+                content = read(folder)
+            except (CoConError, OSError):
+                if _identity(folder) == identity:
+                    raise
+            else:
+                if _identity(folder) == identity:
+                    return content
+        return read(folder)
+
+    return read_until_unchanged
+
+
+def _identity(folder: Path) -> tuple[int, int] | None:
+    """Return what tells a folder from its successor, or None if there is no such folder."""
+    replaced = f".{glob.escape(folder.name)}.*{leftovers.REPLACED}"
+    for _ in range(_PAUSES):
+        is_being_replaced = not os.path.exists(folder) and any(folder.parent.glob(replaced))
+        if not is_being_replaced:
+            break
+        time.sleep(_PAUSE_SECONDS)
+    try:
+        state = folder.stat()
+    except OSError:
+        return None
+    return state.st_ino, state.st_ctime_ns  # the number of a deleted folder is given out again

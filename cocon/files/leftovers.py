@@ -1,0 +1,52 @@
+"""Clears away the temporary files and folders of processes that were killed while they wrote.
+
+They lie beside their final places, and are called ``.NAME.PROCESS.tmp``; a file also has its suffix.
+"""
+
+import contextlib
+import os
+import re
+import shutil
+from pathlib import Path
+
+from cocon import system
+
+#: The suffix of a folder that has given up its name, which its successor is about to take.
+REPLACED = ".old"
+_LEFTOVER = re.compile(r"\.(?P<name>.+)\.(?P<process>\d{1,9})(?:\.tmp(?:\.[^.]+)?|\.old)")
+
+
+def clear_below(folder: Path) -> None:
+    """Clear away what ended processes have left in a folder and its subfolders.
+
+    Those of other machines count as ended, so none of them may be writing there.
+    """
+    for parent, folders, files in os.walk(folder):
+        for name in (*folders, *files):
+            match = _LEFTOVER.fullmatch(name)
+            if match and not system.is_running(int(match["process"])):
+                _clear(Path(parent, name), Path(parent, match["name"]))
+
+
+def clear_beside(final: Path) -> None:
+    """Clear away what this process, or one that has ended, has left in replacing the folder ``final``."""
+    for path in list(final.parent.glob(".*")):
+        match = _LEFTOVER.fullmatch(path.name)
+        if not match or match["name"] != final.name:
+            continue
+        process = int(match["process"])
+        if process == os.getpid() or not system.is_running(process):
+            _clear(path, final)
+
+
+def _clear(leftover: Path, final: Path) -> None:
+    """Delete a leftover. A replaced folder whose successor never came gets its name back."""
+    with contextlib.suppress(OSError):  # it belongs to another user
+        if not os.path.isdir(leftover):
+            leftover.unlink()
+        elif leftover.suffix == REPLACED and not os.path.lexists(final):
+            leftover.rename(final)
+        elif leftover.is_symlink():
+            leftover.unlink()
+        else:
+            shutil.rmtree(leftover)
