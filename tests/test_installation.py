@@ -40,6 +40,7 @@ DISTRIBUTIONS = {
 OTHERS = {
     "certifi",
     "llvmlite",
+    "psutil",
     "pydantic_core",
     "snakemake_interface_common",
     "snakemake_interface_logger_plugins",

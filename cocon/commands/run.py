@@ -49,13 +49,15 @@ from cocon.evaluation.summary import read_summary
 from cocon.files import read_json
 from cocon.files.read_once import read_once
 from cocon.installation import require_training
+from cocon.machine.exit_status import stops_raised_again
 from cocon.machine.preloader import preload_jobs
 from cocon.machine.storage import keep_cache_in_reach
 from cocon.registry.forms import CLIPS, form_named
-from cocon.system import ignore_unsupported
+from cocon.system import end_with_parent, ignore_unsupported
 from cocon.text.messages import level
 from cocon.text.terminal import say
 from cocon.text.words import counted
+from cocon.workflow.setup.fit import CALLED_BY_FIT
 from cocon.workflow.setup.recipe_choice import PUBLISHED_MODELS
 
 log = logging.getLogger(__name__)
@@ -195,6 +197,8 @@ def run(args: argparse.Namespace) -> None:
     if not args.others:
         raise ConfigError("there is nothing to run", "name a folder of videos, or a target such as eval_demo")
     require_training()
+    if os.environ.pop(CALLED_BY_FIT, None):
+        end_with_parent()
     snakemake, parser, options = _parsed(with_joined_options(args.others))
     if options.directory:  # all paths but those of the configuration are relative to it, as for Snakemake
         options.configfile = [path.absolute() for path in options.configfile]
@@ -231,7 +235,8 @@ def run(args: argparse.Namespace) -> None:
         preload_jobs(preloaded)
     for name in _data_sets_of(config, options.targets) if runs_jobs else ():
         note_first_accuracy(config, name)
-    with contextlib.ExitStack() as running:
+    progress = Progress()
+    with stops_raised_again(progress.stop), contextlib.ExitStack() as running:
         if args.new_defaults:
             running.enter_context(new_defaults(config, options.targets, keep=runs_jobs))
         # What Snakemake itself says is wanted; our display would also draw over a debugger.
@@ -244,11 +249,9 @@ def run(args: argparse.Namespace) -> None:
             if not _run_snakemake(snakemake, options, parser):
                 raise _error("\n".join(errors) or "Snakemake ended with the error above", options.targets)
             return
-        progress = running.enter_context(Progress())
+        running.enter_context(progress)
         options.logger = [*options.logger, register(progress)]
         done = _run_snakemake(snakemake, options, parser)
-    if progress.stopped:
-        raise KeyboardInterrupt
     if not done and (count := len(progress.failed)):
         fault = "1 step failed, see above" if count == 1 else f"{count} steps failed, see above"
         raise CoConError(fault, "fix the cause; the same command resumes the run")

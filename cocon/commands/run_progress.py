@@ -8,7 +8,6 @@ import contextlib
 import logging
 import re
 import shutil
-import signal
 import sys
 import threading
 import time
@@ -16,7 +15,7 @@ from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
-from types import FrameType, ModuleType
+from types import ModuleType
 from typing import Any, Self, TextIO
 
 from tqdm.utils import disp_len, disp_trim
@@ -95,7 +94,7 @@ class Progress:
     """Takes the events of Snakemake's logger and shows them while the context lasts.
 
     Attributes:
-        stopped: whether Ctrl-C came. Snakemake then stops its jobs, and does not say why.
+        stopped: whether Ctrl-C or SIGTERM came. Snakemake then stops its jobs, and does not say why.
         failed: what the failed jobs did.
         errors: what Snakemake said of errors that belong to no job.
         total: number of jobs by stage; none if there was nothing to run.
@@ -120,26 +119,21 @@ class Progress:
         self._drawn = 0
         self._lock = threading.RLock()
         self._end = threading.Event()
-        self._interrupt = signal.getsignal(signal.SIGINT)
         self._thread = threading.Thread(target=self._redraw, daemon=True)
 
     def __enter__(self) -> Self:
-        if callable(self._interrupt):  # not ignored, as by nohup
-            signal.signal(signal.SIGINT, self._stop)
         if self._terminal:
             self._thread.start()
         return self
 
     def __exit__(self, *error: object) -> None:
-        signal.signal(signal.SIGINT, self._interrupt)
         self._end.set()
         if self._terminal:
             self._thread.join()
 
-    def _stop(self, number: int, frame: FrameType | None) -> None:
+    def stop(self) -> None:
+        """Note that a signal has come, so that the jobs that end now have not failed."""
         self.stopped = True
-        if callable(self._interrupt):
-            self._interrupt(number, frame)
 
     def take(self, record: logging.LogRecord) -> None:
         """Take one event: https://github.com/snakemake/snakemake-interface-logger-plugins lists them."""

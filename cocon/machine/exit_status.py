@@ -171,6 +171,33 @@ def _signals_stop() -> Iterator[None]:
             signal.signal(number, handler)
 
 
+@contextlib.contextmanager
+def stops_raised_again(tell: Callable[[], object]) -> Iterator[None]:
+    """Raise :class:`Stopped` after a block in which a signal came, even if the block has swallowed that.
+
+    Args:
+        tell: is called when the signal comes.
+    """
+    handlers = {int(number): signal.getsignal(number) for number in SIGNALS}
+    received: list[int] = []
+
+    def stop(number: int, frame: FrameType | None) -> None:
+        received.append(number)
+        tell()
+        raise Stopped(number)
+
+    is_main_thread = threading.current_thread() is threading.main_thread()
+    try:
+        with contextlib.ExitStack() as stack:
+            for number, handler in handlers.items():
+                if is_main_thread and callable(handler):  # not ignored, as by nohup
+                    stack.callback(signal.signal, number, signal.signal(number, stop))
+            yield
+    finally:
+        if received:
+            raise Stopped(received[0])
+
+
 def _show_traceback(kind: type[BaseException], error: BaseException, trace: TracebackType | None) -> None:
     _complain("".join(traceback.format_exception(kind, error, trace)).rstrip())
 

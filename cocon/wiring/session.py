@@ -1,8 +1,10 @@
 """One invocation of Snakemake: what happens before its planning, before its first job, and at its end."""
 
+import atexit
 import os
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
+from contextlib import ExitStack
 from functools import cache, cached_property, partial
 from pathlib import Path
 from typing import Any
@@ -25,6 +27,7 @@ from cocon.files import check_folder, original_times
 from cocon.machine.debugging import handle_breakpoints, passed_over_by_debugger
 from cocon.machine.host import put_commands_on_path
 from cocon.machine.preloader import preload_jobs
+from cocon.machine.run_guard import guarded_processes
 from cocon.machine.slurm import cancel_orphans, keep_configuration
 from cocon.machine.storage import keep_bucket, why_no_room
 from cocon.registry.parts import PARTS
@@ -92,6 +95,7 @@ class Session:
         self.reruns = Reruns(workflow, self.project, self.own_name)
         self._finished = FinishedResults(workflow, self.project.records, self.reruns)
         self._locks = RunLocks(Path.cwd())
+        self._while_jobs_run = ExitStack()
         self._is_part_of_another = False
         self._earlier_rules = {rule.name for rule in workflow.rules}
         self._own_rules: set[str] = set()
@@ -102,6 +106,7 @@ class Session:
         own_folder = os.path.realpath(str(self.workflow.current_basedir))
         self._is_part_of_another = own_folder != os.path.realpath(self.workflow.basedir)
         self._own_rules = {rule.name for rule in self.workflow.rules} - self._earlier_rules
+        self._finished.guard(self._own_rules)
         cluster.join_options(self.workflow.rules)
         rule_names.overwrite_as_named(self.workflow, logger.warning)
         rule_names.overwrite_trials(self.workflow, self.own_name)
@@ -206,12 +211,20 @@ class Session:
             self.project.records.save()
         if not any(self.workflow.dag.needrun_jobs()):
             self.reruns.note_videos()  # an earlier release may have made the results
+        else:
+            self._guard_processes()
         if self.machine.is_cluster():
             cluster.require_joined_options({job.rule for job in self.workflow.dag.needrun_jobs()})
         if self.downloads.are_awaited:
             planning.after_replanning(self.workflow.dag, self._after_download)
         if self._is_part_of_another or self.workflow.execution_settings.no_hooks:
             self._prepare_results()  # on_start may never be called
+
+    def _guard_processes(self) -> None:
+        """From now on, let SIGTERM stop the run as Ctrl-C does, and let no local job outlive it."""
+        self._while_jobs_run.enter_context(guarded_processes())
+        scheduler.keep_handler_of_sigterm(self.workflow, until=self._while_jobs_run)
+        atexit.register(self._while_jobs_run.close)  # Snakemake may call none of the hooks
 
     def _check_changes(self) -> None:
         """Stop at changes of the files that are seldom meant, unless the user has forced their listing."""
@@ -295,7 +308,7 @@ class Session:
         try:
             self._start()
         except BaseException:
-            self._finished.after_jobs()  # Snakemake does not call on_error in this case
+            self._after_jobs()  # Snakemake does not call on_error in this case
             raise
 
     def _start(self) -> None:
@@ -303,6 +316,7 @@ class Session:
             raise OutputError(reason)
         self.downloads.check_room()
         self._prepare_jobs()
+        scheduler.wait_in_short_steps(self.workflow)
         if self.config.shard_storage:
             keep_bucket(self.storage, self.config.shard_storage)
         if self.machine.is_cluster():
@@ -374,12 +388,12 @@ class Session:
         """Put back what failed or interrupted jobs should have replaced, and name a full disk."""
         if reason := why_no_room(self.config.results):
             logger.error(reason)
-        self._finished.after_jobs()
+        self._after_jobs()
 
     @checked
     def on_success(self) -> None:
         """Delete the replaced results, and print the new ones."""
-        self._finished.after_jobs()
+        self._after_jobs()
         # `cocon run` prints them itself, also when there was nothing to do.
         under_cocon_run = "cocon" in self.workflow.output_settings.log_handler_settings
         has_foreign_default_target = self._is_part_of_another and not self.targets
@@ -387,6 +401,10 @@ class Session:
             from cocon.commands.summary import say_results  # the planning need not wait for its imports
 
             say_results(self.config, self.targets)
+
+    def _after_jobs(self) -> None:
+        with self._while_jobs_run:
+            self._finished.after_jobs()
 
     @property
     def is_partial(self) -> bool:

@@ -69,7 +69,7 @@ def test_a_stop_between_two_renames_loses_nothing(model: Path, monkeypatch: pyte
 
 
 def test_a_full_disk_leaves_the_former_folder(model: Path) -> None:
-    with pytest.raises(OSError, match="No space left on device: .*model"), replaced_folder(model):
+    with pytest.raises(OSError, match=r"No space left on device: .*model"), replaced_folder(model):
         raise OSError(errno.ENOSPC, "full")
     assert (model / "a").read_text() == "old"
     assert names_in(model.parent) == {"model"}

@@ -1,8 +1,13 @@
-"""A patch of Snakemake's scheduler for runs on one machine."""
+"""Patches of Snakemake's scheduler."""
 
+import inspect
+import signal
+from contextlib import ExitStack
 from typing import Any
 
 from cocon.wiring.patches import internal, optional, replace
+
+_STEP_SECONDS = 0.5
 
 
 @optional()
@@ -14,3 +19,35 @@ def remove_rate_limit(workflow: Any) -> None:
     hundred times a second.
     """
     replace(internal(workflow, "scheduler"), "job_rate_limiter", None)
+
+
+@optional()
+def keep_handler_of_sigterm(workflow: Any, until: ExitStack) -> None:
+    """Let the present handler of SIGTERM stay, until a stack is closed.
+
+    The scheduler installs its own, which silently waits for the running jobs, though they may take days.
+    """
+    module = inspect.getmodule(workflow)
+    scheduler_class = internal(module, "JobScheduler")
+    waiting_handler = internal(scheduler_class, "exit_gracefully")
+    handler = signal.getsignal(signal.SIGTERM)
+    if callable(handler):
+        replace(scheduler_class, "exit_gracefully", staticmethod(handler))
+        until.callback(replace, scheduler_class, "exit_gracefully", waiting_handler)
+
+
+@optional()
+def wait_in_short_steps(workflow: Any) -> None:
+    """Let the scheduler's wait for jobs look for signals now and then.
+
+    Python would handle one that comes just before the wait only when a job ends.
+    """
+    semaphore = internal(workflow, "scheduler._open_jobs")
+    acquire = internal(semaphore, "acquire")
+
+    def acquire_in_steps() -> bool:
+        while not acquire(timeout=_STEP_SECONDS):
+            pass
+        return True
+
+    replace(semaphore, "acquire", acquire_in_steps)

@@ -1,8 +1,8 @@
 """Keeps the results of a finished training until their replacement is complete.
 
-Snakemake deletes the outputs of a job when it starts it. Before that, they get hard links in
-``<results>/<data set>/.replaced/``, which take no space. At the end of the run, or at the start of the next
-one if it was killed, they are put back unless the job has finished.
+Before a job starts, its outputs get hard links in ``<results>/<data set>/.replaced/``, which take no space.
+At the end of the run, or at the start of the next one if it was killed, they are put back unless the job has
+finished.
 """
 
 import logging
@@ -34,13 +34,22 @@ def back_up(records: Records, job: Job, outputs: Sequence[Path]) -> None:
     existing = [path for path in outputs if path.exists()]
     if not record or not existing:
         return
-    backup = records.root / job.dataset / _FOLDER / fingerprint(result)
+    backup = _folder_of(records, job)
     _remove(backup)
     backup.mkdir(parents=True)
     for path in existing:
         _duplicate(path, backup / path.name)
     names = [os.path.relpath(path, records.root) for path in existing]
     write_json(backup / _INDEX, {"result": result, "record": record, "outputs": names})
+
+
+def exists(records: Records, job: Job) -> bool:
+    """Return whether a job has a complete backup."""
+    return (_folder_of(records, job) / _INDEX).exists()
+
+
+def _folder_of(records: Records, job: Job) -> Path:
+    return records.root / job.dataset / _FOLDER / fingerprint(job.results[0])
 
 
 def settle(records: Records, dataset: str) -> list[Path]:
@@ -78,8 +87,10 @@ def _restore_unless_replaced(records: Records, backup: Path) -> list[Path]:
         _remove(partial)
         path.parent.mkdir(parents=True, exist_ok=True)
         _duplicate(backup / path.name, partial)
-        _remove(path)
-        partial.rename(path)
+        if path.is_dir():
+            _remove(path)
+        partial.replace(path)
+        _remove(partial)  # a rename does nothing if both names are links to one file
     return outputs
 
 

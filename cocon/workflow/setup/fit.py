@@ -23,6 +23,8 @@ from cocon.workflow.setup.new_project import start_project
 
 log = logging.getLogger(__name__)
 
+#: The variable that tells ``cocon run`` to stop if the program that has started it is killed.
+CALLED_BY_FIT = "COCON_CALLED_BY_FIT"
 NAME = "videos"
 SETTINGS = "fit.yaml"
 #: a fit with up to this factor more or fewer videos than the one before keeps its number of shards
@@ -129,6 +131,7 @@ def _run(arguments: Sequence[str], workdir: Path, tell: Callable[[str], None]) -
     with subprocess.Popen(
         [sys.executable, "-P", "-m", "cocon", *arguments],
         cwd=workdir,
+        env=os.environ | {CALLED_BY_FIT: "1"},
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
