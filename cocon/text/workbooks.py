@@ -1,6 +1,7 @@
 """Reads the sheets of an Excel workbook as its author sees them."""
 
 import datetime
+import io
 import re
 import warnings
 import zipfile
@@ -13,6 +14,16 @@ from cocon.installation import how_to_install
 #: Scripts that write workbooks set this flag, and store 0 or nothing as the value of a formula.
 _NOT_CALCULATED = re.compile(rb'fullCalcOnLoad="(1|true)"')
 _SECONDS_PER_DAY = 86_400
+#: Consecutive rows of a sheet that have their numbers, and at most a format. The group is the last of them.
+_EMPTY_ROWS = re.compile(
+    rb"""(
+        <(?:\w+:)?row(?=[^<>]*\sr="\d+")\s[^<>]*?
+        (?: /> | >(?:\s*<(?:\w+:)?c\b[^<>]*?(?:/>|></(?:\w+:)?c>))*\s*</(?:\w+:)?row> )\s*
+    )+""",
+    re.VERBOSE,
+)
+#: The search takes some twenty times as much memory.
+_BLOCK_BYTES = 2**17
 
 
 class Uncalculated(str):
@@ -35,7 +46,7 @@ def read_sheets(path: Path) -> dict[str, list[tuple[int, list[str]]]]:
             f"{how_to_install('openpyxl')}, or save it as CSV in UTF-8",
         ) from None
     try:
-        with path.open("rb") as handle, warnings.catch_warnings():
+        with _without_empty_rows(path) as handle, warnings.catch_warnings():
             warnings.simplefilter("ignore")  # about styles
             # One load gives either values or formulas. The read-only mode would not show merged cells.
             values = openpyxl.load_workbook(handle, data_only=True)
@@ -48,10 +59,27 @@ def read_sheets(path: Path) -> dict[str, list[tuple[int, list[str]]]]:
                 for sheet in values.worksheets
                 if sheet.sheet_state == "visible"
             }
+    except MemoryError:
+        raise
     except Exception as error:  # of many kinds: the file is no workbook, or damaged
         raise DatasetError(
             f"{path} is not a valid Excel workbook: {error}", "save it as CSV in UTF-8"
         ) from error
+
+
+def _without_empty_rows(path: Path) -> io.BytesIO:
+    """Return a workbook without most of its empty rows, of which a format may have made a million.
+
+    openpyxl would make an object of each of their cells. The last of a run stays, since the next row may
+    lack its number.
+    """
+    copy = io.BytesIO()
+    with zipfile.ZipFile(path) as source, zipfile.ZipFile(copy, "w") as target:
+        for name in dict.fromkeys(source.namelist()):
+            with source.open(name) as part, target.open(name, "w") as shortened:
+                while block := part.read(_BLOCK_BYTES):
+                    shortened.write(_EMPTY_ROWS.sub(rb"\1", block) if name.endswith(".xml") else block)
+    return copy
 
 
 def _rows(sheet: Any, formulas: Any, stale: bool) -> list[tuple[int, list[str]]]:
