@@ -411,7 +411,7 @@ CASES = [
         "skipped",
         "more than 8192×4352 px",
         lambda folder: huge_header(folder / "v.avi", 16000, 16000),
-        "more than 35651584 px",
+        "is too large: its frames have 16000x16000 px",
     ),
     Case(
         "missing file, broken link",

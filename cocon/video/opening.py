@@ -123,8 +123,30 @@ def opened(path: Path, *, counted: bool, gap: range = range(0)) -> Iterator[Whol
         if container.format.name.endswith(_NO_VIDEO) and not is_motion_jpeg:
             raise VideoError(f"is a still image or a text, not a video ({container.format.name})")
         stream, declared = _main_stream(container, head, counted)
+        _check_size(path, stream)
         prepare(stream.codec_context)
         yield WholeFrames(container, stream, declared)
+
+
+def _check_size(path: Path, stream: Any) -> None:
+    """Raise VideoError if the frames of a stream are too large. Its decoder would call each one damaged."""
+    width = stream.codec_context.width
+    height = stream.codec_context.height
+    if not width:  # some decoders erase a size that they refuse, so the header is read again without any
+        options = {"protocol_whitelist": "none", "codec_whitelist": "none"}
+        with (
+            contextlib.suppress(av.FFmpegError, OSError, IndexError, AttributeError),
+            Path(path).open("rb") as handle,
+            av.open(handle, "r", metadata_errors="ignore", options=options) as container,
+        ):
+            header: Any = container.streams[stream.index].codec_context
+            width = header.width
+            height = header.height
+    if width * height > MAX_PIXELS:
+        raise VideoError(
+            f"is too large: its frames have {width}x{height} px, and the limit is {MAX_PIXELS:,} px in all",
+            "scale it down, for instance with `ffmpeg -i VIDEO -vf scale=1920:-2 SMALLER.mp4`",
+        )
 
 
 def _main_stream(container: Any, head: bytes, counted: bool) -> tuple[Any, Declared]:

@@ -312,3 +312,11 @@ def test_empty_frames_of_an_avi_between_b_frames_are_not_missed(tmp_path, codec)
     frames, video = read(damaged(path, zero(0.4, 3000)))
     assert len(frames) < FRAMES
     assert "left out" in video.reason
+
+
+def test_a_frame_beyond_the_limit_is_called_too_large(tmp_path, monkeypatch):
+    path = write(tmp_path / "v.mp4", moving(2), "libx264")
+    height, width = next(iter(decode(path))).shape[:2]
+    monkeypatch.setattr("cocon.video.opening.MAX_PIXELS", 100)
+    with pytest.raises(VideoError, match=f"is too large: its frames have {width}x{height} px"):
+        list(decode(path))
