@@ -4,6 +4,7 @@ Sources: Jordan et al. 2024, "Muon: an optimizer for hidden layers in neural net
 share Adam's learning rate: Liu et al. 2025, arXiv 2502.16982. ``torch.optim.Muon`` takes no convolutions.
 """
 
+import contextlib
 import math
 from collections.abc import Iterable, Sequence
 from typing import Any
@@ -27,12 +28,22 @@ def orthogonal(x_OI: Tensor) -> Tensor:
     norm = gram_OO.trace().sqrt() + 1e-9
     # What is not finite reaches the weights through x, and the loop reports it; eigh would raise.
     gram_OO = (gram_OO / norm**2).nan_to_num()
-    try:
-        values_O, vectors_OO = torch.linalg.eigh(gram_OO)
-    except RuntimeError:  # in float32, LAPACK may not converge where many eigenvalues are zero
-        values_O, vectors_OO = torch.linalg.eigh(gram_OO.double())
+    values_O, vectors_OO = _eigenpairs(gram_OO)
     root_OO: Tensor = (vectors_OO * ((values_O.clamp_min(0) + _NOISE).rsqrt() / norm)) @ vectors_OO.T
     return root_OO.to(x_OI.dtype) @ x_OI
+
+
+def _eigenpairs(gram_OO: Tensor) -> tuple[Tensor, Tensor]:
+    """Return the eigenvalues and eigenvectors of a symmetric matrix, in float64 if float32 fails.
+
+    Where many eigenvalues are zero, LAPACK may not converge, or silently return what is not finite.
+    """
+    with contextlib.suppress(RuntimeError):
+        values_O, vectors_OO = torch.linalg.eigh(gram_OO)
+        if (values_O.sum() + vectors_OO.sum()).isfinite():
+            return values_O, vectors_OO
+    values_O, vectors_OO = torch.linalg.eigh(gram_OO.double())
+    return values_O, vectors_OO
 
 
 def orthogonal_by_products(matrices: Sequence[Tensor]) -> list[Tensor]:

@@ -106,3 +106,19 @@ def test_float64_takes_over_where_float32_does_not_converge(monkeypatch: pytest.
 
     monkeypatch.setattr(torch.linalg, "eigh", only_in_float64)
     torch.testing.assert_close(orthogonal(x), expected)
+
+
+@pytest.mark.parametrize("spoilt", ["eigenvalues", "eigenvectors"])
+def test_float64_takes_over_where_float32_is_not_finite(spoilt: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    x = torch.randn(4, 27)
+    expected = orthogonal(x)
+    eigh = torch.linalg.eigh
+
+    def finite_only_in_float64(gram: torch.Tensor) -> object:
+        pairs = eigh(gram)
+        if gram.dtype != torch.float64:
+            getattr(pairs, spoilt)[0] = torch.nan
+        return pairs
+
+    monkeypatch.setattr(torch.linalg, "eigh", finite_only_in_float64)
+    torch.testing.assert_close(orthogonal(x), expected)
