@@ -3,9 +3,10 @@
 The predictions need no further fit (Rifkin and Lippert 2007, "Notes on regularized least squares"), so every
 view and every ensemble can be cross-validated on all training videos in a moment.
 
-Axes: N videos, L fitted videos among them, G videos of one group, D features, C classes.
+Axes: N videos, L fitted videos among them, G videos of one group, B of a batch, D features, C classes.
 """
 
+from collections.abc import Iterator
 from typing import NamedTuple
 
 import numpy as np
@@ -13,6 +14,7 @@ import numpy as np
 from cocon.classifiers.clips.constants import PENALTY
 
 _BATCH = 8192
+_HELD_OUT_BATCH = 512
 
 
 class Ridge(NamedTuple):
@@ -116,12 +118,47 @@ def _fit_primal(
     inverse_DD = np.linalg.inv(gram_DD)
     weight_DC = inverse_DD @ moments_DC
     held_out_NC = np.empty_like(y_NC)
+    small_groups = []
     for rows in groups:
-        x_GD = x_ND[rows].astype(float)
-        y_GC = y_NC[rows]
         if len(rows) > feature_count:
-            held_out_NC[rows] = x_GD @ np.linalg.solve(gram_DD - x_GD.T @ x_GD, moments_DC - x_GD.T @ y_GC)
+            x_GD = x_ND[rows].astype(float)
+            rest_DC = moments_DC - x_GD.T @ y_NC[rows]
+            held_out_NC[rows] = x_GD @ np.linalg.solve(gram_DD - x_GD.T @ x_GD, rest_DC)
         else:
-            rest_GG = np.eye(len(rows)) - x_GD @ inverse_DD @ x_GD.T
-            held_out_NC[rows] = y_GC - np.linalg.solve(rest_GG, y_GC - x_GD @ weight_DC)
+            small_groups.append(rows)
+    for batch in _batches_of(small_groups):
+        rows_B = np.concatenate(batch)
+        held_out_NC[rows_B] = _held_out_by_leverage(
+            x_ND[rows_B].astype(float), y_NC[rows_B], list(map(len, batch)), inverse_DD, weight_DC
+        )
     return weight_DC, held_out_NC
+
+
+def _batches_of(groups: list[np.ndarray]) -> Iterator[list[np.ndarray]]:
+    """Yield whole groups with a few hundred rows together. One row alone would read all of the inverse."""
+    batch = []
+    row_count = 0
+    for rows in groups:
+        batch.append(rows)
+        row_count += len(rows)
+        if row_count >= _HELD_OUT_BATCH:
+            yield batch
+            batch = []
+            row_count = 0
+    if batch:
+        yield batch
+
+
+def _held_out_by_leverage(
+    x_BD: np.ndarray, y_BC: np.ndarray, sizes: list[int], inverse_DD: np.ndarray, weight_DC: np.ndarray
+) -> np.ndarray:
+    """Return the held-out scores (B, C) of consecutive groups of these sizes, given the fit on all rows."""
+    projected_BD = x_BD @ inverse_DD
+    residuals_BC = y_BC - x_BD @ weight_DC
+    first = 0
+    for size in sizes:
+        rows = slice(first, first + size)
+        rest_GG = np.eye(size) - projected_BD[rows] @ x_BD[rows].T
+        residuals_BC[rows] = np.linalg.solve(rest_GG, residuals_BC[rows])
+        first += size
+    return np.asarray(y_BC - residuals_BC)
