@@ -13,6 +13,16 @@ from cocon.machine import slurm
 from cocon.machine.gpu_lease import become, take
 from cocon.machine.process_group import run_together
 
+#: Snakemake sets them all to the threads of the whole job, and torch prefers MKL's to OpenMP's.
+_THREAD_VARIABLES = (
+    "OMP_NUM_THREADS",
+    "MKL_NUM_THREADS",
+    "OPENBLAS_NUM_THREADS",
+    "GOTO_NUM_THREADS",
+    "VECLIB_MAXIMUM_THREADS",
+    "NUMEXPR_NUM_THREADS",
+)
+
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of ``cocon launch``."""
@@ -42,7 +52,7 @@ def run(args: argparse.Namespace) -> None:
     # srun has its signals from SLURM, and time to pass them on; an exception here would kill it at once.
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     threads = max(1, args.threads // args.processes)
-    os.environ.update(OMP_NUM_THREADS=str(threads), LOCAL_WORLD_SIZE=str(args.processes))
+    os.environ.update(dict.fromkeys(_THREAD_VARIABLES, str(threads)), LOCAL_WORLD_SIZE=str(args.processes))
     if (job := os.environ.get("SLURM_JOB_ID")) is not None:
         gpus = args.gpus // args.nodes
         step = slurm.step(job, args.nodes, args.processes, threads, gpus, args.command_line)

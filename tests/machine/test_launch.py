@@ -33,6 +33,13 @@ def test_processes_of_one_machine_share_its_threads() -> None:
     assert sorted(done.stdout.splitlines()) == ["0 2 2", "1 2 2"]
 
 
+def test_the_share_replaces_what_snakemake_sets_for_the_whole_job() -> None:
+    of_job = {"MKL_NUM_THREADS": "4", "OPENBLAS_NUM_THREADS": "4"}
+    command = ["sh", "-c", "echo $MKL_NUM_THREADS,$OPENBLAS_NUM_THREADS"]
+    done = cocon("launch", "--processes", "2", "--threads", "4", "--", *command, **of_job)
+    assert done.stdout.split() == ["2,2"] * 2
+
+
 def test_a_process_each_has_a_gpu(tmp_path: Path) -> None:
     variables = {"CUDA_VISIBLE_DEVICES": "0,1,2", "TMPDIR": str(tmp_path)}
     command = ["--processes", "2", "--gpus", "2", "--", "sh", "-c", "echo $CUDA_VISIBLE_DEVICES"]
