@@ -10,8 +10,10 @@ from dataclasses import dataclass
 from cocon.config.load import dump_settings
 from cocon.config.schema import Config, Recipe
 from cocon.datasets.manifest import TRAIN
+from cocon.errors import ConfigError
 from cocon.machine import gpu_check
 from cocon.machine.gpu import Card, Survey
+from cocon.machine.gpu_lease import visible_devices
 from cocon.registry.backends import backend_named
 from cocon.registry.views import view_named
 from cocon.training.memory import Footprint, Need, check_fit, largest_need
@@ -100,8 +102,26 @@ def prepare_gpus(project: Project, found: Survey, work: Sequence[GpuWork], log: 
             except subprocess.SubprocessError as error:  # no reason to stop a run
                 log.warning(f"whether the training fits the GPU is not known: {gpu_check.last_words(error)}")
                 continue
-            if need and (warning := check_fit(need, card, config.datasets[dataset].recipe)):
+            if need and (warning := _check_fit(need, card, found, config.datasets[dataset].recipe)):
                 log.warning(warning)
+
+
+def _check_fit(need: Need, smallest: Card, found: Survey, recipe: str) -> str:
+    """Do what :func:`check_fit` does, but first advise to leave out small cards if others are enough."""
+    # The variable has been set to the working cards, in their order.
+    names = [
+        name
+        for name, card in zip(visible_devices(os.environ), found.cards, strict=True)
+        if card.memory > smallest.memory and card.memory >= need.bytes
+    ]
+    advice = f"to use only the larger GPUs, put `CUDA_VISIBLE_DEVICES={','.join(names)}` before the command"
+    try:
+        warning = check_fit(need, smallest, recipe)
+    except ConfigError as error:
+        if names:
+            error.hint = f"{advice}; or {error.hint}"
+        raise
+    return f"{warning}; or, {advice}" if warning and names else warning
 
 
 def _need(project: Project, dataset: str, work: Sequence[GpuWork], card: Card) -> Need | None:
