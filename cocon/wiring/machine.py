@@ -8,7 +8,7 @@ from snakemake.logging import logger
 from snakemake.settings.types import DeploymentMethod
 
 from cocon.machine.gpu import Survey, find_gpus
-from cocon.machine.gpu_driver import CONDA_CUDA
+from cocon.machine.gpu_driver import CONDA_CUDA, within_reach
 from cocon.machine.host import available_cores, gpu_count
 from cocon.wiring.patches.benchmarks import count_forked_jobs
 from cocon.wiring.patches.planning import enable_conda, plans_for_cluster
@@ -77,12 +77,14 @@ class Machine:
 
         Args:
             ask_torch: count only the GPUs that torch can use, which takes seconds. Otherwise all visible
-                devices count.
+                devices count, and torch is only asked where a GPU has no device file, as under WSL.
         """
         if self.is_cluster():
             return
         config = self._project.config
-        if ask_torch and config.device != "cpu" and not config.container:  # a container has its own torch
+        only_torch_can_count = within_reach() and not self.gpus.here
+        wants_survey = ask_torch or only_torch_can_count
+        if wants_survey and config.device != "cpu" and not config.container:  # a container has its own torch
             self._ask_torch()
         if "gpu" not in self._workflow.global_resources:
             self._workflow.register_resource("gpu", max(1, self.gpus.here))

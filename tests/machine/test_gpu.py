@@ -257,3 +257,21 @@ def test_the_command_prints_every_verdict(
     assert "not tried: no weights" in said.out
     assert "a training step: FAILED: NaN" in said.out
     assert said.err.startswith("cocon gpu: 3 checks failed")
+
+
+@pytest.mark.parametrize(("is_wsl", "count"), [(True, 2), (False, 0)])
+def test_a_dry_run_asks_torch_only_for_gpus_without_device_files(
+    machine: Path, monkeypatch: pytest.MonkeyPatch, is_wsl: bool, count: int
+) -> None:
+    from cocon.wiring import machine as wiring
+
+    if is_wsl:
+        (machine / "_WSL").touch()
+    cards = (gpu.Card(0, "RTX", 2**33, "8.6"), gpu.Card(1, "RTX", 2**33, "8.6"))
+    monkeypatch.setattr(wiring, "find_gpus", lambda: gpu.Survey(cards))
+    monkeypatch.setattr(wiring, "plans_for_cluster", lambda workflow: False)
+    workflow = Mock(global_resources={}, **{"resource_settings.cores": 8})
+    workflow.deployment_settings.deployment_method = set()
+    dry_run = wiring.Machine(workflow, Mock(config=Mock(device="auto", container=None)), str)
+    dry_run.count_gpus(ask_torch=False)
+    assert dry_run.gpus.here == count
