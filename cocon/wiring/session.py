@@ -325,6 +325,7 @@ class Session:
             cluster.supervise(executor, self.config.jobs.features.runtime_minutes, logger.error)
         else:
             scheduler.remove_rate_limit(self.workflow)
+            scheduler.prefer_gpu_jobs(self.workflow)
             # A job of the fork server has no terminal for a debugger.
             if not self.config.container and not self.workflow.execution_settings.debug:
                 preload_jobs()

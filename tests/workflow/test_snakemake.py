@@ -47,6 +47,8 @@ OPTIONAL_IN_PATCH = {
     "mtime": lambda other: planning.assume_times(other, {Path("copied"): 1}),
     "targetrules": lambda other: options.redirect_target_files(other, print),
     "job_rate_limiter": scheduler.remove_rate_limit,
+    "priority": scheduler.prefer_gpu_jobs,
+    "_open_jobs": scheduler.wait_in_short_steps,
     "print_job_error": lambda other: cluster.supervise(other, 60, print),
 }
 #: Snakemake itself still needs its internals, so they are hidden from the patches only.
@@ -159,6 +161,16 @@ def test_local_jobs_have_no_rate_limit() -> None:
     workflow = SimpleNamespace(scheduler=SimpleNamespace(job_rate_limiter=object()))
     scheduler.remove_rate_limit(workflow)
     assert workflow.scheduler.job_rate_limiter is None
+
+
+def test_a_job_for_the_gpu_goes_before_others_of_its_priority() -> None:
+    workflow = SimpleNamespace(dag=SimpleNamespace(priority=lambda job: job.of_rule))
+    scheduler.prefer_gpu_jobs(workflow)
+    plain, for_gpu, urgent = (
+        SimpleNamespace(of_rule=of_rule, resources={"gpu": gpus})
+        for of_rule, gpus in [(0, 0), (0, 1), (1, 0)]
+    )
+    assert workflow.dag.priority(plain) < workflow.dag.priority(for_gpu) < workflow.dag.priority(urgent)
 
 
 def test_the_rules_leave_snakemake_s_workflow_alone(repository: Path) -> None:

@@ -3,7 +3,7 @@
 * ``planning``: hooks around the planning, and reruns by our records in the place of Snakemake's.
 * ``options``: command-line options that would otherwise fail before a download, or leave files behind.
 * ``outputs``: finished results stay while their jobs are repeated.
-* ``scheduler``: the speed of local runs, and the end of a run at SIGTERM.
+* ``scheduler``: the speed and order of local jobs, and the end of a run at SIGTERM.
 * ``benchmarks``: the time and memory of jobs that are forked from a server.
 * ``conda``: environments from their own channels alone.
 * ``cluster``: options, time limits and errors of SLURM jobs.

@@ -8,6 +8,8 @@ from typing import Any
 from cocon.wiring.patches import internal, optional, replace
 
 _STEP_SECONDS = 0.5
+#: less than the 1 by which a rule is usually put before others
+_GPU_PREFERENCE = 0.5
 
 
 @optional()
@@ -51,3 +53,18 @@ def wait_in_short_steps(workflow: Any) -> None:
         return True
 
     replace(semaphore, "acquire", acquire_in_steps)
+
+
+@optional()
+def prefer_gpu_jobs(workflow: Any) -> None:
+    """Start the jobs that ask for a GPU before others of the same priority.
+
+    The scheduler would give each freed core to a job of one core, and the GPU would wait until none is left.
+    A rule's ``priority`` cannot depend on the job in all versions of Snakemake.
+    """
+    priority_of_rule = internal(workflow.dag, "priority")
+
+    def priority(job: Any) -> Any:
+        return priority_of_rule(job) + (_GPU_PREFERENCE if job.resources.get("gpu") else 0)
+
+    replace(workflow.dag, "priority", priority)
