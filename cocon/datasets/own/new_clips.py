@@ -68,8 +68,7 @@ def place_new_clips(
 def _held_out_contents(clips: Sequence[SplitClip]) -> dict[object, str]:
     """Return the role that a copy gets, for each content that is not trained on."""
     trained = {clip.file.content for clip in clips if clip.role == TRAIN}
-    # A clip that waits in an unused folder, or has no label, was not left out by the user.
-    held_out = [clip for clip in clips if clip.role or (clip.label and clip.place.role != UNUSED)]
+    held_out = [clip for clip in clips if clip.role or _is_left_out(clip)]
     return {
         clip.file.content: clip.role
         for clip in held_out
@@ -158,15 +157,21 @@ def _compare(folder: Path, clips: tuple[SplitClip, ...]) -> tuple[list[int], set
 
 
 def _roles_of_groups(clips: Iterable[SplitClip]) -> dict[str, str]:
-    """Return the role of most used clips of each group, which one stray clip does not change."""
+    """Return the role of most clips of each group, which one stray clip does not change."""
     counts: dict[str, Counter[str]] = defaultdict(Counter)
     for clip in clips:
-        if clip.role:
+        if clip.role or _is_left_out(clip):
             counts[clip.group][clip.role] += 1
-    # In a tie, the group is tested.
+    # In a tie, the group is tested, or else used.
     return {
-        group: max(roles, key=lambda role: (roles[role], role == TEST)) for group, roles in counts.items()
+        group: max(roles, key=lambda role: (roles[role], role == TEST, role != UNUSED))
+        for group, roles in counts.items()
     }
+
+
+def _is_left_out(clip: SplitClip) -> bool:
+    """Return whether the user has left a clip out. One in an unused folder or without a label waits."""
+    return not clip.role and bool(clip.label) and clip.place.role != UNUSED
 
 
 def groups_to_test(

@@ -280,6 +280,19 @@ def test_a_copy_of_a_clip_that_is_left_out_is_left_out() -> None:
     assert run()["run/copy"][1] == ""
 
 
+def test_a_new_clip_of_a_person_who_is_left_out_is_left_out() -> None:
+    persons = ("anna", "bob", "cem", "dora")
+    before = first_run(
+        f"{label}/{person}/{n}" for label in ("run", "walk") for person in persons for n in "12"
+    )
+    for name in (name for name in before if "/bob/" in name):
+        label, split, _ = before[name]
+        edit(f"{name}.mp4,{label},{split}", f"{name}.mp4,{label},none")
+    add("run/bob/3")
+    shutil.copy(VIDEOS / "walk/bob/1.mp4", VIDEOS / "walk/bob/copy.mp4")
+    assert [row[1] for name, row in run().items() if "/bob/" in name] == [""] * 6
+
+
 def test_empty_files_are_no_copies_of_an_empty_test_file() -> None:
     before = first_run()
     tested = next(name for name in before if before[name][1] == "test")
