@@ -113,8 +113,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # name of the split whose training videos are pretrained on; with each, every split gets its own encoders; common
     # takes the videos that train in every split, and all takes all videos
     pretrain_split: '1'
-    # extract again when the size or the modification time of a video file changes; false plans faster beyond 20,000
-    # videos
+    # extract again when the content of a video file changes; false plans faster beyond 20,000 videos
     track_videos: true
     card_accuracies: false  # export_<name> evaluates the encoders first, and the model card has the accuracies
     kind: demo  # rendered people doing ten actions

@@ -144,6 +144,8 @@ def wrong_with(command: str) -> object:
             return unknown_extras(arguments)
         case ["make", *arguments]:
             return {word for word in arguments if "=" not in word} - targets(REPOSITORY)
+        case ["rsync", *_]:
+            return False
         case ["python", "-m", "pytest", path, *chosen]:
             return "".join(chosen[1:]) not in (REPOSITORY / path).read_text()
         case ["python", "-m", module, *_]:

@@ -5,6 +5,7 @@ import logging
 
 from cocon.config.load import parse_settings
 from cocon.config.schema import AnyDataset, Dataset
+from cocon.datasets.elsewhere import stand_in_for_absent_videos
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.identity import as_text, members_of, states_of, table_of, tracked
 from cocon.datasets.listing import Listing
@@ -16,6 +17,7 @@ from cocon.datasets.registry import listing_of
 from cocon.datasets.splits import limited_to
 from cocon.errors import DatasetError
 from cocon.files import output_file
+from cocon.files.video_notes import folder_of_notes, use_original_states
 from cocon.registry.forms import CLIPS
 
 log = logging.getLogger(__name__)
@@ -61,6 +63,10 @@ def run(args: argparse.Namespace) -> None:
         DatasetError: the lists are wrong, or not those that ``--expect`` identifies.
     """
     settings = parse_settings(args.settings, AnyDataset).root
+    results = folder_of_notes(args.output)
+    use_original_states(results)
+    if results:
+        stand_in_for_absent_videos(settings, results)
     # Tracks and sensors beside the videos change no row, and their many files take time to check.
     needed = {name: view for name, view in settings.observed.items() if not view.files or view.is_video}
     listing = listing_of(

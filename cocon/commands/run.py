@@ -33,7 +33,7 @@ from cocon.commands.arguments import (
 from cocon.commands.plugin_option import plugin_options
 from cocon.commands.run_account import account_for_files
 from cocon.commands.run_comparison import compare_accuracy, note_first_accuracy
-from cocon.commands.run_folder import chosen_keys, describe_folder, stored_settings
+from cocon.commands.run_folder import chosen_keys, describe_folder, names_folder, stored_settings
 from cocon.commands.run_guide import Choices, guide_for
 from cocon.commands.run_progress import Progress, errors_held_back, register, single_jobs_held_back
 from cocon.commands.summary import say_results
@@ -444,7 +444,7 @@ def _with_settings_of_targets(snakemake: Any, options: argparse.Namespace, choic
         name = target.partition("_")[2]
         resolved_targets = [target]
         settings_files: list[Path] = []
-        if folder.is_dir() and not folder.resolve().is_relative_to(config.results.resolve()):
+        if names_folder(target) and not folder.resolve().is_relative_to(config.results.resolve()):
             resolved_targets, settings_files = describe_folder(
                 folder, choices, config, [base_file, *options.configfile]
             )

@@ -142,9 +142,17 @@ def _write_new(paths: Sequence[Path], name: str, folder: Path, choices: Choices,
     say(f"You can edit {written}; the same command then uses your changes.\n")
 
 
+def names_folder(target: str) -> bool:
+    """Return whether a target is a folder, or that of a project whose videos are on another machine."""
+    if os.path.isdir(target):
+        return True
+    settings = Path(f"{_as_name(os.path.abspath(target))}.yaml")
+    return not os.path.exists(target) and settings.is_file() and folder_in(settings) == Path(target)
+
+
 def stored_settings(target: str) -> Path:
     """Return where an earlier run has written the settings of a folder, or of a target such as eval_NAME."""
-    if not os.path.isdir(target):
+    if not names_folder(target):
         return Path(f"{target.partition('_')[2]}.yaml")
     name = _as_name(os.path.abspath(target))
     return Path(f"{project_of(Path(target), name, Config.model_fields['results'].default) or name}.yaml")

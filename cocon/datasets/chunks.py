@@ -3,11 +3,13 @@
 import contextlib
 import math
 from dataclasses import replace
-from functools import lru_cache
+from functools import lru_cache, partial
 from itertools import pairwise
 from pathlib import Path
 
 from cocon.datasets.manifest import Video
+from cocon.files.absent_times import at_rate
+from cocon.files.absent_videos import measured
 from cocon.shards.format import FileState
 from cocon.signals.recordings import signal_at
 from cocon.video import Span, VideoError, duration, picture_delay, picture_start
@@ -23,7 +25,9 @@ def extent_of(path: Path) -> Span | None:
     """Return when a file's picture begins and ends, s, or None if it cannot be read."""
     if file := signal_at(path):
         return file.extent
-    return _extent(path.absolute(), FileState.of(path), current_reading())
+    measure = partial(_extent, path.absolute(), FileState.of(path), current_reading())
+    ends = measured(path, f"length{at_rate()}", measure)
+    return Span(*ends) if ends else None
 
 
 @lru_cache(maxsize=1 << 16)

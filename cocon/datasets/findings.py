@@ -9,6 +9,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
+from itertools import filterfalse
 from operator import attrgetter
 from pathlib import Path
 from typing import Any, TypeVar
@@ -32,6 +33,7 @@ from cocon.datasets.splits import (
     untested_classes,
 )
 from cocon.errors import DatasetError
+from cocon.files.absent_videos import stands_in
 from cocon.files.videos import left_out_in_words, videos_below
 from cocon.registry.forms import CLIPS
 from cocon.shards.format import FileState
@@ -60,7 +62,13 @@ class Finding:
     serious: bool = True
 
 
-def check_videos(name: str, settings: Any, videos: Sequence[Video], max_failed_fraction: float) -> None:
+def check_videos(
+    name: str,
+    settings: Any,
+    videos: Sequence[Video],
+    max_failed_fraction: float,
+    is_stored: Callable[[Video], bool] = lambda video: False,
+) -> list[Video]:
     """Check, before anything runs, that enough files exist, and that no video is trained on and tested.
 
     A public data set may lack what it is known to lack, any other ``max_failed_fraction`` of its videos. What
@@ -71,6 +79,10 @@ def check_videos(name: str, settings: Any, videos: Sequence[Video], max_failed_f
         settings: its section of the configuration.
         videos: its listed videos.
         max_failed_fraction: the fraction of videos whose extraction may fail.
+        is_stored: tells whether a video without a file goes on with its stored frames.
+
+    Returns:
+        The videos that do so.
 
     Raises:
         DatasetError: with the first files that are missing, or that are in train and test, or with the
@@ -87,17 +99,16 @@ def check_videos(name: str, settings: Any, videos: Sequence[Video], max_failed_f
         findings += _divided_recordings(duplicates)
     for finding in findings:
         log.warning(f"dataset '{name}': {finding.sentence}")
-    missing = without_file([video for video in videos if not video.there])  # the listing saw the others
-    if settings.in_place_of_videos:  # a table of videos may be used for a sensor that some of them lack
-        max_failed_fraction = max(max_failed_fraction, 0.5)
-    if len(missing) > max(max_failed_fraction, dataset_source.official.may_lack) * len(videos):
+    fileless = without_file([video for video in videos if not video.there])  # the listing saw the others
+    gone = list(filter(is_stored, fileless))
+    missing = list(filterfalse(is_stored, fileless))
+    if are_too_many(settings, len(missing), len(videos), max_failed_fraction):
         files = list(dict.fromkeys(video.location for video in missing))
         total = len({video.location for video in videos})
         examples = "\n".join(f"    {with_likely_file(Path(file))}" for file in files[:_EXAMPLES])
-        archives = archive_folder(settings) if hasattr(settings, "archives") else ""
         raise DatasetError(
             f"{len(files):,} of {total:,} videos are missing, the first of them:\n{examples}",
-            dataset_source.advice.format(name=name, videos=settings.videos, archives=archives),
+            advice_on_missing(name, settings),
         )
     for finding in _classes_without_files(videos, missing):
         log.warning(f"dataset '{name}': {finding.sentence}")
@@ -107,6 +118,20 @@ def check_videos(name: str, settings: Any, videos: Sequence[Video], max_failed_f
         check_ends(videos)
     for leak in _leaks(duplicates):
         raise DatasetError(leak.sentence, "leave out one of each pair")
+    return gone
+
+
+def are_too_many(settings: Any, missing: int, listed: int, max_failed_fraction: float) -> bool:
+    """Return whether more of a data set's listed videos are missing than an extraction may lack."""
+    if settings.in_place_of_videos:  # a table of videos may be used for a sensor that some of them lack
+        max_failed_fraction = max(max_failed_fraction, 0.5)
+    return missing > max(max_failed_fraction, source(settings.kind).official.may_lack) * listed
+
+
+def advice_on_missing(name: str, settings: Any) -> str:
+    """Return the hint on how the data set of this name gets its missing videos."""
+    archives = archive_folder(settings) if hasattr(settings, "archives") else ""
+    return source(settings.kind).advice.format(name=name, videos=settings.videos, archives=archives)
 
 
 def find(
@@ -452,15 +477,16 @@ def named(examples: Iterable[str], most: int = _EXAMPLES) -> str:
 
 
 def without_file(videos: Sequence[Video]) -> list[Video]:
-    """Return the videos whose files are missing."""
-    return [
-        video for video, inode in _inodes(videos) if inode is None and not _has_its_files(str(video.location))
-    ]
+    """Return the videos whose files are missing, unless their whole folder is on another machine."""
+    unfound = (video for video, inode in _inodes(videos) if inode is None)
+    return [video for video in unfound if not _has_its_files(str(video.location))]
 
 
 def _has_its_files(location: str) -> bool:
-    """Return whether a path stands for a region or for several files, and all its files exist."""
-    return "#" in location and FileState.of(Path(location)).known
+    """Return whether a path that no folder lists is a region or several files that exist, or is elsewhere."""
+    if "#" not in location:
+        return stands_in(location)
+    return FileState.of(Path(location)).known or all(map(stands_in, Footage.of(location).files))
 
 
 def _same_files(videos: Sequence[Video]) -> list[list[Video]]:

@@ -17,7 +17,8 @@ from cocon.datasets.manifest import TRAIN, Video, read_manifest
 from cocon.datasets.splits import (
     role_in,
 )
-from cocon.files.sampled_hash import sampled_hash
+from cocon.files import absent_videos
+from cocon.files.sampled_hash import files_of_video, sampled_hash, whole_hash
 from cocon.shards.format import FileState
 from cocon.video.reading import Reading
 
@@ -38,12 +39,24 @@ def states_of(videos: Iterable[Video], reading: Reading) -> dict[str, FileState]
 
 def fingerprint_of(path: Path) -> str:
     """Return the :func:`~cocon.files.sampled_hash.sampled_hash` of a video. A process reads each once."""
+    if absent_videos.is_absent(path):
+        return str(absent_videos.measurements[os.path.abspath(path)].get("fingerprint", ""))
     return _sampled_hash(os.path.abspath(path), FileState.on_disk(path))
+
+
+def digest_of_video(path: Path) -> str:
+    """Return a hash of all of a video's content. A process reads each once."""
+    return _whole_hash(os.path.abspath(path), FileState.on_disk(path))
 
 
 @cache
 def _sampled_hash(path: str, state: FileState) -> str:
     return sampled_hash(path)
+
+
+@cache
+def _whole_hash(path: str, state: FileState) -> str:
+    return whole_hash(files_of_video(Path(path)))
 
 
 def members_of(videos: Iterable[Video], files: Mapping[str, FileState] | None) -> Identity:

@@ -165,13 +165,13 @@ def glance(path: Path) -> Facts:
     # Imported late, since reading a table needs no PyAV.
     from cocon.video import VideoError, VideoMissingError, check_file
 
+    state = FileState.of(path)
     try:
         check_file(path)
     except VideoMissingError:
-        return Facts(status=MISSING)
+        return Facts(size=state.size, modified=state.modified, status=MISSING)  # as stored, if it is
     except VideoError as error:
         return Facts(status=f"{SKIPPED}: {error.message}")
-    state = FileState.of(path)
     return Facts(size=state.size, modified=state.modified)
 
 

@@ -8,6 +8,7 @@ from operator import attrgetter
 from pkgutil import resolve_name
 from typing import Any
 
+from cocon.datasets.elsewhere import stand_in_for_absent_videos
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import VALIDATION, Video, no_collection
@@ -42,6 +43,8 @@ def listing_of(settings: Any) -> Listing:
     """Return all lists of a data set, whatever its form. A faulty list raises DatasetError."""
     make_listing = code_or(form_named(settings.form).listing, list_clips)
     with reading_of(settings).applied():
+        if known_files := getattr(settings, "known_files", None):
+            stand_in_for_absent_videos(settings, known_files.parent)
         try:
             return make_listing(settings)
         except DatasetError as error:

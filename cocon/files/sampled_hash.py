@@ -1,6 +1,6 @@
-"""Recognises a video by a sample of its bytes, which is quick also for hours of footage."""
+"""Recognises a video by a sample of its bytes, which is quick also for hours of footage, or by all."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
@@ -20,12 +20,40 @@ def sampled_hash(path: str) -> str:
     """Hash a video's file, its files or its folder of frames. What cannot be read is left out."""
     digest = xxhash.xxh3_64()
     with suppress(CoConError, OSError):
-        for part in Footage.of(Path(path)).files:
-            files = numbered_pictures(part) if part.is_dir() else [part]
+        for files in _files_by_part(Path(path)):
             for file in files[:: max(1, len(files) // _PICTURES)]:
                 for block in _sampled_blocks(file):
                     digest.update(block)
     return digest.hexdigest()
+
+
+def is_sampled_whole(path: Path, size: int) -> bool:
+    """Return whether the :func:`sampled_hash` of a video of this size equals its :func:`whole_hash`."""
+    return size <= _BLOCKS * _BLOCK_BYTES and not any(file.is_dir() for file in Footage.of(path).files)
+
+
+def files_of_video(path: Path) -> Iterator[Path]:
+    """Yield a video's file, its files, or the pictures in its folder."""
+    for files in _files_by_part(path):
+        yield from files
+
+
+def whole_hash(files: Iterable[Path]) -> str:
+    """Hash all bytes of some files. What cannot be read is left out."""
+    digest = xxhash.xxh3_64()
+    with suppress(CoConError, OSError):
+        for file in files:
+            if not file.stat().st_size:  # it may be a pipe, which would block
+                continue
+            with file.open("rb") as handle:
+                while block := handle.read(_BLOCKS * _BLOCK_BYTES):
+                    digest.update(block)
+    return digest.hexdigest()
+
+
+def _files_by_part(path: Path) -> Iterator[list[Path]]:
+    for part in Footage.of(path).files:
+        yield numbered_pictures(part) if part.is_dir() else [part]
 
 
 def _sampled_blocks(file: Path) -> Iterator[bytes]:

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path, PurePath
 
 from cocon.errors import DatasetError
+from cocon.files.absent_videos import absent_below, is_absent
 
 #: The usual suffixes of videos, in lower case.
 VIDEO_SUFFIXES = (
@@ -35,6 +36,7 @@ def videos_below(
 
     Hidden files are skipped, and links are followed. A folder of numbered pictures is one video. If there is
     an ``a.mp4``, then ``a.h264``, ``a.gif`` and the pictures in ``a/`` count as copies of it and are skipped.
+    A folder that is on another machine has the videos that it had in the last run.
 
     Args:
         folder: the folder to search.
@@ -42,6 +44,9 @@ def videos_below(
         all_formats: whether to accept all that the decoder reads, or only :data:`VIDEO_SUFFIXES`.
         left_out: a list that receives the skipped paths, except hidden ones.
     """
+    if is_absent(folder):
+        yield from absent_below(folder)
+        return
     above |= {os.path.realpath(folder)}
     entries = [entry for entry in os.scandir(folder) if not entry.name.startswith(".")]
     entries.sort(key=lambda entry: entry.name)

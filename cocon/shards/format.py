@@ -10,6 +10,7 @@ import stat
 import struct
 import zlib
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal, NamedTuple, Self, get_type_hints
@@ -18,7 +19,7 @@ import numpy as np
 
 from cocon import system
 from cocon.errors import ShardError
-from cocon.files import original_times
+from cocon.files.video_notes import original_states
 
 FORMAT = "cocon-shard"
 VERSION = 3
@@ -77,16 +78,17 @@ class FileState(NamedTuple):
 
     @classmethod
     def of(cls, path: Path) -> Self:
-        """Return the state :meth:`on_disk`, but with the original time if the file is a recognised copy."""
-        state = cls.on_disk(path)
-        if times := original_times.in_use():
-            return cls(
-                state.size, times.get((os.path.abspath(path), state.size, state.modified), state.modified)
-            )
-        return state
+        """Return the state :meth:`on_disk`; in a job, the original one of a copied or missing video."""
+        return cls.on_disk(path)._as_original(path)
+
+    def _as_original(self, path: Path) -> Self:
+        if not original_states:
+            return self
+        original = original_states.get((os.path.abspath(path), self.size, self.modified))
+        return type(self)(*original) if original else self
 
     @classmethod
-    def on_disk(cls, path: Path) -> Self:
+    def on_disk(cls, path: Path | str) -> Self:
         """Return the size and time of a file without reading it, or :data:`UNKNOWN` if it is missing.
 
         An image sequence, or a recording of several files, has their total size and their latest time.
@@ -96,7 +98,7 @@ class FileState(NamedTuple):
             if stat.S_ISDIR(state.st_mode):
                 from cocon.video import numbered_pictures  # readers of shards need no PyAV
 
-                if states := [picture.stat() for picture in numbered_pictures(path)]:
+                if states := [picture.stat() for picture in numbered_pictures(Path(path))]:
                     latest = max(picture_state.st_mtime_ns for picture_state in states)
                     return cls(
                         sum(picture_state.st_size for picture_state in states), min(latest, _MAX_TIME_NS)
@@ -111,8 +113,9 @@ class FileState(NamedTuple):
         from cocon.video.precomputed import pictures_of
 
         frames = pictures_of(view, folder) if folder else []
-        states = [cls.of(picture) for frame in frames for picture in frame]
-        return cls(sum(state.size for state in states), max((state.modified for state in states), default=0))
+        states = [cls.on_disk(picture) for frame in frames for picture in frame]
+        total = cls(sum(state.size for state in states), max((state.modified for state in states), default=0))
+        return total._as_original(folder) if folder and frames else total
 
     @classmethod
     def _from_footage(cls, path: Path) -> Self:
@@ -249,6 +252,18 @@ def shard_of(video_id: str, shards: int) -> int:
     It depends on the id alone, so that adding or removing a video changes one shard and no other.
     """
     return zlib.crc32(video_id.encode("utf-8", "surrogateescape")) % shards
+
+
+def shard_hash(path: Path) -> str:
+    """Return a hash of a shard's content, or "" if the file is no shard or cannot be read.
+
+    Only the header is read, whose checksum covers those of all frames.
+    """
+    with suppress(OSError), path.open("rb") as file:
+        header = file.read(_FIELDS.size)
+        if header.startswith(_MAGIC):
+            return header.removeprefix(_MAGIC).hex()
+    return ""
 
 
 class ShardFile:

@@ -389,6 +389,13 @@ def remember(shard: Path) -> None:
         link.replace(previous_shard(shard))
 
 
+def forget(shard: Path) -> None:
+    """Remove what :func:`remember` has kept, if the shard is there. A copy would hold its frames twice."""
+    with contextlib.suppress(OSError):
+        if previous_shard(shard).stat().st_size == shard.stat().st_size:  # else one of them is still arriving
+            previous_shard(shard).unlink()
+
+
 def work_folder(shard: Path) -> Path:
     """Return the folder that holds the finished videos of an unfinished shard."""
     return shard.with_name(f".{shard.stem}.work")

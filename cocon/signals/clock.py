@@ -7,12 +7,14 @@ from pathlib import Path
 import numpy as np
 
 from cocon.errors import DatasetError
+from cocon.files.absent_times import frame_times
+from cocon.files.absent_videos import is_absent
 from cocon.signals.dates import Moment
 from cocon.signals.options import DEFAULT_OPTIONS, ReadOptions
 from cocon.signals.outline import Outline, outline_of, samples_of
 from cocon.signals.signal import Signal
 from cocon.signals.swaps import FREQUENT_SWAPS, repair_swaps
-from cocon.video import Footage, Span, frame_times, open_video
+from cocon.video import Footage, Span, open_video
 from cocon.video.reading import Reading, current_reading
 
 #: A file with times or a rate ends with its recording if the two differ by at most so many seconds.
@@ -180,7 +182,7 @@ class SignalFile:
 
     def check_in_picture(self) -> None:
         """Raise DatasetError if its points are pixels that lie outside the picture of its video."""
-        if not (self.video and self.outline.box):
+        if not (self.video and self.outline.box) or is_absent(self.video):
             return
         with open_video(Footage.of(self.video).uncropped) as reader:
             height, width = next(iter(reader)).shape[:2]

@@ -1,9 +1,9 @@
 """Connects the plain functions of :mod:`cocon.workflow` with Snakemake.
 
 Begin at ``session``, which says what happens before and after the jobs of a run. ``bindings`` turns functions
-into the inputs, parameters and resources of rules, ``reruns`` decides which jobs are repeated, and
-``finished`` keeps their former results meanwhile. These modules read Snakemake's objects; they change its
-internals only through :mod:`cocon.wiring.patches`.
+into the inputs, parameters and resources of rules, ``reruns`` decides which jobs are repeated,
+``finished`` keeps their former results meanwhile, and ``notes`` stores what later runs know the files by.
+These modules read Snakemake's objects; they change its internals only through :mod:`cocon.wiring.patches`.
 """
 
 import functools

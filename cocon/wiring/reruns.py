@@ -6,7 +6,6 @@ configuration gets one more input, a marker file that is newer than every result
 In this module, a ``node`` is a job in Snakemake's graph, and a ``job`` is our description of it.
 """
 
-import os
 import sys
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator
@@ -17,17 +16,17 @@ from typing import Any
 from snakemake.logging import logger
 from snakemake.settings.types import RerunTrigger
 
+from cocon.datasets.findings import named
 from cocon.text.terminal import printable
 from cocon.wiring.patches import options, planning
-from cocon.workflow.compat.records import take_over
+from cocon.workflow.checks.stored_frames import check_extractions
 from cocon.workflow.jobs import Job
 from cocon.workflow.project import Project
-from cocon.workflow.records.copies import Fingerprints
-from cocon.workflow.records.leeway import Leeway, forget_pretrained_clips
+from cocon.workflow.records.leeway import Leeway
+from cocon.workflow.records.moved import without_frames
 from cocon.workflow.stages import given_encoders
 
-_MARKER = Path(".snakemake/settings_changed")
-_SNAKEMAKE_METADATA = Path(".snakemake/metadata")
+MARKER = Path(".snakemake/settings_changed")
 _TRIGGERS_OF_PROFILES = {RerunTrigger.MTIME, RerunTrigger.PARAMS, RerunTrigger.INPUT}
 
 
@@ -36,11 +35,26 @@ def _names_triggers() -> bool:
     return any(word.partition("=")[0] == "--rerun-triggers" for word in sys.argv)
 
 
+def _cause_of(reason: Any) -> tuple[str, Collection[str]] | None:
+    """Return Snakemake's reason for a job in a few words, with the files that follow them."""
+    changed = set(reason.updated_input) - {str(MARKER)}
+    if reason.forced:
+        return "the command line forces it, or its last run was cut short", ()
+    if changed:
+        return "it is older than", changed
+    if reason.updated_input_run:
+        return "this run replaces its input", reason.updated_input_run
+    if reason.missing_output:
+        return "there is no", reason.missing_output
+    return None  # an interrupted rerun, which has been named
+
+
 class Reruns:
     """The repeated jobs of a ``project`` in one run of Snakemake's ``workflow``.
 
     Attributes:
         datasets: the data sets of all jobs that were considered so far, up to date or not.
+        own_rules: the names of our rules, and of a user's that inherit from them.
     """
 
     def __init__(self, workflow: Any, project: Project, own_name: Callable[[str], str]) -> None:
@@ -53,8 +67,9 @@ class Reruns:
         self._forced_rules: set[Any] = set()
         self._forced_files: set[str] = set()
         self._said: set[str] = set()
-        self._datasets_with_named_files: set[str] = set()
+        self._named_files: dict[tuple[str, str], str] = {}
         self._wants_to_ignore_settings = False
+        self.own_rules: set[str] = set()
         self.datasets: set[str] = set()
 
     def register(self, record_parameter: object, job_function: Callable[[Any], Job]) -> None:
@@ -77,9 +92,11 @@ class Reruns:
         triggers -= {RerunTrigger.PARAMS, RerunTrigger.INPUT}  # the records stand in for these two
         planning.set_rerun_triggers(self._workflow, {RerunTrigger.MTIME, *triggers})
         rules = self._workflow.rules
-        ours = {rule.name for rule in rules if rule.name in own_rules or self._job_function_of(rule)}
-        if any(rule.name not in ours for rule in rules):
-            planning.add_rerun_triggers(self._workflow, of_other_rules, except_for=ours)
+        self.own_rules = {
+            rule.name for rule in rules if rule.name in own_rules or self._job_function_of(rule)
+        }
+        if any(rule.name not in self.own_rules for rule in rules):
+            planning.add_rerun_triggers(self._workflow, of_other_rules, except_for=self.own_rules)
         # Later, Snakemake adds the incomplete files of an interrupted run, whose work must be continued.
         self._forced_rules, self._forced_files = planning.forced_rules_and_files(self._workflow)
         self._project.is_forced = self.is_forced
@@ -87,32 +104,6 @@ class Reruns:
         for dataset in self._project.config.datasets:
             if self.is_forced(["index_for_pretraining"], [self._project.paths.training_videos(dataset)]):
                 self._project.lists.use_current_roles(dataset)
-
-    def repair(self, dataset: str) -> None:
-        """Put the results of a data set in order after an upgrade, or copying."""
-        take_over(self._records, dataset, _SNAKEMAKE_METADATA)
-        times = self._records.original_times(dataset)
-        Fingerprints(self._project.lists, dataset).recognise(was_copied=bool(times), save=True)
-        self._records.restore_times(times)
-        if not os.path.exists(self._project.paths.training_videos(dataset)):
-            # Deleting this table asks for a new pretraining, also if the run that follows is interrupted.
-            forget_pretrained_clips(self._project.config.results / dataset)
-
-    def assume_repaired(self, dataset: str) -> None:
-        """Plan as after :meth:`repair` of an upgraded or copied data set, without changing any file."""
-        take_over(self._records, dataset, _SNAKEMAKE_METADATA, dry_run=True)
-        if times := self._records.assume_original_times(dataset):
-            planning.assume_times(self._workflow, times)
-        Fingerprints(self._project.lists, dataset).recognise(was_copied=bool(times), save=False)
-
-    def note_videos(self) -> None:
-        """Store what later runs, and a copy of the project, need to recognise the videos of the plan."""
-        dag = self._workflow.dag
-        for node, job in self.with_jobs(dag.jobs):
-            if isinstance(job.leeway, Leeway):
-                job.leeway.note(self._records.settings(job), will_run=dag.needrun(node))
-        for dataset in sorted(self._project.lists.identified & self.datasets):
-            Fingerprints(self._project.lists, dataset).note_new_files()
 
     def is_forced(self, rule_names: Collection[str], files: Collection[str]) -> bool:
         """Return whether the command line repeats any of some files, which these rules make."""
@@ -138,20 +129,28 @@ class Reruns:
         reasons = self._records.reasons(job, touch=self._workflow.touch)
         if reasons:
             self._explain(job, reasons)
+        elif returned := self._returned_videos(job):
+            self._say_once(f"{job.title}: it lacks {named(returned)}, whose file is back")
         elif self._records.is_pending(job):
             self._say_once(f"{job.dataset}: a rerun was interrupted, and is continued; --touch cancels it")
         else:
             return []
         return self.marker()
 
+    def _returned_videos(self, job: Job) -> list[str]:
+        """Return the videos that an extraction had to go without, and whose files are back."""
+        if not job.caches or not (returned := self._records.returned_videos(job)):
+            return []
+        return sorted(without_frames(self._records.root / job.results[0], returned))
+
     def marker(self) -> list[str]:
         """Return an input that is newer than every result, and so repeats any job."""
-        _MARKER.parent.mkdir(exist_ok=True)
-        _MARKER.write_text(str(time_ns()))  # Snakemake also compares the content of a small input
-        return [str(_MARKER)]
+        MARKER.parent.mkdir(exist_ok=True)
+        MARKER.write_text(str(time_ns()))  # Snakemake also compares the content of a small input
+        return [str(MARKER)]
 
     def after_planning(self) -> None:
-        """Refuse a plan that ignores ``--forcerun``, or has foreign encoders; warn of edits."""
+        """Refuse a plan that ignores ``--forcerun``, or would lose encoders or frames; explain the others."""
         dag = self._workflow.dag
         forced = self._workflow.dag_settings.forcerun
         if forced and not any(dag.needrun_jobs()) and not self._workflow.dag_settings.until:
@@ -164,8 +163,27 @@ class Reruns:
             ]
             for _, job in self.with_jobs(pretrainings):
                 given_encoders.refuse_to_overwrite(self._project, job)
+        if not self._workflow.touch:
+            planned = list(self.with_jobs(dag.needrun_jobs()))
+            check_extractions(self._project, [(job, self._starts_afresh(node, job)) for node, job in planned])
+            self._explain_trainings(planned)
         self._warn_of_edited_code()
         self._say_whether_encoders_stay()
+
+    def _explain_trainings(self, planned: Iterable[tuple[Any, Job]]) -> None:
+        """Say why each finished training runs again, where its record has not, and name the files."""
+        causes: dict[tuple[str, str], set[str]] = defaultdict(set)
+        for node, job in planned:
+            if not job.is_training or not self._records.settings(job):
+                continue
+            if self._records.reasons(job):
+                if self._records.has_other_videos(job) and isinstance(table := job.inputs.get("videos"), str):
+                    self._name_files(f"files of {job.dataset} since its pretraining", job.dataset, table)
+            elif cause := _cause_of(self._workflow.dag.reason(node)):
+                words, files = cause
+                causes[job.title, words].update(files)
+        for (title, words), files in sorted(causes.items()):
+            self._say_once(f"{title}: {words} {named(sorted(files))}".strip())
 
     def _say_whether_encoders_stay(self) -> None:
         """After a change of the clips, say whether the encoders are pretrained again, and why."""
@@ -209,12 +227,16 @@ class Reruns:
             self._records.mark_pending(job)
         self._records.save()
         for node, job in self.with_jobs(nodes):
-            is_forced = node.rule in self._forced_rules or self._forced_files.intersection(node.output)
-            if is_forced or self._records.edited_code(job):
+            if self._starts_afresh(node, job):
                 for cache in job.caches:
                     cache.unlink(missing_ok=True)
             elif job.take_over and self._records.has_only_other_videos(job):
                 job.take_over()
+
+    def _starts_afresh(self, node: Any, job: Job) -> bool:
+        """Return whether a job must not take over any of its former work."""
+        is_forced = node.rule in self._forced_rules or not self._forced_files.isdisjoint(node.output)
+        return is_forced or bool(self._records.edited_code(job))
 
     def with_jobs(self, nodes: Iterable[Any]) -> Iterator[tuple[Any, Job]]:
         """Yield the nodes that keep a record, each with its job."""
@@ -243,13 +265,20 @@ class Reruns:
         if not job.names_videos and self._records.has_only_other_videos(job):
             return  # the table of videos says it once for all shards and views
         self._say_once(f"{job.title}: {', '.join(reasons)}")
-        if "videos" in job.depends and job.dataset not in self._datasets_with_named_files:
-            self._datasets_with_named_files.add(job.dataset)
-            if files := self._project.lists.changed_files(job.dataset):
-                self._say_once(f"files of {job.dataset}: {files}")
+        if "videos" in job.depends:
+            self._name_files(f"files of {job.dataset}", job.dataset)
         if self._wants_to_ignore_settings:
             self._wants_to_ignore_settings = False
             logger.warning("--rerun-triggers cannot ignore changed settings; `--touch` accepts them")
+
+    def _name_files(self, title: str, dataset: str, table: str = "") -> None:
+        """Name the files that differ from the manifest or from a training's table, unless that was said."""
+        if (dataset, table) in self._named_files:
+            return
+        files = self._project.lists.changed_files(dataset, table)
+        if files and files not in self._named_files.values():
+            self._say_once(f"{title}: {files}")
+        self._named_files[dataset, table] = files
 
     def _say_once(self, line: str) -> None:
         if line not in self._said:

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from contextlib import ExitStack
 from functools import cache, cached_property, partial
+from itertools import filterfalse
 from pathlib import Path
 from typing import Any
 
@@ -23,7 +24,7 @@ from cocon.datasets.known.refusals import refuse_likely_mistakes
 from cocon.datasets.own.followed_table import TableUpdate
 from cocon.datasets.own.following import is_followed
 from cocon.errors import OutputError
-from cocon.files import check_folder, original_times
+from cocon.files import check_folder
 from cocon.machine.debugging import handle_breakpoints, passed_over_by_debugger
 from cocon.machine.host import put_commands_on_path
 from cocon.machine.preloader import preload_jobs
@@ -38,6 +39,7 @@ from cocon.wiring import checked
 from cocon.wiring.downloads import Downloads
 from cocon.wiring.finished import FinishedResults
 from cocon.wiring.machine import Machine
+from cocon.wiring.notes import Notes
 from cocon.wiring.patches import cluster, conda, internal, options, planning, rule_names, scheduler
 from cocon.wiring.reruns import Reruns
 from cocon.wiring.settings import given_settings, read_settings
@@ -94,6 +96,7 @@ class Session:
         self.downloads = Downloads(workflow, self.project, self.machine, checkpoints, self.own_name)
         self.reruns = Reruns(workflow, self.project, self.own_name)
         self._finished = FinishedResults(workflow, self.project.records, self.reruns)
+        self._notes = Notes(workflow, self.project, self.reruns)
         self._locks = RunLocks(Path.cwd())
         self._while_jobs_run = ExitStack()
         self._is_part_of_another = False
@@ -110,7 +113,6 @@ class Session:
         cluster.join_options(self.workflow.rules)
         rule_names.overwrite_as_named(self.workflow, logger.warning)
         rule_names.overwrite_trials(self.workflow, self.own_name)
-        os.environ[original_times.VARIABLE] = os.path.abspath(self.config.results)
         if self.workflow.is_main_process:
             planning.around_planning(self.workflow, self._before_planning, self._after_planning)
 
@@ -189,9 +191,7 @@ class Session:
         for dataset in self.config.datasets:
             if self._is_real_run and not self._locks.is_in_use(dataset):
                 self._finished.settle(dataset)
-                self.reruns.repair(dataset)
-            else:
-                self.reruns.assume_repaired(dataset)
+        self._notes.before_planning(self.reruns.own_rules)
 
     @checked
     def _after_planning(self) -> None:
@@ -208,9 +208,10 @@ class Session:
             return
         if any(self.workflow.dag.needrun_jobs()) or self.project.records.has_unsaved_notes:
             self._lock()
-            self.project.records.save()
+            self._notes.save_records()
         if not any(self.workflow.dag.needrun_jobs()):
-            self.reruns.note_videos()  # an earlier release may have made the results
+            self._notes.save()  # the project may be a copy, or that of an earlier release
+            self._notes.forget_shards(filterfalse(self._locks.is_in_use, self.reruns.datasets))
         else:
             self._guard_processes()
         if self.machine.is_cluster():
@@ -218,7 +219,8 @@ class Session:
         if self.downloads.are_awaited:
             planning.after_replanning(self.workflow.dag, self._after_download)
         if self._is_part_of_another or self.workflow.execution_settings.no_hooks:
-            self._prepare_results()  # on_start may never be called
+            self._prepare_results()  # on_start may never be called, nor the other hooks
+            atexit.register(self._notes.after_jobs)
 
     def _guard_processes(self) -> None:
         """From now on, let SIGTERM stop the run as Ctrl-C does, and let no local job outlive it."""
@@ -380,9 +382,10 @@ class Session:
         for dataset in {dataset for dataset, view in views if view in GPU_BACKENDS}:
             store_backends(self.config, dataset)
         if not self.workflow.touch:
+            self._notes.remember_shards()
             self.reruns.before_jobs()
             self._finished.before_jobs()
-        self.reruns.note_videos()
+        self._notes.save()
 
     @checked
     def on_error(self) -> None:
@@ -406,6 +409,7 @@ class Session:
     def _after_jobs(self) -> None:
         with self._while_jobs_run:
             self._finished.after_jobs()
+            self._notes.after_jobs()
 
     @property
     def is_partial(self) -> bool:

@@ -36,7 +36,7 @@ class Job:
 
     Attributes:
         results: the main outputs, relative to the folder of all results, even if they lie in a storage.
-        inputs: the files that the job reads, by kind. A newer one repeats the job.
+        inputs: the files that the job reads, by kind. One with newer content repeats the job.
         depends: the settings that the results depend on, named as in the configuration.
         options: the options of the job's command, except for those that its rule adds.
         title: what messages call the result.
@@ -50,6 +50,7 @@ class Job:
         leeway: says which changes of its videos are too small to repeat it.
         rows: what messages call the rows of its table of videos.
         names_videos: whether a run says that its videos have changed. Otherwise only the manifest's job does.
+        gone: the ids of the videos that it would extract, and whose files are gone.
     """
 
     results: tuple[str, ...]
@@ -67,6 +68,7 @@ class Job:
     leeway: Tolerance | None = field(default=None, compare=False)
     rows: str = "videos"
     names_videos: bool = True
+    gone: Sequence[str] = ()
 
     @property
     def dataset(self) -> str:

@@ -20,6 +20,7 @@ from cocon.workflow.jobs import GIVEN_ENCODERS, Inputs, IsForced, Job, cli_optio
 from cocon.workflow.records.copies import Contents
 from cocon.workflow.records.lists import VideoLists
 from cocon.workflow.records.store import Records
+from cocon.workflow.records.times import ResultTimes
 
 
 @dataclass(frozen=True)
@@ -263,6 +264,7 @@ class Project:
         look: whether to check that the videos exist, see :class:`~cocon.workflow.records.lists.VideoLists`.
 
     Attributes:
+        times: tells when the content of each result was made.
         has_gpu: tells whether the jobs of this run get GPUs, which is unknown until the planning begins.
         is_forced: likewise tells what the command line repeats.
         contents: gives the names by content of a data set's videos.
@@ -273,6 +275,7 @@ class Project:
         self.lists = VideoLists(config, look)
         self.paths = Paths(config)
         self.records = Records(config.results)
+        self.times = ResultTimes(config.results)
         self.has_gpu: Callable[[], bool] = lambda: False
         self.is_forced: IsForced = lambda rules, files: False
         self.contents = cache(lambda dataset: Contents(config.results / config.original_of(dataset)))

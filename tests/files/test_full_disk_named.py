@@ -34,7 +34,7 @@ def predictions(folder: Path) -> None:
         (curves, "tensorboard/events.out.tfevents."),
         (predictions, ".x.csv.partial"),
         (lambda folder: facts_of_all([VIDEO], folder / "facts.jsonl", 1), "facts.jsonl"),
-        (lambda folder: write_record(folder / "job.json", {"files": ["a" * 20]}, 0), "job.json"),
+        (lambda folder: write_record(folder / "job.json", {"files": ["a" * 20]}), "job.json"),
     ],
 )
 def test_the_message_begins_with_the_file(tmp_path: Path, write: Callable[[Path], object], name: str) -> None:

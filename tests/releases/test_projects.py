@@ -14,8 +14,6 @@ import pytest
 
 from cocon.config.compat.releases import release_of
 from cocon.shards import Shard
-from cocon.workflow.compat.records import take_over
-from cocon.workflow.records.store import Records
 from tests import warm
 from tests.releases.archives import PAIRED, RELEASES, oldest_and_newest, unpacked
 from tests.workflow.conftest import Workflow, jobs_in, runs
@@ -236,7 +234,7 @@ def test_a_copy_stays_finished_and_its_videos_keep_their_times(project: Callable
     make_all_files_new(copied.folder)
     times = {video: video.stat().st_mtime_ns for video in (copied.folder / copied.videos).rglob("*.mp4")}
     assert "Extracting" not in copied.run(target)
-    assert copied.plan(target) == {}, "the results have their times again, and the videos do not"
+    assert copied.plan(target) == {}
     assert {video: video.stat().st_mtime_ns for video in times} == times
 
 
@@ -272,19 +270,29 @@ def test_rules_by_their_former_names(project: Callable[[str], Project]) -> None:
     assert jobs_in(output)["evaluate_features"] == 2
 
 
-def test_a_killed_take_over_keeps_the_release(
-    project: Callable[[str], Project], monkeypatch: pytest.MonkeyPatch
-) -> None:
-    results = project("0.1.0").folder / "results"
+def test_a_refused_run_leaves_an_early_project_as_it_is(project: Callable[[str], Project]) -> None:
+    """It may be a newer one whose records have not arrived yet."""
+    early = project("0.1.0")
+    results = early.folder / "results/mine"
+    table = (early.folder / early.table).rename(early.folder / "aside.csv")
+    before = sorted(results.rglob("*"))
+    early.fail("eval_mine")
+    assert sorted(results.rglob("*")) == before
+    table.rename(early.folder / early.table)
+    assert "Nothing to be done" in early.run("eval_mine")
+    assert release_of(results) == "0.1.0"
+    make_all_files_new(early.folder)
+    assert early.plan("eval_mine") == {}
 
-    def killed(*_: object) -> None:
-        (results / "mine" / "made").mkdir()
-        raise KeyboardInterrupt
 
-    monkeypatch.setattr("cocon.workflow.compat.records._noted", killed)
-    with pytest.raises(KeyboardInterrupt):
-        take_over(Records(results), "mine", results.parent / ".snakemake" / "metadata")
-    assert release_of(results / "mine") == "0.1.0"
+def test_the_videos_are_unpacked_again_or_stay_behind(project: Callable[[str], Project]) -> None:
+    finished = project("0.15.0")
+    make_all_files_new(finished.folder / "clips")
+    assert finished.plan("clips/") == {}
+    shutil.rmtree(finished.folder / "clips")
+    assert "Nothing to be done" in finished.run("model_clips", "--dry-run")
+    finished.run("model_clips")
+    assert not list(finished.folder.rglob("*.last")), "a copy would hold each shard twice"
 
 
 def test_an_unfinished_training_resumes(project: Callable[[str], Project]) -> None:

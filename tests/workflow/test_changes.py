@@ -414,7 +414,7 @@ def test_a_change_of_the_table(project: Finished, rows: list[str], plan: dict[st
     ids=["newer", "older", "of the future", "longer, of the same time"],
 )
 def test_a_video_is_replaced(project: Finished, file: dict[str, Any]) -> None:
-    write_video(project.folder, "a0", **file)
+    write_video(project.folder, "a0", **{"content": b"other", **file})
     assert project.plan(TARGET) == ONE_VIDEO
 
 
@@ -430,7 +430,7 @@ def test_a_test_video_trains_nothing(copied: Finished) -> None:
     assert "Nothing to be done" in copied.run("pretrain_mine")  # unlike a dry run, it notes the other list
     write_table(copied.folder, ROWS)
     for shard in (copied.folder / "results/mine/shards").rglob("*.h5"):
-        shard.touch()
+        shard.write_bytes(b"written anew")
     assert copied.plan("pretrain_mine") == NOTHING, "the video is gone again, and the shards are newer"
     write_video(copied.folder, "a0", content=b"a training video")
     assert copied.plan("pretrain_mine")["pretrain_stage1"] == len(VIEWS)
@@ -449,6 +449,8 @@ def test_videos_that_moved_to_another_folder_are_the_same(project: Finished) -> 
     shutil.copytree(project.folder / "videos", project.folder / "elsewhere", copy_function=shutil.copy2)
     assert project.after({"datasets.mine.videos": "elsewhere"}) == NOTHING
     os.utime(project.folder / "elsewhere" / "a0.mp4")
+    assert project.plan(TARGET) == NOTHING
+    (project.folder / "elsewhere" / "a0.mp4").write_bytes(b"other")
     assert project.plan(TARGET) == ONE_VIDEO
 
 
@@ -466,15 +468,28 @@ def test_the_plan_names_the_files_that_changed(copied: Finished) -> None:
     copied.run("--force", "results/mine/manifest.csv")
     write_video(copied.folder, "a0", content=b"another video")
     for name in ("a1", "b1", "b2", "b3"):
-        write_video(copied.folder, name, time=LONG_AGO + 5)
+        write_video(copied.folder, name, content=b"other", time=LONG_AGO + 5)
     named = (
-        "videos/a0.mp4 has a different size, videos/a1.mp4 has a different modification time, videos/b1.mp4 "
-        "has a different modification time"
+        "videos/a0.mp4 has a different size, videos/a1.mp4 has different content, "
+        "videos/b1.mp4 has different content"
     )
     assert copied.run("-n", TARGET).count(f"files of mine: {named}, and 2 more") == 1
     command = [sys.executable, "-m", "cocon", "run", "results/mine/manifest.csv"]
     said = subprocess.run(command, cwd=copied.folder, capture_output=True, text=True, check=True).stderr
     assert f"changed: files of mine: {named}" in said
+
+
+def test_a_training_names_what_it_runs_again_for(copied: Finished) -> None:
+    copied.run("--touch", "--force", "results/mine/pretrain/stage1/rgb.safetensors")
+    (copied.folder / "results/mine/pretrain/stage1/flow.safetensors").write_bytes(b"from elsewhere")
+    said = copied.run("-n", "pretrain_mine")
+    assert "encoders by cocon of mine: it is older than results/mine/pretrain/stage1/flow.safetensors" in said
+    said = copied.run("-n", "pretrain_mine", "--forcerun", "results/mine/shards/rgb/00000.h5")
+    assert "encoders by stage1 of mine: this run replaces its input results/mine/shards/rgb/00000.h5" in said
+    copied.run("--force", "results/mine/pretraining.csv")
+    write_table(copied.folder, [*ROWS[1:], ADDED])
+    said = copied.run("-n", "pretrain_mine")
+    assert f"videos/{ADDED.partition(',')[0]}.mp4 is new, videos/a0.mp4 has left the list" in said
 
 
 def test_several_changes_at_once_are_one_run(project: Finished) -> None:

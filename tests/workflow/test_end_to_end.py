@@ -120,13 +120,13 @@ def test_again_there_is_nothing_to_be_done(finished) -> None:
     assert "Nothing to be done" in finished.run("eval_demo")
 
 
-def test_a_touched_video_redoes_its_shards_and_what_follows(finished) -> None:
+def test_an_edited_video_redoes_its_shards_and_what_follows(finished) -> None:
     video = next(iter(read_manifest(finished.folder / "results/demo/manifest.csv")))
     path = finished.folder / video.path
-    before = path.stat()
-    path.touch()
+    content = path.read_bytes()
+    path.write_bytes(content + b"edited")
     plan = finished.plan("eval_demo")
-    os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
+    path.write_bytes(content)
     assert plan["extract"] == 2, "rgb and flow of one shard out of two"
     assert plan["extract_persons"] == 1
     assert plan["pretrain_stage1"] == 4
@@ -201,6 +201,8 @@ def test_a_folder_with_a_broken_video(finished, workflow) -> None:
     assert "Nothing to be done" in workflow.run("eval_mine")
 
     # An older file of the same size takes its place.
+    content = whole.read_bytes()
+    whole.write_bytes(content[:-1] + bytes([content[-1] ^ 1]))
     os.utime(whole, (1_500_000_000, 1_500_000_000))
     workflow.run("extract_mine")
     output = workflow.fail("results/mine/features/random/rgb.h5", "--allowed-rules", "features")

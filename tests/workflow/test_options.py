@@ -55,7 +55,7 @@ def test_each_command_before_the_download_and_after_it(fresh: Workflow) -> None:
     for option in ("--until", "--forcerun"):
         assert f"error: {option} finetune selects none" in fresh.fail(ONE_FILE[0], option, "finetune")
 
-    assert {path.name for path in shard_files(fresh)} == {"00000.h5", ".00000.last"}
+    assert {path.name for path in shard_files(fresh)} == {"00000.h5"}
     fresh.run("extract_hmdb51", "--delete-all-output")
     assert shard_files(fresh) == []
 

@@ -127,8 +127,8 @@ class _Dataset(Section):
     )
     track_videos: bool = Field(
         True,
-        description="extract again when the size or the modification time of a video file changes; false "
-        "plans faster beyond 20,000 videos",
+        description="extract again when the content of a video file changes; false plans faster beyond "
+        "20,000 videos",
     )
     card_accuracies: bool = Field(
         False, description="export_<name> evaluates the encoders first, and the model card has the accuracies"

@@ -14,6 +14,7 @@ from cocon.datasets.known.store import read_known_files
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video
 from cocon.datasets.recognition import SeenFile, look_at
+from cocon.files.absent_videos import stands_in
 from cocon.video import Footage
 
 _RowsByPath = dict[str, list[Video]]
@@ -102,7 +103,7 @@ def _rows_by_path(folder: Path, rows: Sequence[Video]) -> tuple[_RowsByPath, _Ro
     missing: _RowsByPath = defaultdict(list)
     for location, own_rows in by_location.items():
         for file in Footage.of(location).files:
-            by_path = present if os.path.exists(file) else missing
+            by_path = present if os.path.exists(file) or stands_in(file) else missing
             by_path[path_from(folder, file)] += own_rows
     return present, missing
 

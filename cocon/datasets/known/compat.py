@@ -2,7 +2,6 @@
 
 from collections import Counter, defaultdict
 from collections.abc import Mapping
-from contextlib import suppress
 from pathlib import Path
 
 from cocon.config.schema import FolderDataset
@@ -10,7 +9,7 @@ from cocon.datasets.known.files import KnownFile, KnownFiles, Use, path_from, tr
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.datasets.recognition import SeenFile
 from cocon.errors import CoConError
-from cocon.files import read_json
+from cocon.files.video_notes import VideoNotes
 from cocon.shards import ShardSet
 from cocon.shards.ranges import range_of
 from cocon.video import Footage
@@ -59,10 +58,10 @@ def _file(folder: Path, path: Path, row: Video, fingerprints: Mapping[tuple[str,
 def _fingerprints(results: Path) -> dict[tuple[str, int], str]:
     """Return the fingerprints that releases from 0.13.0 on have noted, by the id and the size of a video."""
     fingerprints = {}
-    with suppress(OSError, ValueError, KeyError, TypeError):
-        for key, (_, size, _, _, fingerprint) in read_json(results / "fingerprints.json")["videos"].items():
-            if key.startswith(":"):  # the others are of second cameras
-                fingerprints[range_of(key[1:])[0], size] = fingerprint
+    notes = VideoNotes.read(results)
+    for key, note in {**notes.former, **notes.videos}.items():
+        if key.startswith(":"):  # the others are of second cameras
+            fingerprints[range_of(key[1:])[0], note.size] = note.fingerprint
     return fingerprints
 
 

@@ -42,6 +42,7 @@ from cocon.datasets.published import Source
 from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
 from cocon.datasets.time_columns import RangeColumns, range_columns
 from cocon.errors import DatasetError
+from cocon.files.absent_videos import is_absent
 from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES, left_out_in_words, videos_below
 from cocon.signals.recordings import recording_id, signal_at, signals_below
 from cocon.text.tables import SECOND_VIDEO_COLUMN, Table, check_text, open_table
@@ -65,7 +66,7 @@ def list_videos(settings: FolderDataset) -> list[Video]:
             other or the folds, a split has an unknown name, a test video has no label, a video has several,
             one class is written in two ways, or a range is wrong.
     """
-    if not settings.videos.is_dir():
+    if not settings.videos.is_dir() and not is_absent(settings.videos):
         raise DatasetError(f"there is no folder {settings.videos}", "correct 'videos:' of this dataset")
     columns, rows, ranges = (
         in_table(settings, settings.table) if settings.table else _rows_from_folders(settings)

@@ -15,6 +15,7 @@ from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
 from cocon.datasets.own.levels import FolderLevels, Place, group_in_name
 from cocon.errors import DatasetError
 from cocon.files import prepare_for_spreadsheets, write_csv
+from cocon.files.absent_videos import is_absent
 from cocon.files.videos import left_out_in_words, video_id, videos_below
 from cocon.signals.recordings import signal_at, signals_below
 
@@ -153,7 +154,7 @@ def table_from_folder(
     Raises:
         DatasetError: the folder is missing or has no videos.
     """
-    if not folder.is_dir():
+    if not folder.is_dir() and not is_absent(folder):
         raise DatasetError(f"there is no folder {folder}", "give the folder of your videos")
     left_out: list[Path] = []
     videos = clips_below(folder, all_formats=all_formats, left_out=left_out)

@@ -7,12 +7,13 @@ import logging
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 
 from cocon.datasets.manifest import Video
 from cocon.datasets.time_columns import FRAMES, RangeColumns, in_seconds, times_of_frames, value_of
 from cocon.errors import DatasetError
+from cocon.files.absent_videos import measured
 
 log = logging.getLogger(__name__)
 
@@ -45,7 +46,7 @@ def with_ranges(
 
     unclear = columns.unclear(rows)
     frame_times = cache(times_of_frames)
-    picture_delay = cache(_delay)
+    picture_delay = cache(lambda path: measured(path, "first frame's time", partial(_delay, path)))
     ranged = []
     without_start = []
     for video, row in zip(videos, rows, strict=True):

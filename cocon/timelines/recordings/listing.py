@@ -22,6 +22,7 @@ from cocon.datasets.own.ranges import by_file, overlapping
 from cocon.datasets.partners.cameras import second_chunks
 from cocon.datasets.splits import pretraining_videos
 from cocon.errors import CoConError, DatasetError
+from cocon.files.absent_videos import is_absent
 from cocon.shards.ranges import range_of
 from cocon.signals.clock import SignalFile
 from cocon.text.words import counted
@@ -140,7 +141,7 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
     Raises:
         DatasetError: the folder or the table is missing or has a fault, with its line.
     """
-    if not settings.videos.is_dir():
+    if not settings.videos.is_dir() and not is_absent(settings.videos):
         raise DatasetError(f"there is no folder {settings.videos}", "correct 'videos:' of this dataset")
     with with_own_files(settings):
         table = read_table(settings, needs_event=True)

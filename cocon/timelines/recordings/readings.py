@@ -2,12 +2,15 @@
 
 import math
 import os
+from collections.abc import Sequence
+from functools import partial
 from itertools import pairwise
 from pathlib import Path
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.own.layout import layout_to_train
 from cocon.errors import DatasetError
+from cocon.files.absent_videos import measured
 from cocon.files.read_once import open_cache
 from cocon.timelines.annotations.layout import LaidOut
 from cocon.timelines.annotations.read import Reading, read_annotations
@@ -57,7 +60,9 @@ def _laid_out(folder: Path) -> list[LaidOut]:
         name = os.path.relpath(video.path, folder)
         files = [os.path.relpath(file, folder) for file in Footage.of(video.path).files]
         try:
-            starts = file_starts(video.path) if len(files) > 1 else (0.0, math.inf)
+            starts: Sequence[float] = (0.0, math.inf)
+            if len(files) > 1:
+                starts = measured(video.path, "starts of files", partial(file_starts, video.path))
         except VideoError as error:
             raise DatasetError(f"{video.origin}: {error.message}", "correct its row, or delete it") from None
         times = dict(zip(files, pairwise(starts), strict=True))

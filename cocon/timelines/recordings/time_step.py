@@ -5,13 +5,14 @@ import math
 import statistics
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 from itertools import islice, pairwise
 from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
 
+from cocon.files.absent_videos import measured
 from cocon.registry.protocols import STEP
 from cocon.shards.format import FileState
 from cocon.signals.recordings import signal_at
@@ -112,7 +113,8 @@ def frame_seconds(paths: Iterable[Path]) -> float:
         if file := signal_at(path):
             intervals.append(1 / file.usual_rate)
         else:
-            intervals.append(_frame_seconds(path.absolute(), FileState.of(path), current_reading()))
+            measure = partial(_frame_seconds, path.absolute(), FileState.of(path), current_reading())
+            intervals.append(measured(path, "frame rate", measure))
     return statistics.median_low([seconds for seconds in intervals if seconds] or [STEP])
 
 

@@ -1,6 +1,6 @@
 """Every change that the workflow makes to Snakemake's internals, each with its reason.
 
-* ``planning``: hooks around the planning, and reruns by our records in the place of Snakemake's.
+* ``planning``: hooks around the planning, and reruns by our records and times in the place of Snakemake's.
 * ``options``: command-line options that would otherwise fail before a download, or leave files behind.
 * ``outputs``: finished results stay while their jobs are repeated.
 * ``scheduler``: the speed and order of local jobs, and the end of a run at SIGTERM.

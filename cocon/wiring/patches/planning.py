@@ -1,11 +1,11 @@
 """Patches of how Snakemake plans a run, that is, how it builds its graph of jobs (the DAG)."""
 
 import gc
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable
 from pathlib import Path
 from typing import Any
 
-from snakemake import io
+from snakemake import io, jobs
 from snakemake.logging import logger
 from snakemake.settings.types import DeploymentMethod, RerunTrigger
 from snakemake_interface_logger_plugins.common import LogEvent
@@ -123,12 +123,48 @@ def list_changes_by(dag: Any, has_changed: Callable[[Any, str], bool]) -> None:
     replace(dag, "get_outputs_with_changes", changed_outputs)
 
 
+def count_with_times(
+    workflow: Any, time_of: Callable[[str], float | None], own_rules: Collection[str]
+) -> None:
+    """Let Snakemake compare other times than those on the disk, which a copy of the project has changed.
+
+    Args:
+        workflow: Snakemake's workflow.
+        time_of: returns the time that a local file counts with, or None for its own.
+        own_rules: the names of the rules whose outputs need not be newer than their inputs on the disk.
+    """
+    file_class = internal(io, "_IOFile")
+    time_on_disk = internal(file_class, "mtime_uncached")
+
+    async def counted_time(file: Any, *arguments: Any, **named: Any) -> Any:
+        time = None if file.is_storage else time_of(str(file))
+        return await time_on_disk(file, *arguments, **named) if time is None else Mtime(local=time)
+
+    replace(file_class, "mtime_uncached", counted_time)
+    _ignore_benchmarks(own_rules)
+    with optional():
+        check_clocks = internal(workflow.dag, "check_output_mtime")
+
+        async def check_other_rules(job: Any, *arguments: Any, **named: Any) -> None:
+            if job.rule.name not in own_rules:
+                await check_clocks(job, *arguments, **named)
+
+        replace(workflow.dag, "check_output_mtime", check_other_rules)
+
+
 @optional()
-def assume_times(workflow: Any, times: Mapping[Path, float]) -> None:
-    """Plan as if files had these modification times, so that a dry run of a copied project touches none."""
-    cache = internal(workflow, "iocache.mtime")
-    for path, time in times.items():
-        cache[str(path)] = Mtime(local=time)
+def _ignore_benchmarks(rule_names: Collection[str]) -> None:
+    """Keep Snakemake from repeating a job of these rules only because its benchmark is an old file."""
+    job_class = internal(jobs, "Job")
+    with_benchmark = internal(job_class, "output_mintime.fget")
+
+    async def oldest_output(job: Any) -> Any:
+        if job.rule.name not in rule_names:
+            return await with_benchmark(job)
+        times = [(await file.mtime()).local_or_storage() for file in job.output if await file.exists()]
+        return min(times, default=None)
+
+    replace(job_class, "output_mintime", property(oldest_output))
 
 
 def forget_interruption(workflow: Any, files: Iterable[Path]) -> None:

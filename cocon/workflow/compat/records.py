@@ -14,8 +14,7 @@ from cocon.config.compat.releases import FILE, keep_release, release_of
 from cocon.config.schema import Evaluation
 from cocon.errors import OutputError
 from cocon.registry.views import VIEWS
-from cocon.shards.writer import remember
-from cocon.workflow.records.store import FOLDER, Records, write_record
+from cocon.workflow.records.store import FOLDER, Records
 
 #: what the notes leave out of the settings of a view, since it was the first default
 _FIRST_DEFAULTS = {
@@ -25,58 +24,54 @@ _FIRST_DEFAULTS = {
 }
 
 
-def take_over(records: Records, dataset: str, metadata: Path, *, dry_run: bool = False) -> None:
-    """Give a data set's results records, and note the release whose defaults count, if that was never done.
+def take_over(records: Records, dataset: str, metadata: Path) -> bool:
+    """Give a data set's results records, in memory, if it has none. Return whether that was so.
+
+    Before they are saved, :func:`keep_former_release` must be called.
 
     Args:
         records: the records of the project.
         dataset: the name of the data set.
         metadata: Snakemake's folder of that name; without it the results are taken as they are.
-        dry_run: note the records in memory only.
     """
     folder = records.root / dataset
     if not folder.is_dir() or (folder / FOLDER).exists() or (folder / FILE).exists():
-        return
-    if dry_run:
-        for output, (settings, end, _) in _noted(metadata, folder).items():
-            records.note([os.path.relpath(output, records.root)], {"at": end, "with": settings})
-        return
+        return False
+    for output, (settings, end) in _noted(metadata, folder).items():
+        records.note([os.path.relpath(output, records.root)], {"at": end, "with": settings})
+    return True
+
+
+def keep_former_release(folder: Path) -> None:
+    """Note the release whose defaults count. A folder with records and without it counts as one of today."""
     with contextlib.suppress(OSError, OutputError):  # somebody else's results
-        # First, since a folder with records and without it counts as one of today.
         keep_release(folder, release_of(folder))
-        for output, (settings, end, written) in _noted(metadata, folder).items():
-            path = records.path(os.path.relpath(output, records.root))
-            write_record(path, {"at": end, "files": [output], "with": settings}, written)
-        for shard in folder.glob("shards/*/[!.]*.h5"):
-            if not shard.with_name(f".{shard.stem}.last").exists():
-                remember(shard)
-        (folder / FOLDER).mkdir(exist_ok=True)
 
 
-def _noted(metadata: Path, folder: Path) -> dict[str, tuple[dict[str, Any], int, float]]:
-    """Return, for each output in a folder, its job's settings, its end, and the time of its metadata."""
+def _noted(metadata: Path, folder: Path) -> dict[str, tuple[dict[str, Any], int]]:
+    """Return, for each output in a folder, its job's settings and its end."""
     jobs = {}
-    for path, output, note in _notes(metadata):
+    for output, note in _notes(metadata):
         if Path(output).is_relative_to(folder):
             settings = _settings(output, note.get("params") or ())
-            jobs[output] = settings, int(note["endtime"]), path.stat().st_mtime
-    for output, (settings, end, noted) in list(jobs.items()):
+            jobs[output] = settings, int(note["endtime"])
+    for output, (settings, end) in list(jobs.items()):
         # 0.1.0 extracted mask and pose one by one.
         other = output.replace("/shards/mask/", "/shards/pose/")
         if other != output and other in jobs:
             both = merged(settings, jobs[other][0])
-            jobs[output] = (both, end, noted)
-            jobs[other] = (both, *jobs[other][1:])
+            jobs[output] = (both, end)
+            jobs[other] = (both, jobs[other][1])
     return jobs
 
 
-def _notes(metadata: Path) -> Iterator[tuple[Path, str, Mapping[str, Any]]]:
+def _notes(metadata: Path) -> Iterator[tuple[str, Mapping[str, Any]]]:
     for path in metadata.rglob("*"):
         with contextlib.suppress(ValueError, KeyError, TypeError, IsADirectoryError):
             name = "".join(part.removeprefix("@") for part in path.relative_to(metadata).parts)
             output = base64.b64decode(name, validate=True).decode()
             note = json.loads(path.read_text(encoding="utf-8"))
-            yield path, output, {**note, "endtime": float(note["endtime"])}
+            yield output, {**note, "endtime": float(note["endtime"])}
 
 
 def _settings(output: str, params: Iterable[str]) -> dict[str, Any]:

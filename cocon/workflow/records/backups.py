@@ -80,7 +80,7 @@ def _restore_unless_replaced(records: Records, backup: Path) -> list[Path]:
         never_started = all(path.stat().st_mtime == (backup / path.name).stat().st_mtime for path in outputs)
         if was_replaced or never_started:
             return []
-    write_record(record_path, index["record"], index["record"]["at"])
+    write_record(record_path, index["record"])
     for path in outputs:
         # A folder gets its name only once it is whole.
         partial = path.with_name(f".{path.name}.restoring")

@@ -13,14 +13,15 @@ from cocon.datasets.listing import Listing
 from cocon.errors import CoConError
 from cocon.files import atomic_text, from_spreadsheet_cell, spreadsheet_cell
 from cocon.shards.ranges import range_of
+from cocon.workflow.records.times import ResultTimes
 
 
-def note_known_files(results: Path, comparison: Comparison, listing: Listing) -> None:
+def note_known_files(results: Path, comparison: Comparison, listing: Listing, times: ResultTimes) -> None:
     """Store today's files, given the folder of a data set's results. Read-only results are no error."""
     if comparison.today.folder != comparison.former.folder:
         paths = {whole_id(video): str(video.path) for video in listing.videos}
         for table in (*results.glob("manifest*.csv"), *results.glob("pretraining*.csv")):
-            with suppress(CoConError, OSError, ValueError):
+            with suppress(CoConError, OSError, ValueError), times.kept(table):
                 _correct_paths(table, paths)
     if comparison.today != comparison.former and comparison.settings.known_files:
         write_known_files(comparison.settings.known_files, comparison.today)

@@ -1,21 +1,25 @@
 """Lists the videos of the data sets, and gives each job the identity of those that it reads.
 
-A shard depends on the ids of its videos and on the size and time of each file; labels, splits and groups
-belong to the tables that training and evaluation read.
+A shard depends on the ids of its videos and on the size and the :mod:`original time
+<cocon.files.video_notes>` of each file; labels, splits and groups belong to the tables that training and
+evaluation read.
 """
 
 import contextlib
 import gc
 import logging
+import os
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from pathlib import Path
 from typing import Any
 
 from cocon.config.advised_commands import run_command
-from cocon.config.schema import Config, Dataset
+from cocon.config.schema import Config, Dataset, FolderDataset
 from cocon.config.schema.extraction import DECODING, Extraction
-from cocon.datasets.findings import check_videos
+from cocon.datasets.elsewhere import stand_in_for_absent_videos
+from cocon.datasets.findings import check_videos, named
 from cocon.datasets.frame_folders import reading_of, review_frame_folders, review_numbering
 from cocon.datasets.identity import (
     Identity,
@@ -45,14 +49,19 @@ from cocon.datasets.splits import (
     with_labels_to_choose_by,
 )
 from cocon.errors import CoConError
+from cocon.files.absent_videos import is_absent
 from cocon.registry.forms import CLIPS
 from cocon.registry.views import view_named
 from cocon.shards import Shard
-from cocon.shards.format import FileState
+from cocon.shards.format import UNKNOWN, FileState
 from cocon.text.messages import report
 from cocon.text.terminal import printable
+from cocon.text.words import counted
 from cocon.video.reading import READING, Reading
+from cocon.workflow.records.copies import PICTURES, Fingerprints
+from cocon.workflow.records.known import note_known_files
 from cocon.workflow.records.rounds import as_pretrained
+from cocon.workflow.records.times import ResultTimes
 
 log = logging.getLogger(__name__)
 
@@ -77,11 +86,14 @@ class VideoLists:
         #: for each listed data set that has noted its files, how these have changed since its last run
         self.comparisons: dict[str, Comparison] = {}
         self._with_current_roles: set[str] = set()
+        self._gone: dict[str, list[Video]] = {}
         self.listing = cache(self._listing)
         self.pretrained = cache(self._pretrained)
         self.shards = cache(self._shards)
         self._precomputed = cache(self._find_precomputed)
-        self._state_of_pictures = cache(FileState.of_pictures)
+        self._fingerprints = cache(self._open_fingerprints)
+        self._states_by_path = cache(self._recognise)
+        self._gone_by_shard = cache(self._group_gone)
         self.members = cache(self._members)
         self._tables = cache(self._table)
         self.training = cache(self._training)
@@ -104,11 +116,12 @@ class VideoLists:
             return self.listing(self.config.original_of(dataset))
         settings = self.config.datasets[dataset]
         with _named(dataset), reading_of(settings).applied():
+            stand_in_for_absent_videos(settings, self.config.results / dataset)
             listing = listing_of(settings)
             if self.look:
                 self._compare(dataset, listing)
             if not settings.rendered and self.look:
-                check_videos(dataset, settings, listing.videos, self.config.max_failed_fraction(dataset))
+                self._check_files(dataset, listing)
             if settings.own and self.look:
                 review_frame_folders(settings, [video.location for video in listing.stored])
             for view, files in listing.second_videos.items() if self.look else ():
@@ -120,6 +133,52 @@ class VideoLists:
         # They stay until the end: the garbage collector need not scan them while jobs are planned.
         gc.freeze()
         return listing
+
+    def _check_files(self, dataset: str, listing: Listing) -> None:
+        """Refuse a data set that lacks too many videos, and name those whose stored frames stand in."""
+        settings = self.config.datasets[dataset]
+        is_extracted = (self.config.results / self.config.owner_of_shards(dataset) / "shards").is_dir()
+
+        def is_stored(video: Video) -> bool:
+            if not settings.published:
+                return False
+            return self._fingerprints(dataset).knows(video) if tracked(settings) else is_extracted
+
+        tolerance = self.config.max_failed_fraction(dataset)
+        self._gone[dataset] = check_videos(dataset, settings, listing.videos, tolerance, is_stored)
+        if isinstance(settings, FolderDataset) and is_absent(settings.videos):
+            self._gone[dataset] = listing.stored
+            notice = f"{settings.videos} has no videos, so the frames that are stored of them are used"
+        elif gone := self._gone[dataset]:
+            files = named(str(video.location) for video in gone)
+            notice = f"stored frames stand in for {counted(len(gone), 'missing video')}: {files}"
+        else:
+            return
+        log.warning("%s", printable(f"dataset '{dataset}': {notice}"))
+
+    def gone(self, dataset: str) -> list[Video]:
+        """Return the videos of a data set that have no file, and count with their stored frames."""
+        dataset = self.config.original_of(dataset)
+        stored = self.listing(dataset).stored
+        if dataset not in self._gone:
+            is_tracked = tracked(self.config.datasets[dataset])
+            self._gone[dataset] = (
+                list(filter(self._fingerprints(dataset).was_gone, stored)) if is_tracked else []
+            )
+        return self._gone[dataset]
+
+    def gone_from(self, dataset: str, shard: int, origin: str) -> list[str]:
+        """Return the ids of those among a shard's videos, or of their second videos of this origin."""
+        videos = self._gone_by_shard(dataset).get(shard, [])
+        if origin and videos:
+            videos = self.listing(dataset).second_videos_of(origin, videos)
+        return [video.id for video in videos]
+
+    def _group_gone(self, dataset: str) -> dict[int, list[Video]]:
+        by_shard = defaultdict(list)
+        for video in self.gone(dataset):
+            by_shard[video.shard(self.config.datasets[dataset].shards)].append(video)
+        return by_shard
 
     def _compare(self, dataset: str, listing: Listing) -> None:
         settings = self.config.datasets[dataset]
@@ -164,28 +223,76 @@ class VideoLists:
         if not tracked(settings):
             return None
         self.identified.add(dataset)
-        return states_of(listed, reading_of(settings))
+        return self.states(dataset, listed)
 
-    def _changes(self, dataset: str) -> Iterator[tuple[Path, FileState, FileState]]:
-        """Yield the path, recorded state and current state of each video that differs from the manifest."""
-        if not tracked(self.config.datasets[dataset]):
-            return
-        with contextlib.suppress(CoConError, OSError):
-            table = read_manifest(self.config.results / dataset / "manifest.csv")
-            known = {video.id: video.source for video in table}
-            files = self.files(dataset) or {}
-            for video in self.videos(dataset):
-                now = files[video.id]
-                then = known.get(video.id, FileState())
-                if then.known and not now.same_state(then):
-                    yield video.path, then, now
+    def states(self, dataset: str, videos: Iterable[Video], origin: str = "") -> dict[str, FileState]:
+        """Return the size and the original time of some videos by id, or of second videos of this origin."""
+        settings = self.config.datasets[dataset]
+        if not tracked(settings):
+            return states_of(videos, reading_of(settings, origin))
+        by_path = self._states_by_path(self.config.original_of(dataset), origin)
+        return {video.id: by_path.get(os.fspath(video.location), UNKNOWN) for video in videos}
 
-    def changed_files(self, dataset: str) -> str:
-        """Describe the videos whose size or time differs from the manifest; "" if there are none."""
-        by_file = {path: _difference(then, now) for path, then, now in self._changes(dataset)}
-        changes = [f"{path} {difference}" for path, difference in by_file.items()]
-        more = [f"and {len(changes) - _NAMED:,} more"] if len(changes) > _NAMED else []
-        return ", ".join(changes[:_NAMED] + more)
+    def _open_fingerprints(self, dataset: str) -> Fingerprints:
+        results = self.config.results
+        owner = self.config.owner_of_shards(dataset)
+        return Fingerprints(self.config.datasets[dataset], results / dataset, results / owner)
+
+    def _recognise(self, dataset: str, origin: str) -> dict[str, FileState]:
+        """Return the size and the original time of all files of an origin, by their paths."""
+        listing = self.listing(dataset)
+        videos: Sequence[Video] = listing.videos
+        if listing.has_own_pretraining_list:
+            videos = [*listing.rows, *listing.stored, *listing.videos]
+        if origin.startswith(PICTURES):
+            view = origin.removeprefix(PICTURES)
+            folders = {video.id: self._pictures_of(dataset, view, video) for video in listing.stored}
+            paths = {name: os.fspath(folder) for name, folder in folders.items() if folder}
+        elif origin:
+            seconds = listing.second_videos_of(origin, [*listing.stored, *listing.videos])
+            paths = {video.id: os.fspath(video.location) for video in seconds}
+        else:
+            paths = {video.id: os.fspath(video.location) for video in videos}
+        return self._fingerprints(dataset).recognise(origin, paths)
+
+    def note_files(self, dataset: str, times: ResultTimes) -> None:
+        """Store what the jobs and later runs need to recognise the videos of a data set."""
+        original = self.config.original_of(dataset)
+        settings = self.config.datasets[original]
+        listing = self.listing(original)
+        if dataset == original and knows_its_files(settings):
+            comparison = self.comparisons.get(dataset) or Comparison.of(settings, listing)
+            note_known_files(self.config.results / dataset, comparison, listing, times)
+        for origin in ("", *listing.second_videos):
+            self._states_by_path(original, origin)
+        self._fingerprints(original).save(self.config.results / dataset)
+
+    def changed_files(self, dataset: str, table: str = "") -> str:
+        """Name the videos that have other content than in the manifest; "" if there are none.
+
+        With the ``table`` that a training has read, also those that are new, gone or have another split.
+        """
+        try:
+            rows = read_manifest(Path(table) if table else self.config.results / dataset / "manifest.csv")
+        except CoConError:
+            return ""
+        former = {video.id: video for video in rows}
+        files = self.files(dataset) or {}
+        changes: dict[Path, str] = {}
+        for video in self.pretrained(dataset) if table else self.videos(dataset):
+            then = former.pop(video.id, None)
+            now = files.get(video.id)
+            if then and now is not None and then.source.known and not now.same_state(then.source):
+                changes[video.path] = _difference(then.source, now)
+            elif table and not then:
+                changes.setdefault(video.path, "is new")
+            elif table and then and _has_other_role(then, video):
+                changes.setdefault(video.path, "has another split or group")
+        for video in former.values() if table else ():
+            changes.setdefault(video.path, "has left the list")
+        phrases = [f"{path} {change}" for path, change in changes.items()]
+        more = [f"and {len(phrases) - _NAMED:,} more"] if len(phrases) > _NAMED else []
+        return ", ".join(phrases[:_NAMED] + more)
 
     def _members(self, dataset: str, shard: int, origin: str = "") -> Identity:
         """Return the identity of a shard's videos, or of their second videos of the name ``origin``."""
@@ -198,7 +305,7 @@ class VideoLists:
         """Return the identity of the files that some videos have in the observed view ``origin``."""
         seconds = self.listing(dataset).second_videos_of(origin, videos)
         settings = self.config.datasets[dataset]
-        states = states_of(seconds, reading_of(settings, origin)) if tracked(settings) else None
+        states = self.states(dataset, seconds, origin) if tracked(settings) else None
         return members_of(seconds, states)
 
     def precomputed(self, dataset: str, views: Iterable[str], videos: list[Video]) -> dict[str, Identity]:
@@ -214,7 +321,8 @@ class VideoLists:
     def states_of_pictures(self, dataset: str, view: str, videos: Iterable[Video]) -> dict[str, FileState]:
         """Return the size and time of the precomputed pictures of a view, by the id of their video."""
         folders = {video.id: self._pictures_of(dataset, view, video) for video in videos}
-        return {name: self._state_of_pictures(view, folder) for name, folder in folders.items() if folder}
+        by_path = self._states_by_path(self.config.original_of(dataset), PICTURES + view)
+        return {name: by_path.get(os.fspath(folder), UNKNOWN) for name, folder in folders.items() if folder}
 
     def _pictures_of(self, dataset: str, view: str, video: Video) -> Path | None:
         return self._precomputed(self.config.original_of(dataset)).get(video.path, {}).get(view)
@@ -354,7 +462,13 @@ def _named(dataset: str) -> Iterator[None]:
 def _difference(then: FileState, now: FileState) -> str:
     if not now.known:
         return "is missing"
-    return "has a different modification time" if now.size == then.size else "has a different size"
+    return "has different content" if now.size == then.size else "has a different size"
+
+
+def _has_other_role(then: Video, now: Video) -> bool:
+    """Return whether a video has another group, or another role in a split that both rows have."""
+    splits = then.splits.keys() & now.splits.keys()
+    return then.group != now.group or any(then.splits[split] != now.splits[split] for split in splits)
 
 
 def said_by_shard(path: Path | str) -> dict[str, Any]:

@@ -1,12 +1,13 @@
-"""Hands the stored frames of moved and renamed clips to their new shards, so that none is extracted again.
+"""Hands stored frames to the shards that replace theirs, so that no clip is extracted again.
 
 The id of a clip follows from its path, and its shard from its id. Before the first job replaces any shard,
-such clips are copied into the work folder of their new one, where its job finds them as after an
+moved clips are copied into the work folder of their new one, where its job finds them as after an
 interruption.
 """
 
 import logging
-from collections.abc import Sequence
+import shutil
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
@@ -14,21 +15,25 @@ from typing import cast
 
 from cocon.datasets.manifest import Video
 from cocon.errors import CoConError, ShardError
+from cocon.files import atomic_path
 from cocon.registry.views import view_named
 from cocon.shards import Shard, ShardWriter
 from cocon.shards.format import Codec, FileState
-from cocon.shards.writer import differing, previous_shard
+from cocon.shards.writer import MISSING, differing, previous_shard, remember
 from cocon.workflow.records.copies import Contents
 
 log = logging.getLogger(__name__)
 
 
-def hand_over_frames(path: Path, videos: Sequence[Video], contents: Contents) -> None:
+def hand_over_frames(
+    path: Path, videos: Sequence[Video], sources: Mapping[str, FileState], contents: Contents
+) -> None:
     """Copy what other ids or other shards hold of a shard's videos into its work folder.
 
     Args:
         path: the shard, which is about to be written again with the same settings.
         videos: its videos.
+        sources: the size and the original time of each, by its id.
         contents: tells them by their content.
     """
     former = _opened(path)
@@ -36,14 +41,15 @@ def hand_over_frames(path: Path, videos: Sequence[Video], contents: Contents) ->
         return
     origin = view_named(former.view).origin
     stored = _stored_by_content(path.parent, contents)
-    sources = {video.id: FileState.of(video.path) for video in videos}
     stored_places = {}
     for video in videos:
         row = former.videos.get(video.id)
         if row and row.source.same_state(sources[video.id]):
             continue
         for shard, stored_id in stored.get(contents.today(video, origin), ()):
-            if not differing(former.view, former.parameters, shard.parameters):
+            if differing(former.view, former.parameters, shard.parameters):
+                continue
+            if not contents.differs_between_samples(video, stored_id, shard.videos[stored_id].source, origin):
                 stored_places[video.id] = shard, stored_id
     if not stored_places:
         return
@@ -76,6 +82,24 @@ def _stored_by_content(folder: Path, contents: Contents) -> dict[str, list[tuple
             if row.usable and (content := contents.as_stored(row.id, row.source, origin)):
                 stored.setdefault(content, []).append((shard, row.id))
     return stored
+
+
+def keep_frames(path: Path, *, are_irreplaceable: bool) -> None:
+    """Give a sound shard a second name before Snakemake removes it. Without links, copy what is needed."""
+    if not path.exists() or not _opened(path):
+        return
+    previous_shard(path).unlink(missing_ok=True)
+    remember(path)
+    if are_irreplaceable and not previous_shard(path).exists():
+        with atomic_path(previous_shard(path)) as temporary:
+            shutil.copyfile(path, temporary)
+
+
+def without_frames(path: Path, video_ids: Collection[str]) -> set[str]:
+    """Return those of some videos that a shard lacks, or that had no file when it was written."""
+    shard = _opened(path)
+    rows = shard.videos if shard else {}
+    return {video_id for video_id in video_ids if video_id not in rows or rows[video_id].reason == MISSING}
 
 
 def _opened(path: Path) -> Shard | None:

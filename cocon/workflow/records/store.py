@@ -3,8 +3,8 @@
 ``<results>/<data set>/made/`` has a small JSON file for each result, its record, with these entries:
 
 * ``with``: the settings that the result depends on. If the user changes one, the job runs again.
-* ``files`` and ``at``: the outputs, and when they were made. Snakemake compares the times of files, which a
-  copy of the project may have lost.
+* ``files`` and ``at``: the outputs, and when they were made; see :mod:`cocon.workflow.records.times`.
+* ``gone``: the videos of a shard whose files were gone when it was written.
 * ``code``: the version of the source code, for results of neural networks.
 * ``pending``: true if a rerun of the job has been asked for, and has not finished.
 """
@@ -24,13 +24,10 @@ from cocon.config.compat.defaults import unrecorded
 from cocon.config.compat.releases import release_of
 from cocon.config.keys_read import Document, differences
 from cocon.files import full_disk_named
-from cocon.system import ignore_unsupported
 from cocon.training.source_code import edited_folders
 from cocon.workflow.jobs import GIVEN_ENCODERS, Job
 
 FOLDER = "made"
-#: seconds by which a record's file may be newer than its job's end, on slow file systems or with other clocks
-_CLOCK_TOLERANCE = 60
 
 
 class Records:
@@ -48,7 +45,6 @@ class Records:
         self._defaults = cache(self._read_defaults)
         self._notes: dict[Path, Document] = {}
         self._stored_when_noted: dict[Path, Document] = {}
-        self._assumed_times: dict[Path, float] = {}
 
     def path(self, result: str) -> Path:
         """Return the file of a result's record."""
@@ -82,11 +78,25 @@ class Records:
             reasons += [f"{folder} was edited" for folder in self.edited_code(job)]
         return list(dict.fromkeys(reasons))
 
+    def has_other_videos(self, job: Job) -> bool:
+        """Return whether a job has other videos than its record."""
+        return self.settings(job).get("videos") != job.depends.get("videos")
+
     def has_only_other_videos(self, job: Job) -> bool:
         """Return whether a job has finished before, and has nothing but other videos to run again for."""
         recorded = self.settings(job)
         changes = differences(recorded, job.depends, self._defaults(job.dataset))
         return bool(recorded and changes) and all(key.startswith("videos.") for key in changes)
+
+    def has_other_settings(self, job: Job) -> bool:
+        """Return whether a job has never finished, or has more than other videos to run again for."""
+        recorded = self.settings(job)
+        changes = differences(recorded, job.depends, self._defaults(job.dataset))
+        return not recorded or not all(key.startswith(("videos.", "version")) for key in changes)
+
+    def returned_videos(self, job: Job) -> set[str]:
+        """Return the ids of the videos that were gone when a job ran, and are no longer."""
+        return set(self._record(job.results[0]).get("gone", ())).difference(job.gone)
 
     def edited_code(self, job: Job) -> list[str]:
         """Return the folders of source code that were edited since a job's results were made."""
@@ -107,6 +117,8 @@ class Records:
         entries: Document = {"files": list(files), "with": job.depends}
         if job.code:
             entries["code"] = job.code
+        if job.gone:
+            entries["gone"] = list(job.gone)
         text = json.dumps(entries, sort_keys=True, ensure_ascii=False)
         record = f"'{{\"at\": '$(date +%s)', '{shlex.quote(text[1:])}"  # the shell fills in the time
         paths = [str(self.path(result)) for result in job.results]
@@ -122,6 +134,10 @@ class Records:
             self._stored_when_noted.setdefault(path, read(path))
             self._notes[path] = {"at": made_at, "files": [str(file)], **self._record(result), **entries}
 
+    def has_notes_on(self, job: Job) -> bool:
+        """Return whether :meth:`save` would write the record of a job."""
+        return self.path(job.results[0]) in self._notes
+
     @property
     def has_unsaved_notes(self) -> bool:
         """Whether :meth:`save` has anything to write."""
@@ -132,43 +148,9 @@ class Records:
         for path, record in self._notes.items():
             if read(path) == self._stored_when_noted[path]:
                 with suppress(OSError):
-                    write_record(path, record, record["at"])
+                    write_record(path, record)
         self._notes.clear()
         self._stored_when_noted.clear()
-
-    def restore_times(self, times: Mapping[Path, float]) -> None:
-        """Give copied results (``cp -r``, ``scp``) their :meth:`original_times`."""
-        with suppress(OSError):  # they belong to another user
-            for path, made_at in times.items():
-                file = path / ".snakemake_timestamp" if path.is_dir() else path
-                with suppress(FileNotFoundError):
-                    # A link may lead to a file of the user's.
-                    os.utime(file, (made_at, made_at), follow_symlinks=False)
-
-    def assume_original_times(self, dataset: str) -> dict[Path, float]:
-        """Return the times that :meth:`restore_times` would set, and let :meth:`modified` use them."""
-        times = self.original_times(dataset)
-        self._assumed_times |= times
-        return times
-
-    def modified(self, path: str) -> float:
-        """Return when a result was last written; an ``OSError`` means that it is missing."""
-        return self._assumed_times.get(Path(path)) or os.path.getmtime(path)
-
-    def original_times(self, dataset: str) -> dict[Path, float]:
-        """Return when each result and record was made; nothing unless copying has changed their times."""
-        records = {path: read(path) for path in (self.root / dataset / FOLDER).rglob("*.json")}
-        dated = {path: record for path, record in records.items() if "at" in record}
-        if all(path.stat().st_mtime - record["at"] <= _CLOCK_TOLERANCE for path, record in dated.items()):
-            return {}
-        times = {}
-        for path, record in dated.items():
-            for file in map(Path, (*record["files"], path)):
-                # The rule `encoder` copies the files of this folder beside it, and keeps no record.
-                copies = file.parent.glob("*.safetensors") if file.name == "together" else ()
-                for existing in filter(Path.exists, (file, *copies)):
-                    times[existing] = record["at"]
-        return times
 
     def _record(self, result: str) -> Document:
         path = self.path(result)
@@ -177,7 +159,7 @@ class Records:
     def _complete(self, job: Job, touch: bool) -> None:
         """Note what the record of existing results lacks, because an earlier release has made them."""
         if touch:
-            self.note(job.results, {"with": job.depends, "code": job.code, "pending": False})
+            self.note(job.results, {"with": job.depends, "code": job.code, "pending": False, "gone": []})
             return
         recorded = self.settings(job)
         if not recorded or ("videos" in job.depends and "videos" not in recorded):
@@ -199,18 +181,13 @@ def read(path: Path) -> dict[str, Any]:
     return record if isinstance(record, dict) else {}
 
 
-def write_record(path: Path, record: Mapping[str, Any], time: float) -> None:
-    """Write a record.
-
-    Its file gets the modification ``time`` of the result, in seconds since 1970.
-    """
+def write_record(path: Path, record: Mapping[str, Any]) -> None:
+    """Write a record."""
     path.parent.mkdir(parents=True, exist_ok=True)
     # Not atomic_path, which waits for the disk: a run may write thousands of records at its start.
     temporary = path.with_name(f".{path.name}.part")
     with full_disk_named(path, temporary):
         temporary.write_text(json.dumps(record, sort_keys=True, ensure_ascii=False) + "\n", encoding="utf-8")
-    with ignore_unsupported():
-        os.utime(temporary, (time, time))
     temporary.replace(path)
 
 

@@ -53,7 +53,7 @@ def new_to(config: Config, verb: str, dataset: str) -> list[str]:
 def is_awaited(config: Config, dataset: str) -> bool:
     """Return whether a run that needs a data set downloads it. Kinetics, with 380 GB, never is.
 
-    Videos that were deleted after their extraction stay away, since new files would repeat every job.
+    Videos that were deleted after their extraction stay away, since their frames are stored.
     """
     settings = config.datasets[dataset]
     if not isinstance(settings, Hmdb51Dataset | Ucf101Dataset) or settings.archives:

@@ -198,7 +198,8 @@ def extract(project: Project, dataset: str, shard: str, view: str = "") -> Job:
     code = extraction_code(
         {name: getattr(recipe.extraction, name).in_use() for name in views if name in VIEWS}
     )
-    job = replace(job, code=code, caches=[previous_shard(Path(path)) for path in paths])
+    caches = [previous_shard(Path(path)) for path in paths]
+    job = replace(job, code=code, caches=caches, gone=project.lists.gone_from(dataset, int(shard), origin))
     if takes_any_table(project.config.datasets[dataset]):
         take_over = partial(_take_over_moved, project, dataset, int(shard), origin, paths)
         return replace(job, take_over=take_over, names_videos=False)
@@ -210,9 +211,10 @@ def _take_over_moved(project: Project, dataset: str, shard: int, origin: str, pa
     videos = project.lists.shards(dataset)[shard]
     if origin:
         videos = project.lists.listing(dataset).second_videos_of(origin, videos)
+    sources = project.lists.states(dataset, videos, origin)
     with reading_of(project.config.datasets[dataset], origin).applied():
         for path in paths:
-            hand_over_frames(Path(path), videos, project.contents(dataset))
+            hand_over_frames(Path(path), videos, sources, project.contents(dataset))
 
 
 @lru_cache

@@ -17,6 +17,7 @@ from cocon.config.schema.datasets import OwnDataset
 from cocon.datasets.frame_folders import example_folder, reading_of
 from cocon.datasets.manifest import TRAIN
 from cocon.datasets.splits import pretraining_videos
+from cocon.files import absent_videos
 from cocon.text.messages import report
 from cocon.video.levels import are_deep_grey, common_levels
 from cocon.video.opening import has_second_track
@@ -63,7 +64,7 @@ def _reading(project: Project, dataset: str, origin: str) -> Reading:
         return Reading()
     reading = reading_of(settings, origin)
     paths = _training_files(project, dataset, origin)
-    if origin and not (example_folder(paths) or any(has_second_track(path, origin) for path in paths[:3])):
+    if origin and not _has_own_reading(paths, origin):
         reading = Reading()
     subject = f"{origin or dataset}: grey of more than 8 bit"
     with reading.applied():
@@ -76,6 +77,15 @@ def _reading(project: Project, dataset: str, origin: str) -> Reading:
     if levels:
         report(log, f"{subject} has one scale, from {levels[0]} (black) to {levels[1]} (white)")
     return replace(reading, levels=levels)
+
+
+def _has_own_reading(paths: list[Path], origin: str) -> bool:
+    """Return whether the files of a second camera are folders of pictures, or tracks of other videos."""
+
+    def look() -> bool:
+        return bool(example_folder(paths)) or any(has_second_track(path, origin) for path in paths[:3])
+
+    return bool(paths) and absent_videos.measured(paths[0].parent, f"kind of the view {origin}", look)
 
 
 def _levels(project: Project, dataset: str, origin: str, paths: list[Path]) -> _Levels | None:

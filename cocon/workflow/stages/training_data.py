@@ -179,6 +179,9 @@ class TrainingData:
     def _newer(self, path: str) -> bool:
         """Return whether a file was written after the training."""
         try:
-            return self.project.records.modified(path) > self.project.records.modified(self.result)
+            return self._time_of(path) > self._time_of(self.result)
         except OSError:
             return False
+
+    def _time_of(self, path: str) -> float:
+        return self.project.times.of(path) or os.path.getmtime(path)

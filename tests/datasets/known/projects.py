@@ -14,7 +14,6 @@ from cocon.datasets.own.folder_table import table_from_folder
 from cocon.datasets.own.followed_table import TableUpdate, start_following
 from cocon.datasets.registry import listing_of
 from cocon.workflow.project import Project
-from cocon.workflow.records.copies import Fingerprints
 from tests.inference.project import write_video
 
 FOLDERS = "folders"
@@ -116,7 +115,7 @@ class SmallProject:
         planned = self.project.lists.listing("mine")
         if self.kind == FOLDERS:
             TableUpdate(self.section).write()
-        Fingerprints(self.project.lists, "mine").note_new_files()
+        self.project.lists.note_files("mine", self.project.times)
         of_job = listing_of(self.section)
         assert (of_job.videos, of_job.second_videos) == (planned.videos, planned.second_videos)
         return of_job

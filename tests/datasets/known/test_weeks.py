@@ -3,6 +3,8 @@
 tests/datasets/own/test_following_machine.py has the rules of the table that follows its folders.
 """
 
+import os
+import shutil
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -51,7 +53,10 @@ class Weeks(RuleBasedStateMachine):
     def rename_file(self, which: int, folder: str) -> None:
         take = pick(self.known(), which)
         parent = take.names[folder].partition("/")[0]
+        has_namesake = sum(Path(other.row).name == Path(take.row).name for other in self.user.takes) > 1
         self.user.rename(take, f"{parent}/renamed{next(self.user.numbers)}", folder)
+        if self.user.kind == RECORDINGS and has_namesake:  # its rows would find that by the name alone
+            self.user.write_table()
 
     @rule(label=st.sampled_from(["run", "walk"]), folder=st.sampled_from(list(SUFFIXES)))
     def rename_class_folder(self, label: str, folder: str) -> None:
@@ -81,6 +86,32 @@ class Weeks(RuleBasedStateMachine):
         pick(self.changeable(), which).split = split
         self.user.write_table()
 
+    @rule(how=st.sampled_from(["new", "equal", "rounded"]), folder=st.sampled_from(list(SUFFIXES)))
+    def change_times(self, how: str, folder: str) -> None:
+        for take in self.user.takes:
+            path = self.user.path(take, folder)
+            then = path.stat().st_mtime
+            now = {"new": then + 10**6, "equal": 10**9, "rounded": then - then % 2}[how]
+            os.utime(path, (now, now))
+
+    @rule()
+    def run_without_the_videos(self) -> None:
+        self.run()
+        listed = self.user.project.lists.listing("mine")
+        depends = self.depends()
+        for folder in ("videos", "side"):
+            (self.user.root / folder).rename(self.user.root / f"{folder} aside")
+        listing = self.user.run()
+        assert (listing.videos, listing.second_videos) == (listed.videos, listed.second_videos)
+        assert self.depends() == depends
+        for folder in ("videos", "side"):
+            shutil.copytree(
+                self.user.root / f"{folder} aside", self.user.root / folder, copy_function=shutil.copy
+            )
+            shutil.rmtree(self.user.root / f"{folder} aside")
+        self.user.run()
+        assert self.depends() == depends
+
     @rule()
     def run(self) -> None:
         outdated = [take for take in self.user.takes if take.row != take.names["videos"]]
@@ -107,10 +138,13 @@ class Weeks(RuleBasedStateMachine):
         self.listed = list(self.user.takes)
         self.check_encoders(listing)
 
+    def depends(self) -> dict[str, object]:
+        views = list(map(self.user.section.stored_view, ["imu", "side"]))
+        return TrainingData(self.user.project, "mine", "1", ["rgb", *views], "").depends()
+
     def check_encoders(self, listing: Listing) -> None:
         project = self.user.project
-        views = list(map(self.user.section.stored_view, ["imu", "side"]))
-        depends = TrainingData(project, "mine", "1", ["rgb", *views], "").depends()
+        depends = self.depends()
         leeway = leeway_of(project, "mine", "1", depends)
         excused = leeway.excused(self.recorded) if leeway else ()
         are_kept = all(self.recorded.get(key) == value or key in excused for key, value in depends.items())

@@ -1,67 +1,107 @@
-"""The videos of a copied project are recognised by their content, and never written to."""
+"""Videos are recognised by their content, whatever their times, and never written to."""
 
+import json
 import os
 import shutil
 from pathlib import Path
 
 import pytest
 
-from cocon.files import original_times
+from cocon.files import video_notes
 from cocon.shards.format import FileState
-from cocon.workflow.records.copies import Fingerprints
-from cocon.workflow.records.lists import VideoLists
+from cocon.workflow.project import Project
 from tests.workflow.conftest import config_with
 
 VIDEOS = [Path("videos", f"{name}.mp4") for name in "abc"]
 LONG_AGO = 10**18
+#: The file b is too large for a fingerprint to read it whole. This byte lies between two samples.
+LARGE = 8 << 20
+UNSAMPLED = 100_000
 
 
-def enter(folder: Path, monkeypatch: pytest.MonkeyPatch) -> Fingerprints:
-    """Begin as a new process does in this folder."""
-    monkeypatch.chdir(folder)
-    monkeypatch.setenv(original_times.VARIABLE, str(folder / "results"))
-    original_times._read.cache_clear()
-    config = config_with(mine={"videos": "videos", "table": "table.csv"})
-    return Fingerprints(VideoLists(config, look=False), "mine")
+def unchanged(*, save: bool = True) -> str:
+    """Plan as a new process does, and return the videos that count with their first time."""
+    project = Project(config_with(mine={"videos": "videos", "table": "table.csv"}), look=False)
+    states = project.lists.files("mine") or {}
+    if save:
+        project.lists.note_files("mine", project.times)
+    return "".join(name for name, state in states.items() if state.modified == LONG_AGO)
 
 
-def unchanged() -> str:
-    return "".join(video.stem for video in VIDEOS if FileState.of(video).modified == LONG_AGO)
+def edit(video: Path, byte: bytes = b"!") -> None:
+    with video.open("r+b") as file:
+        file.seek(UNSAMPLED)
+        file.write(byte)
 
 
-@pytest.fixture
-def copy(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A project after ``cp -r``, in which one byte in the middle of the video b is then changed."""
-    first = tmp_path / "first"
-    (first / "videos").mkdir(parents=True)
-    (first / "table.csv").write_text("video,label,split\na.mp4,x,train\nb.mp4,x,train\nc.mp4,x,test\n")
-    for video in VIDEOS:
-        (first / video).write_bytes(bytes(300_001))
-        os.utime(first / video, ns=(LONG_AGO, LONG_AGO))
-    enter(first, monkeypatch).note_new_files()
-    second = shutil.copytree(first, tmp_path / "second", copy_function=shutil.copyfile)
-    (second / VIDEOS[1]).write_bytes(bytes(150_000) + b"!" + bytes(150_000))
-    return second
+def forget_whole_hashes() -> None:
+    """Leave the notes that 0.15.0 has written."""
+    file = Path("results/mine/fingerprints.json")
+    notes = json.loads(file.read_text())
+    videos = {key: row[:5] for key, row in notes["videos"].items()}
+    file.write_text(json.dumps({"place": notes["place"], "videos": videos}))
+
+
+@pytest.fixture(autouse=True)
+def _after_a_first_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "first/videos").mkdir(parents=True)
+    monkeypatch.chdir(tmp_path / "first")
+    Path("table.csv").write_text("video,label,split\na.mp4,x,train\nb.mp4,x,train\nc.mp4,x,test\n")
+    for video, size in zip(VIDEOS, (300_001, LARGE, 300_002), strict=True):
+        video.write_bytes(bytes(size))
+        os.utime(video, ns=(LONG_AGO, LONG_AGO))
+    assert unchanged() == "abc"
 
 
 @pytest.mark.parametrize("save", [True, False], ids=["run", "dry run"])
-def test_only_a_replaced_video_has_changed(copy: Path, monkeypatch: pytest.MonkeyPatch, save: bool) -> None:
-    times = [(copy / video).stat().st_mtime_ns for video in VIDEOS]
-    enter(copy, monkeypatch).recognise(was_copied=True, save=save)
-    assert unchanged() == "ac"
+def test_of_a_copy_only_an_edited_video_has_changed(monkeypatch: pytest.MonkeyPatch, save: bool) -> None:
+    monkeypatch.chdir(shutil.copytree(".", "../second", copy_function=shutil.copyfile))
+    edit(VIDEOS[1])
+    times = [video.stat().st_mtime_ns for video in VIDEOS]
+    assert unchanged(save=save) == "ac"
     assert [video.stat().st_mtime_ns for video in VIDEOS] == times
-    enter(copy, monkeypatch)
-    assert unchanged() == ("ac" if save else ""), "as a job sees them"
+    video_notes.use_original_states(Path("results/mine"))
+    of_job = "".join(video.stem for video in VIDEOS if FileState.of(video).modified == LONG_AGO)
+    video_notes.use_original_states(None)
+    assert of_job == ("ac" if save else "")
 
 
-@pytest.mark.parametrize("keeps_times", [True, False])
-def test_a_copy_may_be_copied_again(copy: Path, monkeypatch: pytest.MonkeyPatch, keeps_times: bool) -> None:
-    fingerprints = enter(copy, monkeypatch)
-    fingerprints.recognise(was_copied=True, save=True)
-    fingerprints.note_new_files()
-    third = copy.with_name("third")
-    shutil.copytree(copy, third, copy_function=shutil.copy2 if keeps_times else shutil.copyfile)
-    enter(third, monkeypatch).recognise(was_copied=not keeps_times, save=True)
-    assert unchanged() == "ac"
-    os.utime(VIDEOS[0], (1, 1))
-    assert unchanged() == "c"
+def test_a_video_that_was_half_copied_during_a_run_is_the_same_once_it_is_whole() -> None:
+    VIDEOS[0].write_bytes(bytes(1000))
+    assert unchanged() == "bc"
+    VIDEOS[0].write_bytes(bytes(300_001))
+    assert unchanged() == "abc"
+
+
+def test_new_content_never_gets_the_time_of_the_former() -> None:
+    VIDEOS[0].touch()
+    assert unchanged() == "abc"
+    edit(VIDEOS[0])
+    os.utime(VIDEOS[0], ns=(LONG_AGO + 5000, LONG_AGO + 5000))
+    project = Project(config_with(mine={"videos": "videos", "table": "table.csv"}), look=False)
+    assert (project.lists.files("mine") or {})["a"].modified // 10**9 != LONG_AGO // 10**9
+
+
+def test_an_unchanged_video_is_not_read(monkeypatch: pytest.MonkeyPatch) -> None:
+    for video in VIDEOS:
+        video.touch()
+    assert unchanged() == "abc"
+    monkeypatch.delattr("cocon.workflow.records.copies.digest_of_video")
+    monkeypatch.delattr("cocon.workflow.records.copies.fingerprint_of")
+    assert unchanged() == "abc"
+
+
+def test_the_samples_of_an_earlier_release_hide_no_edit() -> None:
+    forget_whole_hashes()
+    VIDEOS[0].touch()
+    edit(VIDEOS[1])
+    assert unchanged(save=False) == "ac"
+
+
+def test_the_samples_of_an_earlier_release_do_for_a_copy_of_all_videos() -> None:
+    forget_whole_hashes()
+    for video in VIDEOS:
+        video.touch()
+    assert unchanged() == "abc"
+    edit(VIDEOS[1])
+    assert unchanged() == "ac", "that run has noted all of their content"

@@ -1,0 +1,98 @@
+"""Notes the videos and the results of a run, by which later runs know them after any copy.
+
+Nothing is written before the plan has passed all checks: a refused run may have met a copy that is not
+finished.
+"""
+
+import math
+import os
+from collections.abc import Collection, Iterable
+from pathlib import Path
+from typing import Any
+
+from cocon.shards.writer import forget
+from cocon.wiring.patches import planning
+from cocon.wiring.reruns import MARKER, Reruns
+from cocon.workflow.compat.records import keep_former_release, take_over
+from cocon.workflow.project import Project
+from cocon.workflow.records.leeway import Leeway, forget_pretrained_clips
+from cocon.workflow.records.moved import keep_frames
+
+_SNAKEMAKE_METADATA = Path(".snakemake/metadata")
+
+
+class Notes:
+    """The notes of a ``project`` in one run of Snakemake's ``workflow``, whose ``reruns`` know the jobs."""
+
+    def __init__(self, workflow: Any, project: Project, reruns: Reruns) -> None:
+        self._workflow = workflow
+        self._project = project
+        self._reruns = reruns
+        self._taken_over: list[str] = []
+        self._planned_nodes: set[Any] = set()
+
+    def before_planning(self, own_rules: Collection[str]) -> None:
+        """Let results count with the times of their content, and give records to those of early releases."""
+        planning.count_with_times(self._workflow, self._time_of, own_rules)
+        for dataset, section in self._project.config.datasets.items():
+            if take_over(self._project.records, dataset, _SNAKEMAKE_METADATA):
+                self._taken_over.append(dataset)
+            if section.rendered:
+                self._project.times.load(dataset)
+
+    def _time_of(self, path: str) -> float | None:
+        return math.inf if path == str(MARKER) else self._project.times.of(path)
+
+    def save_records(self) -> None:
+        """Write what the planning has added to the records."""
+        for dataset in self._taken_over:
+            keep_former_release(self._project.config.results / dataset)
+        for node, job in self._reruns.with_jobs(self._workflow.dag.jobs):
+            if len(node.output) > len(job.results) and self._project.records.has_notes_on(job):
+                self._project.records.note(job.results, {"files": list(node.output)})
+        if self._project.records.has_unsaved_notes:
+            self._project.records.save()
+            self._project.times.read_new_records()
+
+    def save(self) -> None:
+        """Store what the jobs and later runs need to recognise the videos and the results of the plan."""
+        project = self._project
+        dag = self._workflow.dag
+        nodes = set(dag.needrun_jobs()) - self._planned_nodes
+        self._planned_nodes |= nodes
+        for dataset in sorted(self._reruns.datasets):
+            if not os.path.exists(project.paths.training_videos(dataset)):
+                # Deleting this table asks for a new pretraining, also if the run is interrupted.
+                forget_pretrained_clips(project.config.results / dataset)
+            if project.config.original_of(dataset) in project.lists.identified:
+                project.lists.note_files(dataset, project.times)
+        for node, job in self._reruns.with_jobs(dag.jobs):
+            if isinstance(job.leeway, Leeway):
+                job.leeway.note(project.records.settings(job), will_run=dag.needrun(node))
+        project.times.save()
+        project.times.will_be_replaced(file for node in nodes for file in node.output)
+
+    def remember_shards(self) -> None:
+        """Give the shards that are about to be replaced a second name, by which their frames are reused."""
+        nodes = set(self._workflow.dag.needrun_jobs()) - self._planned_nodes
+        for _, job in self._reruns.with_jobs(nodes):
+            for result in job.results:
+                if result.startswith(f"{job.dataset}/shards/") and job.caches:
+                    keep_frames(self._project.config.results / result, are_irreplaceable=bool(job.gone))
+
+    def after_jobs(self) -> None:
+        """Note the results of the jobs that have finished."""
+        if not self._planned_nodes:
+            return
+        finished = list(filter(self._workflow.dag.finished, self._planned_nodes))
+        self._planned_nodes.clear()
+        outputs = [file for node in finished for file in node.output]
+        inputs = {file for node in finished for file in node.input}
+        self._project.times.note_finished_jobs(outputs, inputs)
+        self.forget_shards(self._reruns.datasets)
+
+    def forget_shards(self, datasets: Iterable[str]) -> None:
+        """Remove the second names of finished shards. No other run may be using their data sets."""
+        for dataset in datasets:
+            for link in (self._project.config.results / dataset).glob("shards/*/.*.last"):
+                forget(link.with_name(f"{link.stem.lstrip('.')}.h5"))

@@ -1,0 +1,46 @@
+"""Judges the videos and results of which no run has noted a hash, by the little that is known of them.
+
+They are those of releases before 0.16.0, and the results of a run that was killed. The next run notes them.
+"""
+
+import os
+from contextlib import suppress
+from pathlib import Path
+
+from cocon.datasets.manifest import read_manifest
+from cocon.errors import CoConError
+from cocon.files import read_json
+from cocon.files.video_notes import VideoNote, VideoNotes
+from cocon.registry.views import SECOND_VIDEO
+from cocon.shards import ShardSet
+from cocon.shards.format import FileState
+
+#: seconds by which a file may be newer than its job's end, on slow file systems or with other clocks
+_CLOCK_TOLERANCE = 60
+
+
+def was_written_after_its_job(path: str, record: Path, ended: float) -> bool:
+    """Return whether an output is clearly newer than its job's end, although its record was not copied."""
+    return os.path.getmtime(path) - ended > _CLOCK_TOLERANCE >= abs(record.stat().st_mtime - ended)
+
+
+def have_lost_their_times(folder: Path) -> bool:
+    """Return whether a copy has given a record among a data set's results a new time."""
+    for record in folder.glob("made/**/*.json"):
+        with suppress(OSError, ValueError, KeyError, TypeError):
+            if record.stat().st_mtime - read_json(record)["at"] > _CLOCK_TOLERANCE:
+                return True
+    return False
+
+
+def notes_from_results(folder: Path) -> VideoNotes:
+    """Return notes without hashes, from the manifest and the shards among a data set's results."""
+    notes: dict[str, FileState] = {}
+    with suppress(CoConError, OSError):
+        states = {f":{video.id}": video.source for video in read_manifest(folder / "manifest.csv")}
+        notes |= {key: state for key, state in states.items() if state.known}
+        # The manifest lacks the files of further cameras.
+        for shards in folder.glob(f"shards/*{SECOND_VIDEO}"):
+            rows = ShardSet.of_folder(shards).videos.values()
+            notes |= {f"{shards.stem}:{row.id}": row.source for row in rows if row.source.known}
+    return VideoNotes(videos={key: VideoNote("", size, time, time) for key, (size, time, _) in notes.items()})
