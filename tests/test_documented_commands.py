@@ -54,7 +54,7 @@ SPAN = re.compile(r"`((?:cocon|view-extractors|snakemake|make|python) [^`]+)`")
 #: the first line of a block of settings: the name of its file, and the command that reads it
 HEADING = re.compile(r"# (\w+\.yaml): (.+)\n")
 #: the programs of others, whose arguments are theirs
-OTHERS = {"apptainer", "conda", "curl", "docker", "export", "flask", "mv", "pre-commit"}
+OTHERS = {"apptainer", "conda", "curl", "docker", "export", "flask", "mv", "pre-commit", "rsync"}
 #: what stands for something of the reader, with an example
 PLACEHOLDERS = {
     "N": "1",
@@ -144,8 +144,6 @@ def wrong_with(command: str) -> object:
             return unknown_extras(arguments)
         case ["make", *arguments]:
             return {word for word in arguments if "=" not in word} - targets(REPOSITORY)
-        case ["rsync", *_]:
-            return False
         case ["python", "-m", "pytest", path, *chosen]:
             return "".join(chosen[1:]) not in (REPOSITORY / path).read_text()
         case ["python", "-m", module, *_]:

@@ -27,6 +27,7 @@ from benchmarks.video_files import moving, write
 from cocon.config.load import load_config
 from cocon.datasets.manifest import TRAIN
 from cocon.datasets.registry import list_videos
+from cocon.shards import Shard
 from tests.tiny import RECIPE, own_videos
 from tests.workflow.conftest import (
     FEW_VIDEOS,
@@ -248,3 +249,32 @@ def test_a_journey_without_jobs(tmp_path: Path) -> None:
     travels.unpack_the_videos_again()
     travels.run()
     travels.teardown()
+
+
+@pytest.mark.thorough
+def test_a_purged_video_keeps_its_frames_and_gets_new_ones_when_it_is_back(tmp_path: Path) -> None:
+    project = Travelling(tmp_path, "hmdb51")
+    project.start()
+    project.run("extract_ucf101")
+    purged, replaced, *_ = project.trained_videos()
+
+    def stored_frames() -> int:
+        shard = Shard(tmp_path / "results/ucf101/shards/rgb/00000.h5")
+        return shard.videos[f"{purged.parent.name}/{purged.stem}"].frames
+
+    frames = stored_frames()
+    content = purged.read_bytes()
+    purged.unlink()
+    replaced.write_bytes(content)
+    assert purged.name in project.run("extract_ucf101")
+    assert stored_frames() == frames
+
+    other_settings = {"recipes.r.extraction.rgb.short_side": 40, "jobs.extract.max_failed_fraction": 0.2}
+    project.configure(with_keys(project.document(), other_settings))
+    assert "rgb of ucf101 will be extracted without" in project.run("extract_ucf101")
+    assert stored_frames() == 0
+    assert project.plan("extract_ucf101") == {}
+    purged.write_bytes(content)
+    assert "whose file is back" in project.run("extract_ucf101")
+    assert stored_frames() == frames
+    assert project.plan("extract_ucf101") == {}

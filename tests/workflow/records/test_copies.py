@@ -7,9 +7,11 @@ from pathlib import Path
 
 import pytest
 
+from cocon.datasets.manifest import Video
 from cocon.files import video_notes
 from cocon.shards.format import FileState
 from cocon.workflow.project import Project
+from cocon.workflow.records.copies import Contents
 from tests.workflow.conftest import config_with
 
 VIDEOS = [Path("videos", f"{name}.mp4") for name in "abc"]
@@ -105,3 +107,37 @@ def test_the_samples_of_an_earlier_release_do_for_a_copy_of_all_videos() -> None
     assert unchanged() == "abc"
     edit(VIDEOS[1])
     assert unchanged() == "ac", "that run has noted all of their content"
+
+
+def test_an_edit_between_the_samples_gets_no_frames_of_the_former_content() -> None:
+    video = Video("b", VIDEOS[1], "", "", {})
+    stored = FileState(LARGE, LONG_AGO)
+    VIDEOS[1].touch()
+    assert not Contents(Path("results/mine")).differs_between_samples(video, "b", stored, "")
+    edit(VIDEOS[1])
+    os.utime(VIDEOS[1], (1, 1))
+    contents = Contents(Path("results/mine"))
+    assert contents.today(video) == contents.as_stored("b", stored)
+    assert contents.differs_between_samples(video, "b", stored, "")
+
+
+def test_precomputed_pictures_are_known_by_their_content() -> None:
+    pictures = [Path("masks/a", f"{number}.png") for number in range(3)]
+    pictures[0].parent.mkdir(parents=True)
+
+    def state_after_writing(contents: str, time: int) -> FileState:
+        for picture, content in zip(pictures, contents, strict=True):
+            picture.write_text(content)
+            os.utime(picture, (time, time))
+        project = Project(config_with(mine={"precomputed": {"mask": "masks"}}), look=False)
+        states = project.lists.states_of_pictures("mine", "mask", project.lists.videos("mine"))
+        project.lists.note_files("mine", project.times)
+        video_notes.use_original_states(Path("results/mine"))
+        of_job = FileState.of_pictures("mask", pictures[0].parent)
+        video_notes.use_original_states(None)
+        assert of_job == states["a"]
+        return of_job
+
+    first = state_after_writing("xyz", 1000)
+    assert state_after_writing("xyz", 2000) == first
+    assert state_after_writing("xYz", 3000) != first
