@@ -2,7 +2,7 @@
 
 Shards, tables and records name a video by its size and by the time that it had when its content was first
 seen, its *original time*. The notes tell that time after a copy has given the file another one, and after the
-file has gone. :mod:`cocon.workflow.records.copies` keeps them up to date.
+file has gone. :mod:`cocon.workflow.records.fingerprints` keeps them up to date.
 """
 
 import json

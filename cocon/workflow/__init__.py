@@ -17,7 +17,7 @@ across releases, so the way in which an identity is computed must not change.
 
 **A result is kept** while its record agrees with today's ``depends``, none of its inputs is newer or about to
 be made again, and the command line does not force it. A new version of a stage is noted, but repeats nothing.
-A file is only newer if its content is: see ``records.times`` for results, and ``records.copies`` for videos.
+Only other content makes a file newer: see ``records.times`` for results, ``records.fingerprints`` for videos.
 Pretraining, which may have taken weeks, is protected further:
 
 * Its table and its shards also hold the test videos, which it never reads. If only those have changed, these

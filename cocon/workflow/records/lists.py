@@ -58,7 +58,7 @@ from cocon.text.messages import report
 from cocon.text.terminal import printable
 from cocon.text.words import counted
 from cocon.video.reading import READING, Reading
-from cocon.workflow.records.copies import PICTURES, Fingerprints
+from cocon.workflow.records.fingerprints import PICTURES, Fingerprints
 from cocon.workflow.records.known import note_known_files
 from cocon.workflow.records.rounds import as_pretrained
 from cocon.workflow.records.times import ResultTimes

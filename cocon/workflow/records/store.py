@@ -43,10 +43,11 @@ class Records:
         self.root = root
         self.repeats_edited_code = False
         self._defaults = cache(self._read_defaults)
+        self.path = cache(self._path)  # a plan asks for each record many times
         self._notes: dict[Path, Document] = {}
         self._stored_when_noted: dict[Path, Document] = {}
 
-    def path(self, result: str) -> Path:
+    def _path(self, result: str) -> Path:
         """Return the file of a result's record."""
         dataset, separator, name = result.partition("/")
         if not separator:

@@ -88,8 +88,8 @@ def test_an_unchanged_video_is_not_read(monkeypatch: pytest.MonkeyPatch) -> None
     for video in VIDEOS:
         video.touch()
     assert unchanged() == "abc"
-    monkeypatch.delattr("cocon.workflow.records.copies.digest_of_video")
-    monkeypatch.delattr("cocon.workflow.records.copies.fingerprint_of")
+    monkeypatch.delattr("cocon.workflow.records.fingerprints.digest_of_video")
+    monkeypatch.delattr("cocon.workflow.records.fingerprints.fingerprint_of")
     assert unchanged() == "abc"
 
 
