@@ -100,10 +100,10 @@ def run(args: argparse.Namespace) -> None:
     if args.sample:
         present = [video for video in videos if video.path.exists()]
         videos = present[:: max(1, len(present) // args.sample)][: args.sample]
-    # The files of a whole data set are not checked: there may be hundreds of thousands on a network, and
-    # nothing compares their state. The few files of a shard are: those already missing do not count as
-    # failures of its extraction.
-    checks_files = settings.track_videos or args.shard is not None
+    # Untracked files are not checked: there may be hundreds of thousands on a network, and after a copy
+    # their times would contradict a later shard's. The few files of a shard are: those already missing do
+    # not count as failures of its extraction.
+    checks_files = tracked(settings) or args.shard is not None
     with reading.applied():
         facts = {video.id: glance(video.path) for video in videos} if checks_files else {}
         if settings.own and settings.form == CLIPS and args.shard is None and not args.for_pretraining:
