@@ -123,10 +123,10 @@ def test_again_there_is_nothing_to_be_done(finished) -> None:
 def test_an_edited_video_redoes_its_shards_and_what_follows(finished) -> None:
     video = next(iter(read_manifest(finished.folder / "results/demo/manifest.csv")))
     path = finished.folder / video.path
-    content = path.read_bytes()
-    path.write_bytes(content + b"edited")
+    original = path.rename(path.with_suffix(".aside"))
+    path.write_bytes(b"edited")
     plan = finished.plan("eval_demo")
-    path.write_bytes(content)
+    original.replace(path)
     assert plan["extract"] == 2, "rgb and flow of one shard out of two"
     assert plan["extract_persons"] == 1
     assert plan["pretrain_stage1"] == 4

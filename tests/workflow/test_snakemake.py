@@ -44,7 +44,6 @@ NEEDED_BY_PATCH = {
 OPTIONAL_IN_PATCH = {
     "log_missing_metadata_info": lambda other: planning.set_rerun_triggers(other, []),
     "code": lambda other: planning.command_was_edited(other, None, "result"),
-    "mtime": lambda other: planning.assume_times(other, {Path("copied"): 1}),
     "targetrules": lambda other: options.redirect_target_files(other, print),
     "job_rate_limiter": scheduler.remove_rate_limit,
     "priority": scheduler.prefer_gpu_jobs,
@@ -131,7 +130,9 @@ def test_a_local_run_needs_only_two_internals(two_videos: Workflow) -> None:
     take_away(two_videos, all_internals() - ALWAYS_NEEDED)
     two_videos.configure(document_with(FEW_VIDEOS, views=["rgb"]))
     arguments = ("eval_mine", "--until", "index")
-    assert jobs_in(two_videos.run(*arguments)) == {"index": 1}
+    output = two_videos.run(*arguments)
+    assert jobs_in(output) == {"index": 1}
+    assert "a copied project may be computed again" in output
     assert two_videos.plan(*arguments) == {}
 
 

@@ -12,7 +12,7 @@ from snakemake_interface_logger_plugins.common import LogEvent
 from snakemake_interface_storage_plugins.io import Mtime
 
 from cocon.datasets.manifest import no_collection
-from cocon.wiring.patches import internal, optional, replace
+from cocon.wiring.patches import MissingInternalError, internal, optional, replace
 
 #: For each trigger, the method with which Snakemake compares a job with its notes.
 _COMPARISONS = {
@@ -133,8 +133,12 @@ def count_with_times(
         time_of: returns the time that a local file counts with, or None for its own.
         own_rules: the names of the rules whose outputs need not be newer than their inputs on the disk.
     """
-    file_class = internal(io, "_IOFile")
-    time_on_disk = internal(file_class, "mtime_uncached")
+    try:
+        file_class = internal(io, "_IOFile")
+        time_on_disk = internal(file_class, "mtime_uncached")
+    except MissingInternalError as error:
+        logger.warning(f"with this Snakemake, a copied project may be computed again\n  hint: {error.hint}")
+        return
 
     async def counted_time(file: Any, *arguments: Any, **named: Any) -> Any:
         time = None if file.is_storage else time_of(str(file))
