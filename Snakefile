@@ -21,7 +21,13 @@ wildcard_constraints:
     run=values.RUN,
     suffix=r"(_\w+)?",
     view=values.any_of(
-        [*CONFIG.views, SKELETON, *values.observed_views(CONFIG), *values.published_views(CONFIG)]
+        [
+            *CONFIG.views,
+            SKELETON,
+            *TAUGHT_VIEWS,
+            *values.observed_views(CONFIG),
+            *values.published_views(CONFIG),
+        ]
     ),
     shard=r"\d{5}",
     pretraining=values.any_of(PRETRAININGS),

@@ -396,7 +396,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             [('new/a.mp4', 'jump'), ('new/b.mp4', 'walk')]
             >>> model.annotate("match.mp4", timeline=True).save("match.html")
         """
-        with self._given(videos, views, rate) as (model, listed):
+        keep_frames = not timeline and self._model.labels_frames_in_memory(fast)
+        with self._given(videos, views, rate, keep_frames) as (model, listed):
             return _results(model, listed, self._labels, timeline, threshold, min_duration, fast)
 
     def embed(
@@ -412,7 +413,9 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             >>> round(float(vectors[0] @ vectors[0]), 3)
             1.0
         """
-        with as_files(videos, rate, self._model.config.reads_signals) as given, self._copy.lock:
+        config = self._model.config
+        keep_frames = not config.needed and self._model.features.reads_frames_in_memory(config.views)
+        with as_files(videos, rate, config.reads_signals, keep_frames=keep_frames) as given, self._copy.lock:
             space = space_of_model(self._model, GivenViews.of(views, given.rate))
             listed = space.with_files(given.videos)
             embeddings = space.embed(unique_videos(listed))
@@ -509,13 +512,14 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
 
     @contextlib.contextmanager
     def _given(
-        self, videos: AnyVideos, views: Folders | None, rate: Rates | None
+        self, videos: AnyVideos, views: Folders | None, rate: Rates | None, keep_frames: bool = False
     ) -> Iterator[tuple[Model, list[Video]]]:
         """Yield the model for this thread alone, and the videos with their files of tracks and sensors."""
         config = self._model.config
         with contextlib.ExitStack() as stack:
             with reading_for(config, GivenViews.of(views, rate)).applied():
-                listed, rate = stack.enter_context(as_files(videos, rate, config.reads_signals))
+                given = as_files(videos, rate, config.reads_signals, keep_frames=keep_frames)
+                listed, rate = stack.enter_context(given)
             with self._copy.lock:  # only now, so that a slow upload keeps nobody waiting
                 model = self._model
                 yield model, with_signals(listed, model, GivenViews.of(views, rate))

@@ -17,6 +17,7 @@ STAGES: dict[str, int] = {
     "signals": 3,
     "initialise": 1,
     "pretrain": 1,
+    "teach": 1,
     "features": 1,
     "instants": 3,
     "events": 9,

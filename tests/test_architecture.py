@@ -53,6 +53,7 @@ PIPELINE = (
     "datasets",
     "data plugins renderer",
     "training",
+    "student",
     "features",
     "classifiers",
     "evaluation",

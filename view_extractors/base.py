@@ -18,13 +18,12 @@ from cocon.shards.codecs import encode_as
 from cocon.shards.format import Codec, FileState
 from cocon.versions import extraction_version
 from cocon.video import Instant, VideoError, VideoReader
+from cocon.video.decoder import EARLY_SIDE as EARLY_SIDE
 from cocon.video.motion import Repeats
 
 #: The longest side of a stored frame, in px. OpenCV maps pictures of up to 32,766 px, and the two channels of
 #: flow form one JPEG of at most 65,500 px.
 MAX_SIDE = 32750
-#: With ``scale_early``, frames are scaled to this shorter side (px) once for all views.
-EARLY_SIDE = 240
 #: The cache of :func:`resize_once`, by a frame's id and a size. An entry is removed with its frame.
 _RESIZED: dict[tuple[int, tuple[int, int]], np.ndarray] = {}
 

@@ -14,13 +14,14 @@ from cocon.errors import CoConError
 from cocon.files.hub import model_files
 from cocon.installation import PKG_RESOURCES, how_to_install
 from cocon.registry.backends import BACKENDS, Backend
-from cocon.registry.published_models import PINNED, PUBLISHED, view_name
+from cocon.registry.published_models import PINNED, PUBLISHED, is_student, view_name
 from cocon.registry.views import view_named
 from view_extractors.base import Extractor, Resources
 from view_extractors.networks.devices import uses_gpu
 from view_extractors.plugin import plugin_extractor
 from view_extractors.published.extractor import Published
 from view_extractors.published.segments import SegmentExtractor
+from view_extractors.published.student import StudentPictures
 from view_extractors.published.video_extractor import PublishedVideo
 
 _ALSO_NEEDED = {"detectron2": ("model_zoo/model_zoo.py", "pkg_resources", PKG_RESOURCES)}
@@ -102,6 +103,8 @@ def extractor_of(view: str, settings: str) -> Extractor:
         if view in PINNED and "model" not in published.model_fields_set:
             published = published.model_copy(update={"model": view})
         if view in (PUBLISHED, view_name(published.model)):
+            if is_student(published.model):
+                return StudentPictures(published)
             is_video_encoder = model_files(published.model).is_video_encoder
             return PublishedVideo(published) if is_video_encoder else Published(published)
     backends_of(view)  # raises an error for an unknown view

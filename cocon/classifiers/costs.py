@@ -9,6 +9,8 @@ from cocon.registry.views import shards_of, view_named
 ALL_VIEWS = "all"
 #: The name of the classifier that a model uses by default.
 DELIVERED = "delivered"
+#: The name of the classifier that lacks the views which the student has been taught.
+UNTAUGHT = "untaught"
 #: The name of the classifier of ``cocon predict --fast``.
 FAST = "fast"
 COST_IN_WORDS = (
@@ -28,6 +30,7 @@ _SECONDS = {
     "flow": 0.15,
     _SUBJECTS: 0.2,
     _SEGMENTATION: 0.06,
+    "mobilenet": 0.08,
     "dinov2": 0.17,
     "xclip": 0.32,
     "vjepa2": 2.8,

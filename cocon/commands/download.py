@@ -8,7 +8,8 @@ from cocon.config.schema.published import PublishedExtraction
 from cocon.features.text import prepare
 from cocon.files import output_file, write_json
 from cocon.files.hub import check_available, model_files
-from cocon.registry.published_models import PINNED, published_model
+from cocon.registry.published_models import PINNED, is_student, published_model
+from cocon.student.runtime import untaught_file
 from cocon.text.terminal import printable, say
 
 
@@ -27,7 +28,10 @@ def run(args: argparse.Namespace) -> None:
     check_available([args.source])
     files = model_files(args.source)
     model = published_model(args.source)
-    prepare(json.dumps(settings.in_use() | {"model": files.source}))
+    if is_student(files.source):
+        untaught_file()
+    else:
+        prepare(json.dumps(settings.in_use() | {"model": files.source}))
     size = sum(size for size, _ in files.states.values())
     if args.output:
         receipt = {"model": files.source, "licence": files.licence, "bytes": size, "sha256": files.files}

@@ -20,14 +20,16 @@ from cocon.data.signal_clips import open_view
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import ConfigError
 from cocon.evaluation.settings import ClipFeaturesSettings
-from cocon.features.clips.frozen import frozen_features
+from cocon.features.clips.frozen import frozen_features, student_features
 from cocon.features.clips.reuse import with_reused
 from cocon.features.clips.selection import labelled_ids, stored_views, videos_to_encode
 from cocon.features.clips.table import Features, write_features
 from cocon.files import fingerprint, output_file, sha256_of
 from cocon.registry.pretrainings import RANDOM
-from cocon.registry.views import SKELETON, VIEWS, view_named
+from cocon.registry.published_models import is_of_student
+from cocon.registry.views import SKELETON, TAUGHT_VIEWS, VIEWS, view_named
 from cocon.shards import ShardSet
+from cocon.student.runtime import Network
 from cocon.versions import STAGES
 
 if TYPE_CHECKING:
@@ -41,7 +43,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--manifest", type=Path, help="table whose labelled videos get features; default: all videos")
     add_shards(parser)
     add("--view", required=True, help=f"{', '.join(VIEWS)}, {SKELETON}, or the view of a pretrained model")
-    add("--checkpoint", type=Path, help="the encoder of a trained view, <view>.safetensors")
+    add("--checkpoint", type=Path, help="the encoder of a trained view, or the taught mobilenet.onnx")
     add(
         "--pretraining",
         default=RANDOM,
@@ -62,10 +64,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> None:
     """Encode the videos and write the features."""
     settings = parse_settings(args.settings, ClipFeaturesSettings)
-    if view_named(args.view).is_encoded and not args.checkpoint:
+    if (view_named(args.view).is_encoded or args.view in TAUGHT_VIEWS) and not args.checkpoint:
         raise ConfigError(f"the view {args.view} needs its encoder", "give it with --checkpoint")
     encoder = cache(partial(_encoder, args))
-    if args.checkpoint and not args.reuse:  # a wrong file shows first; reused features need no torch
+    has_encoder = bool(args.checkpoint) and args.view not in TAUGHT_VIEWS
+    if has_encoder and not args.reuse:  # a wrong file shows first; reused features need no torch
         encoder()
     shards = open_view(args.shards, args.view, args.shard_count)
     ids = sorted(shards.videos)
@@ -73,8 +76,10 @@ def run(args: argparse.Namespace) -> None:
         videos = read_manifest(args.manifest)
         shards.check_videos(videos)
         ids = labelled_ids(videos)
-    if args.checkpoint:
+    if has_encoder:
         compute = partial(_encoded, encoder, args, settings, shards)
+    elif is_of_student(shards.shards[0].parameters):
+        compute = partial(_of_student, args, settings, shards)
     else:
         compute = partial(_frozen, args, settings, shards)
     if args.reuse:
@@ -94,6 +99,8 @@ def _keys(
         shards if view == args.view else open_view(args.shards, view, args.shard_count) for view in views
     ]
     encoder = sha256_of(args.checkpoint) if args.checkpoint else args.pretraining
+    if args.view in TAUGHT_VIEWS:  # unlike an encoder, the student does not name a pretraining
+        encoder += args.pretraining
     # The caches of earlier releases have keys without the new setting.
     keys = settings.model_dump(
         mode="json", exclude=set() if settings.learn_direction else {"learn_direction"}
@@ -120,6 +127,22 @@ def _frozen(
     if settings.mirror and settings.learn_direction and args.view == SKELETON:
         return replace(features, unmirrored=describe(mirror=False).encoder)
     return features
+
+
+def _of_student(
+    args: argparse.Namespace, settings: ClipFeaturesSettings, shards: ShardSet, ids: Sequence[str]
+) -> Features:
+    """Return the features of a view of the student, which is untaught without a checkpoint."""
+    return student_features(
+        args.view,
+        Network(args.checkpoint, args.threads or 1),
+        shards,
+        ids,
+        settings.clip or Clip(),
+        pretraining=args.pretraining,
+        mirror=settings.mirror,
+        unmirrored=settings.learn_direction,
+    )
 
 
 def _encoder(args: argparse.Namespace) -> tuple[ViewNetwork, EncoderInfo]:

@@ -3,16 +3,19 @@
 Stage 1 trains one view from scratch with L_cpc; stage 2 trains several views together, from the encoders
 of stage 1. The same command resumes an interrupted run; if SIGTERM, SIGUSR1 or SIGINT stopped it, its exit
 status is 75. Under ``torchrun`` every process takes its part of the batch.
+
+With ``--stage teach``, the view pose or mask teaches the pretrained model mobilenet where to look.
 """
 
 import argparse
 from pathlib import Path
 
-from cocon.commands.arguments import EncodedViews, add_device, add_shards
+from cocon.commands.arguments import EncodedViews, add_device, add_shards, warn_if_given
 from cocon.config.load import parse_settings
+from cocon.errors import ConfigError
 from cocon.files import output_file, output_folder
 from cocon.registry.pretrainings import PRESETS
-from cocon.registry.views import VIEWS
+from cocon.registry.views import MOBILENET, VIEWS
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -22,20 +25,26 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_shards(parser)
     add("--split", default="1", help="the split whose training videos are used")
     add("--views", nargs="+", choices=EncodedViews(VIEWS), required=True)
-    add("--stage", choices=("stage1", "stage2"), required=True)
+    add("--stage", choices=("stage1", "stage2", "teach"), required=True)
     add("--preset", choices=PRESETS, help="terms of the loss; stage 1: cpc, stage 2: cocon")
     add("--init", type=Path, help="folder with the encoders that stage 2 starts from")
-    add("--output-dir", type=output_folder, required=True, help="folder for <view>.safetensors")
+    add("--output-dir", type=output_folder, required=True, help="folder for the networks")
     add("--log", type=output_file, required=True, help="file for one JSON object per epoch")
-    add("--state", type=output_folder, required=True, help="folder for unfinished runs")
+    add("--state", type=output_folder, help="folder for unfinished runs; stage 1 and 2 need it")
     add("--resume", type=Path, help="resume from this checkpoint (.pt) of that folder instead of the newest")
     add("--settings", default="{}", help="JSON or a file: clip, network, pretraining")
     add("--seed", type=int, default=0)
     add_device(parser)
+    parser.set_defaults(default_of=parser.get_default)
 
 
 def run(args: argparse.Namespace) -> None:
     """Pretrain, and write encoders and log."""
+    if args.stage == "teach":
+        _teach(args)
+        return
+    if args.state is None:
+        raise ConfigError(f"{args.stage} needs a folder for its unfinished runs", "give --state")
     from cocon.training.devices import world
     from cocon.training.pretrain import PretrainJob, PretrainSettings, pretrain
 
@@ -58,3 +67,21 @@ def run(args: argparse.Namespace) -> None:
     job.check()
     with world(args.device, args.threads) as processes:
         pretrain(job, processes)
+
+
+def _teach(args: argparse.Namespace) -> None:
+    """Teach the student, and write its network and the log."""
+    if args.views not in (["pose"], ["mask"]):
+        raise ConfigError(f"one view teaches {MOBILENET}", "give --views pose, or --views mask")
+    warn_if_given(args, "--preset --init --state --resume --settings --device", "teaching has no use for it")
+    from cocon.datasets.manifest import read_manifest
+    from cocon.shards import ShardSet
+    from cocon.student.teaching import teach, write_student
+    from cocon.training.devices import world
+
+    videos = read_manifest(args.manifest)
+    pictures = ShardSet.of_folder(args.shards / MOBILENET, args.shard_count)
+    teacher = ShardSet.of_folder(args.shards / args.views[0], args.shard_count)
+    with world("cpu", args.threads):
+        network, losses = teach(videos, args.split, pictures, teacher, args.seed, args.threads or 1)
+    write_student(args.output_dir, args.log, network, losses)

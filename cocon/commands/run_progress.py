@@ -31,7 +31,7 @@ STAGES = {
     "smoke test": "check_backend try trial",
     "views": "download extract_in_one_pass extract extract_persons extract_signals "
     "score_shards score_backends",
-    "encoders": "initialise pretrain_stage1 pretrain_stage2 encoder export",
+    "encoders": "initialise pretrain_stage1 pretrain_stage2 encoder teach export",
     "accuracies": "features evaluate_features finetune ensemble relations neighbours frame_size compare",
     "timelines": "instants segmentation events motifs",
     "report": "audit summary page curves paper_cells reproduce_paper",

@@ -25,7 +25,7 @@ from cocon.config.schema import (
 )
 from cocon.registry.encoders import SHAPE
 from cocon.registry.pretrainings import PREDICTIONS, PRESETS, TERMS, WITHOUT_STAGE1, keys_read
-from cocon.registry.views import SKELETON, VIEWS, view_named
+from cocon.registry.views import MOVEMENT, SKELETON, VIEWS, view_named
 
 Document = dict[str, Any]
 
@@ -79,9 +79,9 @@ def clip_settings(clip: Clip, views: Sequence[str], without: Collection[str] = (
 def mirror_settings(recipe: Recipe, views: Collection[str]) -> Document:
     """Return whether features ignore mirroring, as the pretraining does; nothing if no view reads that."""
     pooled = recipe.clip.pooling == "temporal" and any(view_named(view).is_picture for view in views)
-    return (
-        {"mirror": recipe.pretraining.augmentation.flips["pose"] > 0} if pooled or SKELETON in views else {}
-    )
+    if pooled or SKELETON in views or MOVEMENT in views:
+        return {"mirror": recipe.pretraining.augmentation.flips["pose"] > 0}
+    return {}
 
 
 def network_settings(network: Network, views: Sequence[str]) -> Document:

@@ -20,6 +20,7 @@ from cocon.registry.views import (
     ENSEMBLES,
     SKELETON,
     STATISTICS,
+    TAUGHT_VIEWS,
     VIEWS,
     view_named,
 )
@@ -38,11 +39,13 @@ _AFTER_PICTURES = (
     ENSEMBLE_LOCAL,
     "pretrained",
     ENSEMBLE_PUBLISHED,
+    "taught",
     ENSEMBLE,
 )
 _ORIGINS = {
     SKELETON: "Keypoint statistics, no training",
     ENSEMBLE_LOCAL: "CoCon's encoders and keypoint statistics",
+    **dict.fromkeys(TAUGHT_VIEWS, "MobileNet, taught here by the other views without labels"),
     ENSEMBLE: "All views together",
 }
 
@@ -105,6 +108,7 @@ class AccuracyTable:
     Attributes:
         cells: the accuracies by view and then by pretraining, both in display order.
         groups: the views under headings that say their origin; one empty heading if all are our encoders.
+        has_encoders: whether any of the views has an encoder of ours.
         only_view: the name of the view if there is just one, and otherwise empty.
         unequal: whether the classes differ in size.
         baseline: the title of the row that shows ``chance``.
@@ -131,6 +135,7 @@ class AccuracyTable:
             for view in ordered("view", (view for view, _ in rows_by_cell))
         }
         views = {view for row in results for view in row.weights or [row.task.view]}
+        self.has_encoders = any(view_named(view).is_encoded for view in views)
         self.only_view = min(views) if len(views) == 1 and views.isdisjoint(ENSEMBLES) else ""
         is_untrained = self.pretrainings == [RANDOM]
         ours = "Untrained encoders" if is_untrained else "CoCon's encoders, pretrained here without labels"

@@ -2,22 +2,25 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 
 from cocon.classifiers.clips.direction import oriented
 from cocon.classifiers.clips.self_training import unlabelled_ids
 from cocon.classifiers.clips.training_set import TrainingSet, training_weights
+from cocon.classifiers.costs import ALL_VIEWS, DELIVERED, UNTAUGHT
 from cocon.datasets.labelled_split import dataset_name
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import ConfigError
 from cocon.evaluation.ensemble import best_views, fuse_features, fuse_probabilities, view_weights
-from cocon.evaluation.fusion import fuse_cheapest, fuse_weighted, read_teachers
+from cocon.evaluation.fusion import fuse_cheapest, fuse_weighted, read_teachers, scores_of, tradeoff_of
 from cocon.evaluation.metrics import Task, Tradeoff
 from cocon.evaluation.scores import ClassScores, Scores, groups_of, read_scores, write_result
 from cocon.evaluation.settings import EnsembleSettings
 from cocon.features.clips.table import check_view, pretraining_of, read_views
+from cocon.registry.pretrainings import RANDOM
 from cocon.registry.protocols import PROTOCOLS
-from cocon.registry.views import view_named
+from cocon.registry.views import ENSEMBLE_UNTRAINED, TAUGHT_VIEWS, view_named
 
 
 @dataclass(frozen=True)
@@ -34,7 +37,8 @@ class EnsembleJob:
         split: the name of the split.
         name: the name of the row, if it is not the protocol's.
         seed: the seed of the encoders.
-        teachers: the feature file of each further view that helps to give the pseudo-labels.
+        teachers: the feature file of each further view that helps to give the pseudo-labels. An ensemble
+            without encoders is also compared with all views.
     """
 
     inputs: dict[str, Path]
@@ -83,6 +87,8 @@ def _fuse_features(job: EnsembleJob, weights: dict[str, float]) -> None:
         raise ConfigError(f"the ensemble of {protocol} needs the labels", "give --manifest and --split")
     tables, split = read_views(job.inputs, job.manifest, job.split)
     pretraining = pretraining_of({view: table.pretraining for view, table in tables.items()})
+    if job.view == ENSEMBLE_UNTRAINED:  # it may have no encoder, whose features would say so
+        pretraining = RANDOM
     section = settings.of(protocol)
     task = Task(dataset_name(job.manifest), pretraining, job.view, job.name or protocol, job.split, job.seed)
     videos = read_manifest(job.manifest)
@@ -93,9 +99,9 @@ def _fuse_features(job: EnsembleJob, weights: dict[str, float]) -> None:
     scores: Scores
     tradeoffs: Mapping[str, Tradeoff] = {}
     teachers = read_teachers(job.teachers, videos, job.split)
+    framing = next(iter(tables.values())).settings.get("clip", {}).get("framing", "")
     if method == "weighted" and protocol == "linear" and settings.cheapest_views and len(tables) > 1:
         training = TrainingSet.of(split, groups, tables, unlabelled, settings, teachers)
-        framing = next(iter(tables.values())).settings.get("clip", {}).get("framing", "")
         scores, weights, tradeoffs = fuse_cheapest(task, split, training, framing)
     elif method == "weighted" and protocol in ("linear", "retrieval"):
         scores, weights = fuse_weighted(task, split, groups, tables, section, unlabelled, settings, teachers)
@@ -108,4 +114,13 @@ def _fuse_features(job: EnsembleJob, weights: dict[str, float]) -> None:
         scores = fuse_features(
             protocol, task, split, {view: tables[view] for view in weights}, weights, section
         )
+    if teachers and not any(view_named(view).is_encoded for view in tables):
+        training_set = partial(TrainingSet.of, split, groups, unlabelled=unlabelled, switches=settings)
+        rivals = {ALL_VIEWS: training_set(tables | teachers)}
+        untaught = {view: table for view, table in tables.items() if view not in TAUGHT_VIEWS}
+        if len(untaught) < len(tables):
+            rivals[UNTAUGHT] = training_set(untaught)
+        tradeoffs = {**tradeoffs, DELIVERED: tradeoff_of(scores, weights, framing)}
+        for name, rival in rivals.items():
+            tradeoffs[name] = tradeoff_of(scores_of(task, split, rival), rival.shares, framing)
     write_result(replace(scores, task=task), job.output, groups, weights, tradeoffs)

@@ -160,11 +160,13 @@ def fuse_cheapest(
     """
     chosen = choose_views(training, framing)
     scores = {name: scores_of(task, split, training, shares) for name, shares in chosen.items()}
-    tradeoffs = {
-        name: Tradeoff(tuple(shares), cost_of(shares, **followed(framing)), float(scores[name].hits().mean()))
-        for name, shares in chosen.items()
-    }
+    tradeoffs = {name: tradeoff_of(scores[name], shares, framing) for name, shares in chosen.items()}
     return scores[DELIVERED], chosen[DELIVERED], tradeoffs
+
+
+def tradeoff_of(scores: Scores, shares: Shares, framing: str) -> Tradeoff:
+    """Return the cost of a classifier's views under a ``clip.framing``, and the accuracy of its scores."""
+    return Tradeoff(tuple(shares), cost_of(shares, **followed(framing)), float(scores.hits().mean()))
 
 
 def scores_of(task: Task, split: Split, training: TrainingSet, shares: Shares | None = None) -> ClassScores:

@@ -27,6 +27,7 @@ from cocon.registry.views import (
 )
 
 _NOTICEABLE = 0.01  # the accuracy that clips of one scene must add to be worth a warning
+_FAR_BEHIND = 0.1  # likewise, the accuracy that a model must lose against all views
 
 
 class Headline:
@@ -114,6 +115,19 @@ class Headline:
             self.paper[f"{judged} here"] = cells[figure.judged].value
             self.paper[f"{judged} published"] = figure.accuracy
 
+    @property
+    def beside_all_views(self) -> str:
+        """A sentence on the accuracy and cost of all views, for a model without encoders; otherwise empty."""
+        tradeoffs = self.accuracy.tradeoffs
+        if self.table.has_encoders or not tradeoffs or tradeoffs[ALL_VIEWS].cost <= tradeoffs[DELIVERED].cost:
+            return ""
+        all_views = tradeoffs[ALL_VIEWS]
+        split = f" in split {self.table.splits[0]}" if len(self.table.splits) > 1 else ""
+        return (
+            f"All views together give {100 * all_views.top1:.1f} %{split}, and take about "
+            f"{all_views.cost / tradeoffs[DELIVERED].cost:.0f} times as long as the model."
+        )
+
     def warnings(self) -> Iterator[str]:
         """Yield sentences on why the result may mean less than it seems to."""
         result = self.accuracy
@@ -132,6 +146,13 @@ class Headline:
             yield f"{scenes:,} of {result.n:,} test videos {what}. {_remainder(without_scenes)}"
         if result.basis and (warning := too_few_groups(result.groups, what_is_tested(self.table.protocol))):
             yield warning
+        if self.beside_all_views:
+            behind = result.tradeoffs[ALL_VIEWS].top1 - result.tradeoffs[DELIVERED].top1
+            if behind >= _FAR_BEHIND:
+                yield (
+                    f"The model is {100 * behind:.0f} points behind that of all views, which "
+                    "`--model-views all` saves instead."
+                )
         if self.class_mean:
             if self.class_mean.interval.low <= self.class_mean.chance:
                 chance = f"{100 * self.class_mean.chance:.1f} %"

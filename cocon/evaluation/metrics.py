@@ -11,7 +11,7 @@ from typing import Annotated, Any
 import numpy as np
 from pydantic import Field
 
-from cocon.classifiers.costs import ALL_VIEWS, DELIVERED, FAST
+from cocon.classifiers.costs import ALL_VIEWS, DELIVERED, FAST, UNTAUGHT
 from cocon.evaluation.intervals import Interval
 from cocon.files.checked import as_type
 
@@ -20,7 +20,12 @@ _RANK = re.compile(r"r[0-9]{1,9}")
 OPTIONAL = ("mean_class", "copies", "top1_without_copies", "same_scene", "top1_without_same_scene")
 """The figures that a row has only where they apply."""
 
-TRADEOFFS = {ALL_VIEWS: "all views", DELIVERED: "the model", FAST: "the model with --fast"}
+TRADEOFFS = {
+    ALL_VIEWS: "all views",
+    DELIVERED: "the model",
+    FAST: "the model with --fast",
+    UNTAUGHT: "the model untaught",
+}
 """The titles of the classifiers whose accuracy is compared with their cost, by name."""
 
 Fraction = Annotated[float, Field(ge=0, le=1)]

@@ -45,17 +45,22 @@ def pretraining_gains(
     return gains
 
 
-def gain_sentence(pretrained: Accuracy, gain: PairedDifference, only_view: str) -> str:
-    """Describe the gain of a model of the accuracy ``pretrained``, whose ``only_view`` may be empty."""
+def gain_sentence(pretrained: Accuracy, gain: PairedDifference, table: AccuracyTable) -> str:
+    """Describe the gain of a model whose accuracy in a table is ``pretrained``."""
     untrained = pretrained.value - gain.difference
-    baseline = (
-        f"an untrained encoder, {only_view} gives" if only_view else "untrained encoders, all views give"
-    )
+    cause = "Pretraining changes"
+    if not table.has_encoders:
+        baseline = "Untaught, the model gives"
+        cause = "Its taught views change"
+    elif table.only_view:
+        baseline = f"With an untrained encoder, {table.only_view} gives"
+    else:
+        baseline = "With untrained encoders, all views give"
     interval = f"paired 95 % interval {100 * gain.low:+.1f} to {100 * gain.high:+.1f}"
     verdict = "" if gain.clear or not gain.difference else ", which may be chance"
     return (
-        f"With {baseline} {100 * untrained:.1f} % in top-1. "
-        f"Pretraining changes that by {100 * gain.difference:+.1f} points ({interval}){verdict}."
+        f"{baseline} {100 * untrained:.1f} % in top-1. "
+        f"{cause} that by {100 * gain.difference:+.1f} points ({interval}){verdict}."
     )
 
 

@@ -109,7 +109,7 @@ class Summary:
     def gain_of(self, headline: Headline) -> str:
         """Return the sentences on what pretraining adds to a headline, or "" if that was not measured."""
         gain = self.gains.get(headline.table.protocol, {}).get(headline.pretraining)
-        return gain_sentence(headline.accuracy, gain, headline.table.only_view) if gain else ""
+        return gain_sentence(headline.accuracy, gain, headline.table) if gain else ""
 
     @property
     def warnings(self) -> list[str]:
@@ -429,6 +429,7 @@ def _result_lines(summary: Summary, brief: bool) -> list[str]:
     else:
         lines += _comparisons(headline)
     lines.append(summary.gain_of(headline))
+    lines.append(headline.beside_all_views)
     if brief and result.coverage < 1:
         lines.append(f"{100 * result.coverage:.1f} % of the listed test videos could be evaluated.")
     return lines

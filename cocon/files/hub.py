@@ -22,7 +22,7 @@ from cocon.files.assets import cache_folder, cache_lock
 from cocon.files.hub_client import WITHOUT, asked
 from cocon.files.model_config import VIDEO_ENCODERS, check_config
 from cocon.installation import how_to_install
-from cocon.registry.published_models import PINNED, published_model
+from cocon.registry.published_models import PINNED, is_student, published_model
 
 log = logging.getLogger(__name__)
 
@@ -338,7 +338,9 @@ def _ask_hub(source: str, repository: str, revision: str) -> _Snapshot:
     licence = getattr(info.card_data, "license", None) or published_model(source).licence
     snapshot = _Snapshot(repository, str(info.sha), str(licence), sorted(sizes), size=sum(sizes.values()))
     # A gated model shows its list of files to everybody, so only a file proves the access.
-    check_config(source, _read_document(source, _download(source, snapshot, "config.json")))
+    config = _read_document(source, _download(source, snapshot, "config.json"))
+    if not is_student(source):  # it has the layout of timm, and our own code runs it
+        check_config(source, config)
     return snapshot
 
 

@@ -1,4 +1,7 @@
-"""Writes videos that are in memory to temporary files, so that they take the same way as any other video."""
+"""Writes videos that are in memory to temporary files, so that they take the same way as any other video.
+
+Only the student is so quick that a file would take longer than its network, so its frames stay in memory.
+"""
 
 import contextlib
 import math
@@ -20,6 +23,7 @@ from cocon.datasets.given_views import Rates
 from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError
 from cocon.files import full_disk_named
+from cocon.inference.views.given_frames import GivenFrames
 
 InMemory = bytes | bytearray | memoryview | mmap.mmap | IO[bytes] | np.ndarray
 """The content of a video file, an open file, or RGB frames: ``uint8`` (T, H, W, 3)."""
@@ -41,13 +45,16 @@ class Listed(NamedTuple):
 
 
 @contextlib.contextmanager
-def as_files(videos: Any, rate: Rates | None = None, signals: bool = False) -> Iterator[Listed]:
+def as_files(
+    videos: Any, rate: Rates | None = None, signals: bool = False, *, keep_frames: bool = False
+) -> Iterator[Listed]:
     """List any videos. Those in memory have files within the block, and ids such as ``<video 1>``.
 
     Args:
         videos: one or several of :data:`AnyVideos`, or a ``DataFrame``.
         rate: the frames per second of arrays: a number, or the entry ``video``.
         signals: whether paths are those of tracks or channels.
+        keep_frames: if all videos are arrays, list them as :class:`GivenFrames`, without files.
 
     Raises:
         CoConError: there is no video or something else, or frames have no rate or another shape.
@@ -64,7 +71,14 @@ def as_files(videos: Any, rate: Rates | None = None, signals: bool = False) -> I
     if signals:
         raise ConfigError("the model reads tracks or channels, and these are given by their paths")
     fps = rate.get(_VIDEO) if isinstance(rate, Mapping) else rate
-    listed = []
+    listed: list[Video] = []
+    if keep_frames and all(map(_is_frames, given)):
+        for number, video in enumerate(given, 1):
+            name = f"<video {number}>"
+            pictures, fps = _checked(video, fps)
+            listed.append(GivenFrames(name, name, "", "", {}, pictures=pictures, fps=fps))
+        yield Listed(listed, _without_frame_rate(rate))
+        return
     with tempfile.TemporaryDirectory(prefix="cocon-given-") as folder:
         for number, video in enumerate(given, 1):
             if is_in_memory(video):
@@ -88,11 +102,7 @@ def is_in_memory(video: Any) -> bool:
 
 def write_losslessly(path: Path, frames_THWC: np.ndarray, fps: float) -> None:
     """Write RGB frames to a ``.mov`` file. Raises ConfigError for another type or shape, or a wrong rate."""
-    if frames_THWC.dtype != np.uint8 or frames_THWC.shape[3:] != (3,) or not frames_THWC.size:
-        given = f"{frames_THWC.dtype} {frames_THWC.shape}"
-        raise ConfigError(f"frames must be RGB as uint8 (T, H, W, 3), and these are {given}")
-    if not 0 < fps < math.inf:
-        raise ConfigError(f"fps must be more than 0, and it is {fps}")
+    _check_frames(frames_THWC.dtype, frames_THWC.shape, fps)
     with av.open(str(path), "w") as container:
         stream = container.add_stream("qtrle", rate=Fraction(float(fps)).limit_denominator(1001))
         stream.height, stream.width = frames_THWC.shape[1:3]
@@ -132,12 +142,30 @@ def _write(path: Path, video: Any, fps: float | None) -> None:
         path.write_bytes(video)
     elif _is_open_file(video):
         _copy(video, path)
-    elif fps is None:
-        raise ConfigError("frames need their rate", "give the frames per second, as in rate=25")
-    elif len({np.shape(frame) for frame in video}) > 1:
-        raise ConfigError("the frames of a video must all have one size")
     else:
-        write_losslessly(path, np.asarray(video), fps)
+        pictures, fps = _checked(video, fps)
+        write_losslessly(path, np.asarray(pictures), fps)
+
+
+def _checked(video: Any, fps: float | None) -> tuple[list[np.ndarray], float]:
+    """Return the frames of a video, without copying them, and its rate. Raise ConfigError for wrong ones."""
+    if fps is None:
+        raise ConfigError("frames need their rate", "give the frames per second, as in rate=25")
+    pictures = list(map(np.asarray, video))
+    if len({picture.shape for picture in pictures}) > 1:
+        raise ConfigError("the frames of a video must all have one size")
+    if not pictures:
+        _check_frames(video.dtype, video.shape, fps)
+    for picture in pictures:
+        _check_frames(picture.dtype, (len(pictures), *picture.shape), fps)
+    return pictures, fps
+
+
+def _check_frames(dtype: np.dtype, shape: tuple[int, ...], fps: float) -> None:
+    if dtype != np.uint8 or shape[3:] != (3,) or 0 in shape:
+        raise ConfigError(f"frames must be RGB as uint8 (T, H, W, 3), and these are {dtype} {shape}")
+    if not 0 < fps < math.inf:
+        raise ConfigError(f"fps must be more than 0, and it is {fps}")
 
 
 def _copy(file: IO[Any], path: Path) -> None:

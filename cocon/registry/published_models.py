@@ -1,14 +1,15 @@
-"""The pretrained models that can be views: three that are pinned here, and other encoders of transformers.
+"""The pretrained models that can be views: four that are pinned here, and other encoders of transformers.
 
 A *source* names a model: a key of :data:`PINNED`, ``owner/name`` or ``owner/name@revision`` on the Hugging
 Face Hub, or a folder.
 """
 
+import os
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from cocon.registry.views import ENSEMBLES, SKELETON, VIEWS
+from cocon.registry.views import ENSEMBLES, MOBILENET, SKELETON, VIEWS
 
 PUBLISHED = "published"
 """The command of ``view-extractors`` that extracts the view of any pretrained model."""
@@ -94,6 +95,19 @@ PINNED = {
             ),
         },
     ),
+    MOBILENET: PublishedModel(
+        MOBILENET,
+        "MobileNetV3",
+        "Apache-2.0",
+        "MobileNetV3 was trained on images with the labels of ImageNet.",
+        size=22_058_905,
+        repository="timm/mobilenetv3_large_100.ra_in1k",
+        revision="96f46a1c52932f27492dff66c72378eb99b443a7",
+        files={
+            "config.json": "0823b9dd769e485a33b12783116b511ed7035961db29372c792577193e44f751",
+            "model.safetensors": "f425af34cc1cead2b5d6211f789a1f30b94835dc32f9c0fcc5a916e4fd2dde85",
+        },
+    ),
 }
 """The pinned models by short name, which is also the name of the view."""
 
@@ -102,13 +116,19 @@ TAKEN_NAMES = ("xclip", "dinov2")
 
 DEFAULT_TEXT_MODEL = "xclip"
 
-_RESERVED = {"", PUBLISHED, SKELETON, *VIEWS, *ENSEMBLES, *PINNED}
+#: The shards of ``mobilenet`` hold square pictures of this side (px), in JPEG of this quality.
+STUDENT_SIDE = 192
+STUDENT_QUALITY = 90
+
+#: A user's own model that is called mobilenet keeps that name.
+_RESERVED = {"", PUBLISHED, SKELETON, *VIEWS, *ENSEMBLES, *PINNED} - {MOBILENET}
 
 
 def published_model(source: str) -> PublishedModel:
     """Return the description of a model, by its source or by the name of its view."""
+    is_own_folder = source == MOBILENET and os.path.isfile(os.path.join(source, "config.json"))
     for model in PINNED.values():
-        if source in (model.view, model.repository):
+        if source in (model.view, model.repository) and not is_own_folder:
             return model
     path = source if source.startswith(("/", ".", "~")) else source.partition("@")[0]
     name = path.rstrip("/").rpartition("/")[2]
@@ -123,8 +143,23 @@ def published_model(source: str) -> PublishedModel:
     )
 
 
+def is_student(source: str) -> bool:
+    """Return whether a source names the pinned MobileNetV3, which other views can teach."""
+    return published_model(source) is PINNED[MOBILENET]
+
+
+def is_of_student(parameters: Mapping[str, object]) -> bool:
+    """Return whether the ``parameters`` of some shards are those of the student.
+
+    The name of the view does not tell, since a folder of another model may be called ``mobilenet``.
+    """
+    return parameters.get("model") == MOBILENET
+
+
 def may_use_gpu(view: str, precision: str) -> bool:
     """Return whether a model uses a GPU where there is one, with this ``extraction.published.precision``."""
+    if view == MOBILENET:
+        return False
     if precision == "auto" and view in PINNED:
         return PINNED[view].video
     return precision != "int8"

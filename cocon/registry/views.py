@@ -34,7 +34,7 @@ class View:
             colours applies), ``vectors`` (two lengths in pixels along x and y, which scale with the frame),
             ``silhouette``, ``heatmaps``, ``grey`` (drawn as the mean of the channels), or ``numbers``.
         features: how they are made: ``encoded`` by a network that is trained here, ``described`` by formulas,
-            by a ``pretrained`` model, or ``joined`` from those of other views.
+            by a ``pretrained`` model, by one that other views have ``taught``, or ``joined`` from others.
         source: the stored view that it is computed from; empty: it is stored itself.
         is_observed: whether it comes from the files of a tracker or a sensor, and not from the video.
         is_cropped: whether it sees the crop that follows the subject.
@@ -56,7 +56,7 @@ class View:
     zero: int = 0
     sparse: bool = False
     content: Literal["photograph", "vectors", "silhouette", "heatmaps", "grey", "numbers"] = "grey"
-    features: Literal["encoded", "described", "pretrained", "joined"] = "encoded"
+    features: Literal["encoded", "described", "pretrained", "taught", "joined"] = "encoded"
     source: str = ""
     is_observed: bool = False
     is_cropped: bool = True
@@ -89,8 +89,8 @@ class View:
 
     @property
     def is_frozen(self) -> bool:
-        """Whether it is evaluated without being trained."""
-        return self.features in ("described", "pretrained")
+        """Whether it is evaluated without an encoder, and so is the same beside every pretraining."""
+        return self.features in ("described", "pretrained", "taught")
 
 
 COCO_KEYPOINTS = (
@@ -145,6 +145,11 @@ SILHOUETTE = "silhouette"
 SPARSE_SILHOUETTE = "silhouette_sparse"
 MOTION = "motion"
 DIFFERENCES = "differences"
+#: The pretrained model that other views teach, and the views that it gains so: see :mod:`cocon.student`.
+MOBILENET = "mobilenet"
+PARTS = "mobilenet.parts"
+MOVEMENT = "mobilenet.movement"
+TAUGHT_VIEWS = (MOVEMENT, PARTS)
 #: Follows the name of a sensor, as in ``imu.sway``.
 SWAY = ".sway"
 #: Follows the name of a second camera, as in ``side.video``.
@@ -230,7 +235,8 @@ REGISTRY: dict[str, View] = {
         _observed(_OBSERVED + SIGNAL, 160, source=""),
         _observed(_OBSERVED + STATISTICS, features="described", source=_OBSERVED + SIGNAL),
         replace(_RGB, name=_OBSERVED + SECOND_VIDEO, is_cropped=False, origin=_OBSERVED),
-        _numbers(_MODEL, features="pretrained"),
+        _numbers(_MODEL, 3, features="pretrained"),
+        *(_numbers(name, features="taught", source=MOBILENET) for name in TAUGHT_VIEWS),
         *(_numbers(name, features="joined") for name in ENSEMBLES),
     )
 }

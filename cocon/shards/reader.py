@@ -26,7 +26,7 @@ from xxhash import xxh64_intdigest
 from cocon import system
 from cocon.errors import ShardError
 from cocon.registry.backends import FROM_FILES
-from cocon.registry.views import view_named
+from cocon.registry.views import MOBILENET, view_named
 from cocon.shards.codecs import decode_into, render_heatmaps, with_nobody_counted
 from cocon.shards.format import (
     FORMAT,
@@ -93,7 +93,8 @@ class Shard:
         )
         if (format_, file.attrs["version"]) != (FORMAT, header.version):
             raise ValueError("its attributes do not match its version")
-        if view_named(view).is_picture == (codec in _NUMERIC_CODECS) or codec not in get_args(Codec):
+        has_pictures = view_named(view).is_picture or (view, codec) == (MOBILENET, "jpeg")
+        if has_pictures == (codec in _NUMERIC_CODECS) or codec not in get_args(Codec):
             raise ValueError(f"the view '{view}' or the codec '{codec}' is unknown")
         data = open_column(file, "frames/data", "u1", header)
         if data.shape != (header.size,) or (header.size and data.get_offset() != header.position):

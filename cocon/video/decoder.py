@@ -24,6 +24,8 @@ from cocon.video.source import Frames, frames_from
 from cocon.video.span import Span
 from cocon.video.whole import USUAL_FPS as USUAL_FPS
 
+#: With ``scale_early``, frames are scaled to this shorter side (px) once for all views.
+EARLY_SIDE = 240
 #: A stream of constant rate may have this many irregular intervals per regular one.
 _MAX_IRREGULAR_RATIO = 0.05
 #: The tolerance of timestamps in seconds. Matroska rounds them to milliseconds.

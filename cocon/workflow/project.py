@@ -14,7 +14,7 @@ from cocon.datasets.splits import ANY
 from cocon.files import sha256_of
 from cocon.registry.forms import form_named
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
-from cocon.registry.views import VIEWS, shards_of
+from cocon.registry.views import MOBILENET, VIEWS, shards_of
 from cocon.shards.signals import SHARD
 from cocon.workflow.jobs import GIVEN_ENCODERS, Inputs, IsForced, Job, cli_options
 from cocon.workflow.records.copies import Contents
@@ -182,6 +182,14 @@ class Paths:
         """Return the log of a training; in stage 1, every view has its own."""
         name = f"{view}.log.jsonl" if pretraining == STAGE1 else "log.jsonl"
         return f"{self.run(dataset, run)}pretrain/{pretraining}/{name}"
+
+    def student(self, dataset: str = "{dataset}", run: str = "{run}") -> str:
+        """Return the network of ``mobilenet`` that the other views have taught."""
+        return f"{self.run(dataset, run)}pretrain/taught/{MOBILENET}.onnx"
+
+    def teaching_log(self, dataset: str = "{dataset}", run: str = "{run}") -> str:
+        """Return the log of the teaching of :meth:`student`."""
+        return f"{self.run(dataset, run)}pretrain/taught/log.jsonl"
 
     def features(self, dataset: str, run: str, pretraining: str, view: str = "{view}") -> str:
         """Return the file with the features of all clips in one view."""

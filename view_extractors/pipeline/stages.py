@@ -24,6 +24,7 @@ from cocon.video import Footage, Instant, Region, Span, VideoError, VideoMissing
 from cocon.video.decoder import share_kept
 from cocon.video.footage import decoding_key
 from cocon.video.motion import Repeats
+from cocon.video.unchanged import with_repeats
 from view_extractors.base import (
     EARLY_SIDE,
     Extractor,
@@ -39,7 +40,6 @@ from view_extractors.pipeline.advice import Advice
 from view_extractors.pipeline.overlap import prefetched, written_behind
 from view_extractors.pipeline.progress import Progress, Summary
 from view_extractors.pipeline.sharing import copies, in_turns
-from view_extractors.pipeline.unchanged import with_repeats
 from view_extractors.registry import on_gpu
 
 log = logging.getLogger(__name__)

@@ -15,7 +15,7 @@ from cocon.machine.host import code_for_others
 from cocon.registry.forms import rule_files
 from cocon.registry.pretrainings import PRESETS, PRETRAININGS
 from cocon.registry.protocols import FEATURES, FRAMES
-from cocon.registry.views import ENSEMBLES, SKELETON
+from cocon.registry.views import ENSEMBLES, SKELETON, TAUGHT_VIEWS
 from cocon.shards.signals import SHARD
 from cocon.wiring import checked, extra_inputs
 from cocon.wiring import trial as trial_inputs
@@ -24,7 +24,7 @@ from cocon.wiring.session import Session
 from cocon.wiring.targets import inputs_by_target
 from cocon.workflow.checks import backend_check, trial
 from cocon.workflow.stages import ablations, encoders, evaluation, export, extraction
-from cocon.workflow.stages import form_jobs, observed, tables
+from cocon.workflow.stages import form_jobs, observed, tables, teaching
 from cocon.workflow.stages import wildcards as values
 from cocon.workflow.stages.input_folders import common_folder
 from cocon.workflow.jobs import cli_options

@@ -1,4 +1,5 @@
-# From shards to encoders: random, stage 1 (each view alone), stage 2 (all views together); their export.
+# From shards to encoders: random, stage 1 (each view alone), stage 2 (all views together); the taught
+# mobilenet; the export.
 
 
 rule initialise:
@@ -119,6 +120,35 @@ rule encoder:
     shell:
         "cp {input:q}/{wildcards.view}.safetensors {output:q}.part > {log:q} 2>&1"
         " && mv {output:q}.part {output:q}"
+
+
+rule teach:
+    input:
+        videos=input_of(teaching.teach, "videos"),  # pretraining.csv
+        shards=input_of(teaching.teach, "shards"),  # shards/mobilenet/*.h5, and those of pose or mask
+        changed=rerun_marker(teaching.teach),
+    output:
+        network=PATHS.student(),
+        curve=PATHS.teaching_log(),
+    log:
+        f"{RUN}logs/pretrain/taught.log",
+    benchmark:
+        f"{RUN}benchmarks/pretrain/taught.tsv"
+    resources:
+        **growing(mem_mb=2000, runtime=20),
+        disk_mb=DISK_MB,
+    params:
+        options=options_of(teaching.teach),
+        shards=shards_folder,
+        folder=output_folder,
+        seed=bind_wildcards(ablations.seed_in_words),
+        record=record_of(teaching.teach),
+    message:
+        "Teaching mobilenet of {wildcards.dataset} where to look{params.seed}"
+    shell:
+        "cocon pretrain {params.options:q} --manifest {input.videos:q} --shards {params.shards:q}"
+        " --threads {threads} --output-dir {params.folder:q} --log {output.curve:q} > {log:q} 2>&1"
+        " && {params.record}"
 
 
 rule export:

@@ -23,8 +23,8 @@ from cocon.errors import CoConError
 from cocon.registry.backends import FROM_FILES
 from cocon.registry.forms import CLIPS
 from cocon.registry.pretrainings import PRESETS, PRETRAININGS, RANDOM, WITHOUT_STAGE1
-from cocon.registry.published_models import view_name
-from cocon.registry.views import SKELETON, STATISTICS, view_named
+from cocon.registry.published_models import is_student, view_name
+from cocon.registry.views import MOBILENET, SKELETON, STATISTICS, TAUGHT_VIEWS, view_named
 
 #: A data set with one of these names would have a target named like a rule, such as pretrain_stage1.
 _NAMES_OF_RULES = {"stage1", "persons", "shards", "backends", "pairs"}
@@ -284,8 +284,26 @@ class Config(Section):
             view: source for view, source in section.published_views.items() if section.model_may_use(view)
         }
 
+    def teacher_of_student(self, dataset: str) -> str:
+        """Return the view that teaches a data set's ``mobilenet`` where to look, or "" if none does.
+
+        Poses teach it more than masks do. The student of recordings stays untaught. So does one that all
+        folds would share, since each clip is tested in one of them.
+        """
+        section = self.datasets[dataset]
+        if section.form != CLIPS or not is_student(self.published_views_of(dataset).get(MOBILENET, "")):
+            return ""
+        if getattr(section, "folds", None) and not self.pretrains_itself(dataset):
+            return ""
+        return next((view for view in ("pose", "mask") if view in self.views_of(dataset)), "")
+
+    def pretrains_itself(self, dataset: str) -> bool:
+        """Return whether the encoders of a data set's model are pretrained here, on its own videos."""
+        is_untrained = self.recipe_of(dataset).evaluation.delivered == RANDOM
+        return self.trained_on(dataset) == dataset and not (self.datasets[dataset].encoders or is_untrained)
+
     def frozen_views_of(self, dataset: str, *, in_training: bool = False) -> list[str]:
-        """Return the views without an encoder: statistics and pretrained models.
+        """Return the views without an encoder: statistics, pretrained models and those of the student.
 
         ``in_training`` adds those that the model may not use.
         """
@@ -295,6 +313,8 @@ class Config(Section):
         observed = self.observed_views_of(dataset, in_training=in_training)
         views = [view for view in observed if view.endswith(STATISTICS)]
         views += [view for view in self.published_views_of(dataset) if view in usable]
+        if MOBILENET in usable and self.teacher_of_student(dataset):
+            views += TAUGHT_VIEWS
         if self.recipe_of(dataset).evaluation.skeleton and "pose" in usable:
             views.insert(0, SKELETON)
         return views
@@ -305,8 +325,14 @@ class Config(Section):
         return [*encoded, *self.frozen_views_of(dataset, in_training=in_training)]
 
     def teaching_views_of(self, dataset: str) -> list[str]:
-        """Return the views that the model may not use, but that help to give it its pseudo-labels."""
-        if not self.is_taught(dataset):
+        """Return the views that the model may not use, but that help to give it its pseudo-labels.
+
+        A model without encoders is also compared with them, where the weights of views are learned.
+        """
+        is_weighted = self.recipe_of(dataset).evaluation.ensemble_views == "weighted"
+        is_of_clips = self.datasets[dataset].form == CLIPS
+        is_compared = is_weighted and is_of_clips and not self.encoded_views_of(dataset)
+        if not (self.is_taught(dataset) or is_compared):
             return []
         used = self.classified_views_of(dataset)
         return [view for view in self.classified_views_of(dataset, in_training=True) if view not in used]
@@ -321,8 +347,8 @@ class Config(Section):
     def recipe_of(self, dataset: str, *, kept_defaults: bool = True) -> Recipe:
         """Return the recipe that a data set is processed with.
 
-        If crops would follow a view that the model lacks, they show whole frames, in pretraining too. Without
-        ``kept_defaults``, the recipe has the current defaults instead of those of the data set's release.
+        If the model's crops would follow a view that it lacks, they show whole frames, in pretraining too.
+        Without ``kept_defaults``, the recipe has the current defaults, not those of the data set's release.
         """
         recipe = self.recipes[self.datasets[dataset].recipe]
         recipe = self._kept.get(dataset, recipe) if kept_defaults else recipe
@@ -332,7 +358,9 @@ class Config(Section):
             recipe = recipe.with_backends(backends)
         if precomputed := self.datasets[dataset].precomputed:
             recipe = recipe.with_backends(dict.fromkeys(precomputed, FROM_FILES))
-        if recipe.clip.follows and recipe.clip.follows not in self.predicting_views_of(dataset):
+        predicting = self.predicting_views_of(dataset)
+        has_only_pretrained = not predicting and bool(self.views_of(dataset))
+        if recipe.clip.follows and recipe.clip.follows not in predicting and not has_only_pretrained:
             return recipe.model_copy(update={"clip": recipe.clip.model_copy(update={"framing": "whole"})})
         return recipe
 

@@ -28,8 +28,17 @@ from cocon.config.schema.base import (
 from cocon.config.schema.observed import GreyLevels, ObservedName, ObservedView, PrecomputedName
 from cocon.errors import ConfigError
 from cocon.registry.forms import CLIPS, RECORDINGS
-from cocon.registry.published_models import view_name
-from cocon.registry.views import SECOND_VIDEO, SIGNAL, STATISTICS, SWAY, WHOLE, shards_of, views_of_observed
+from cocon.registry.published_models import PINNED, view_name
+from cocon.registry.views import (
+    SECOND_VIDEO,
+    SIGNAL,
+    STATISTICS,
+    SWAY,
+    VIEWS,
+    WHOLE,
+    shards_of,
+    views_of_observed,
+)
 
 #: The number of the demo's first validation person. Training and test persons have lower numbers.
 FIRST_VALIDATION_SUBJECT = 501
@@ -86,12 +95,12 @@ class _Dataset(Section):
     model_views: tuple[str, ...] = Field(
         (),
         description="the views, modalities and pretrained models that the table, the model and the export "
-        "may use, such as [rgb]; other views only help to train it; empty: all",
+        "may use, such as [mobilenet] or [rgb]; other views only help to train it; empty: all",
     )
     published_models: tuple[str, ...] = Field(
         (),
-        description="frozen models used as extra views: xclip, dinov2, vjepa2, or another encoder of "
-        "transformers by its name on the model hub or its folder",
+        description="frozen models used as extra views: xclip, dinov2, vjepa2, mobilenet, or another encoder "
+        "of transformers by its name on the model hub or its folder",
     )
     published_teachers: bool = Field(
         False,
@@ -169,8 +178,15 @@ class _Dataset(Section):
 
     @property
     def published_views(self) -> dict[str, str]:
-        """The source of each of the ``published_models``, by the name of its view."""
-        return {view_name(source): source for source in self.published_models}
+        """The source of each pretrained model by its view: the ``published_models``, and any pinned one
+        that only ``model_views`` names.
+        """
+        sources = {view_name(source): source for source in self.published_models}
+        for name in self.model_views:
+            is_other_view = name in self.observed or name in VIEWS
+            if name in PINNED and not (is_other_view or self.in_place_of_videos):
+                sources.setdefault(name, name)
+        return sources
 
     def model_may_use(self, name: str) -> bool:
         """Return whether a prediction may read a view of the video, an observed one or a pretrained model."""

@@ -22,16 +22,17 @@ def faults_of_model_views(section: Dataset, views: Sequence[str], followed: str)
         elif name in available:
             continue
         elif name in PINNED:
-            yield f"{name} is not among the published_models; add it there"
+            yield f"{name} needs videos, and this dataset has only tracks or sensors"
         elif name in REGISTRY and shards_of(name) in available:
             yield f"{name} is computed from {shards_of(name)}; name that view instead"
         else:
             yield f"the dataset has no view '{name}' (there are: {', '.join(available)})"
-    main_views = views or [section.in_place_of_videos]
+    main_views = [*views, *section.published_views] or [section.in_place_of_videos]
     if not any(map(section.model_may_use, main_views)):
         yield f"name at least one of {', '.join(main_views)}"
     source = section.pretrain_on
-    if followed and not section.model_may_use(followed):
+    has_crops = any(map(section.model_may_use, views))
+    if followed and has_crops and not section.model_may_use(followed):
         yield (
             f"the encoders of '{source}' (pretrain_on) learn on crops that follow {followed}; "
             f"give '{source}' the same model_views, or add {followed}"

@@ -1,4 +1,4 @@
-"""Features of the views that are not trained: statistics and pretrained models. Needs no torch."""
+"""Features of the views without an encoder: statistics, pretrained models and the student. Needs no torch."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -11,8 +11,10 @@ from cocon.data.windows import eval_windows, places_of
 from cocon.features.clips.selection import videos_to_encode
 from cocon.features.clips.table import Features
 from cocon.features.skeleton import describe
-from cocon.registry.views import SKELETON
+from cocon.registry.views import MOVEMENT, SKELETON
 from cocon.shards import ShardSet
+from cocon.student.features import Pictures, Seen
+from cocon.student.runtime import Network
 
 
 def frozen_windows(view: str, shards: ShardSet, video_id: str, clip: Clip, mirror: bool) -> np.ndarray:
@@ -84,3 +86,40 @@ def frozen_features(
     features = Features.of_vectors(ids, np.array(means, np.float32), view, pretraining)
     settings = {"clip": clip.model_dump(mode="json"), "mirror": mirror}
     return replace(features, windows=np.array(counts), settings=settings)
+
+
+def student_features(
+    view: str,
+    network: Network,
+    shards: ShardSet,
+    video_ids: Sequence[str],
+    clip: Clip,
+    *,
+    pretraining: str,
+    mirror: bool = True,
+    unmirrored: bool = False,
+) -> Features:
+    """Return :func:`frozen_features` of a view of the student ``network``.
+
+    With ``unmirrored``, features that ignore mirroring are also given as they are without that.
+
+    Raises:
+        CoConError: no video is left, or the view needs a taught network.
+    """
+    ids = videos_to_encode(shards, video_ids)
+    has_both_kinds = view == MOVEMENT and mirror and unmirrored
+    means = []
+    unmirrored_means = []
+    counts = []
+    for video in ids:
+        seen = Seen.of(network, Pictures.of(shards, video), [view], clip)
+        means.append(seen.features(view, mirror).mean(0, np.float64))
+        counts.append(len(seen.windows))
+        if has_both_kinds:
+            unmirrored_means.append(seen.features(view, mirror=False).mean(0, np.float64))
+    return replace(
+        Features.of_vectors(ids, np.array(means, np.float32), view, pretraining),
+        windows=np.array(counts),
+        settings={"clip": clip.model_dump(mode="json"), "mirror": mirror},
+        unmirrored=np.array(unmirrored_means, np.float32) if has_both_kinds else None,
+    )

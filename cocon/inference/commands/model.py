@@ -14,6 +14,7 @@ from cocon.commands.arguments import add_device, add_shards, parse_inputs, warn_
 from cocon.config.load import parse_settings
 from cocon.errors import ConfigError
 from cocon.files import output_folder
+from cocon.registry.pretrainings import RANDOM
 
 log = logging.getLogger(__name__)
 
@@ -29,7 +30,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument_group("to fit a new model, as the workflow does").add_argument
     add("--manifest", type=Path, help="table of the videos")
     add_shards(parser, required=False)
-    add("--encoders", type=Path, nargs="+", metavar="FILE", help="one file per trained view")
+    about = "one file per trained view, and the taught mobilenet.onnx"
+    add("--encoders", type=Path, nargs="*", metavar="FILE", help=about)
+    add("--pretraining", default=RANDOM, help="without encoders: that of the features and the accuracies")
     about = "the fine-tuned classifier of each encoder, which replaces the linear classifier"
     add("--classifiers", nargs="+", default=[], metavar="VIEW=FILE", help=about)
     add("--frozen", nargs="+", default=[], metavar="VIEW", help="further views: skeleton, pretrained models")
@@ -63,11 +66,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> None:
     """Write the folder."""
     missing = [f"--{name}" for name in _INPUTS if not getattr(args, name)]
+    if args.frozen and missing == ["--encoders"]:  # pretrained models need none
+        missing = []
     if len(missing) == len(_INPUTS):
         unread = "--frozen --features --split --summary --metrics --events --annotated --motifs --settings"
         warn_if_given(
             args,
-            f"{unread} --teachers --classifiers --shard-count --device --threads",
+            f"{unread} --teachers --classifiers --pretraining --shard-count --device --threads",
             "without --encoders no model is fitted",
         )
         if args.bundle:
@@ -96,9 +101,10 @@ def run(args: argparse.Namespace) -> None:
         args.output,
         args.manifest,
         args.shards,
-        args.encoders,
+        args.encoders or [],
         parse_settings(args.settings, ModelSettings),
         frozen=args.frozen,
+        pretraining=args.pretraining,
         features=parse_inputs(args.features, "--features"),
         finetuned=parse_inputs(args.classifiers, "--classifiers"),
         teachers=parse_inputs(args.teachers, "--teachers"),

@@ -15,7 +15,7 @@ from cocon.files.checked import read_object
 from cocon.files.folders import replaced_folder, unmixed
 from cocon.files.held import HeldFiles
 from cocon.files.hub import LEFT_OUT, model_files
-from cocon.inference.saved_model.config import CARD, FOLDER, NAME, ModelConfig, read_config
+from cocon.inference.saved_model.config import CARD, FOLDER, NAME, STUDENT, ModelConfig, read_config
 from cocon.inference.saved_model.networks import NETWORKS, Network, networks_of, place_of
 from cocon.inference.saved_model.onnx_export import write_onnx
 from cocon.inference.saved_model.onnx_files import kinds_of, onnx_names
@@ -29,6 +29,7 @@ log = logging.getLogger(__name__)
 LICENCES = "LICENCES.md"
 #: The files of a pretrained model that say how frames are prepared for it.
 _SETTINGS = ("config.json", "preprocessor_config.json")
+_OF_STUDENT = f"MobileNetV3 lies beside this folder as {STUDENT}, written as ONNX without its classifier."
 #: The terms of the MIT licence, as SPDX lists them. They ask to be passed on with each copy.
 _MIT = """\
 MIT License
@@ -123,6 +124,8 @@ def _warn_of_plugins(config: ModelConfig) -> None:
 
 def _copy(network: Network, parameters: Mapping[str, Any], model: Path, folder: Path) -> Network:
     """Copy a network into ``folder``, and return it with the licence that its source states."""
+    if network.kind == "student":  # it is a file of the model
+        return network
     if network.kind == "published":
         return _copy_published(network, parameters, model, folder / network.view)
     assets.bundles.append(model / NETWORKS)  # the model may be such a copy itself
@@ -169,6 +172,7 @@ def _write_licences(folder: Path, networks: Sequence[Network]) -> None:
         "",
         "They are the work of others, and stay under their own licences. A file with `int8` in its name is",
         "changed: most weights are rounded to 8 bits and written as ONNX. All other weights are unchanged.",
+        *([_OF_STUDENT] if any(network.kind == "student" for network in networks) else []),
         "",
         "| network | licence | source |",
         "| --- | --- | --- |",

@@ -23,7 +23,11 @@ from cocon.registry.views import (
     ENSEMBLE_LOCAL,
     ENSEMBLE_PUBLISHED,
     ENSEMBLE_TRAINED,
+    MOBILENET,
+    MOVEMENT,
+    TAUGHT_VIEWS,
     by_origin,
+    shards_of,
     view_named,
 )
 from cocon.text.terminal import printable
@@ -261,7 +265,7 @@ def _networks(config: ModelConfig, views: Sequence[str], networks: Sequence[Netw
         if part := PARTS.get(("backend", f"{view}/{config.extraction.get(view, {}).get('backend')}")):
             rows.append((f"whatever {part} runs", view, "see the plugin"))
     text = f"A prediction runs these, and no others.\n\n{_table(rows)}"
-    if networks:
+    if any(network.kind != "student" for network in networks):
         text += (
             "\n\nIf this folder has `networks/`, it is a bundle and holds them all. Otherwise, those that "
             "are not part of this model\nare downloaded at their first use and compared with their hash, and "
@@ -284,6 +288,9 @@ def _origin(view: str, config: ModelConfig, training: str) -> str:
         return f"fine-tuned from an encoder {training}" if config.finetuned else f"an encoder, {training}"
     if view_named(view).is_observed:
         return "statistics of the handcrafted features of its files"
+    if view in TAUGHT_VIEWS:
+        what = "the places and the optical flow" if view == MOVEMENT else "the appearance"
+        return f"{what} of the subject's parts, which {MOBILENET} was taught here to find, without labels"
     if view not in config.published:
         return "statistics of the keypoints of a pretrained pose estimator"
     model = published_model(config.published[view])
@@ -298,7 +305,7 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
     splits = {result.task.split for result in summary.reported}
     rows = [row for row in rows if row["split"] in splits]
     trained = tuple(view for view in config.views if view_named(view).is_encoded)
-    local = tuple(view for view in config.views if view not in config.published)
+    local = tuple(view for view in config.views if shards_of(view) not in config.published)
     parts = {  # equal sets of views have the last name, as in the summary
         tuple(config.published): (ENSEMBLE_PUBLISHED, "pretrained models alone"),
         local: (ENSEMBLE_LOCAL, "those encoders and statistics, without pretrained models"),
@@ -310,6 +317,8 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
     parts[config.views] = ENSEMBLE, f"**this model**: {used_views}"
     lines = ["| features | top-1 | 95 % interval |", "| --- | --- | --- |"]
     for views in dict.fromkeys([trained, local, tuple(config.published), config.views]):
+        if not views:
+            continue
         name, title = parts[views]
         if len(views) == 1 and all(row["view"] != name for row in rows):
             name = views[0]

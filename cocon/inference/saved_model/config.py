@@ -16,6 +16,7 @@ from cocon.files import fingerprint, write_json
 from cocon.files.folders import unmixed
 from cocon.registry.backends import FROM_FILES
 from cocon.registry.parts import missing_part
+from cocon.registry.published_models import is_of_student
 from cocon.registry.views import by_origin, view_named
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
 from cocon.video.reading import FIRST_SERIES, READING
@@ -33,9 +34,11 @@ REFERENCE = "reference.json"
 LEARNED = "learned.json"
 #: The classifier of cheaper views. A model has it only if they are nearly as accurate.
 FAST_CLASSIFIER = "classifier_fast.npz"
+#: The whole network of the view mobilenet, taught or not.
+STUDENT = "mobilenet.onnx"
 FORMAT: Final = "cocon-model"
 #: The latest format version. A model gets the lowest one that can hold it, see :func:`version_of`.
-VERSION = 8
+VERSION = 9
 COPY_AGAIN = "copy the whole folder again, or delete it and run `cocon run` in its project"
 FOLDER = FolderFormat(
     NAME, FORMAT, VERSION, "a", "model", "`cocon run VIDEOS` writes one to results/<name>/model", COPY_AGAIN
@@ -119,6 +122,11 @@ class ModelConfig(Section):
         return any(view.role == "recordings" for view in self.observed.values())
 
     @property
+    def has_student(self) -> bool:
+        """Whether it has views of the network in its file ``mobilenet.onnx``."""
+        return any(map(is_of_student, self.extraction.values()))
+
+    @property
     def published(self) -> dict[str, str]:
         """The sources of the pretrained models, by view."""
         return {
@@ -135,8 +143,12 @@ def version_of(
     has_namings: bool = False,
     has_heads: bool = False,
     is_finetuned: bool = False,
+    has_student: bool = False,
+    has_encoders: bool = True,
 ) -> int:
     """Return the format version of a model with these ``views``, so that no earlier release misreads it."""
+    if has_student or not has_encoders:
+        return 9
     if is_finetuned:
         return 8
     if has_heads or has_namings:
@@ -190,6 +202,8 @@ def read_config(folder: Path) -> ModelConfig:
     needed = [] if config.reads_signals else [SIMILARITY]
     needed += [observed_file(name) for name in config.signals_of_recordings]
     needed += [encoder_file(view) for view in config.views if view_named(view).is_encoded]
+    if config.has_student:
+        needed.append(STUDENT)
     optional = CLASSIFIER, FAST_CLASSIFIER, EVENTS, FAST_EVENTS, OBSERVED_SIMILARITY, REFERENCE, LEARNED
     needed += [name for name in optional if name in config.files]
     if config.finetuned:

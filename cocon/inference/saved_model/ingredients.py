@@ -21,10 +21,13 @@ from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.observed import ObservedModel
 from cocon.inference.views.reference import Reference
 from cocon.inference.views.signal_windows import windows_of_shard
-from cocon.registry.views import by_origin, view_named, views_of_observed
+from cocon.registry.pretrainings import RANDOM
+from cocon.registry.published_models import is_of_student
+from cocon.registry.views import MOBILENET, by_origin, view_named, views_of_observed
 from cocon.shards.compare import common_parameters
 from cocon.shards.ranges import range_of
 from cocon.shards.signals import SignalShard
+from cocon.student.runtime import untaught_file
 from cocon.training.network_file import load_layers, load_network
 from cocon.versions import STAGES
 
@@ -38,6 +41,7 @@ class Ingredients:
     Attributes:
         infos: the metadata of the encoders.
         checkpoints: the files of the encoders of ``views``, by view.
+        student: the network of the view mobilenet, if the model has it.
         observed: the measures and the encoders of the tracks and sensors of recordings, by name.
         pretraining: the name of the pretraining that all encoders share.
         views: all other views: first those with an encoder, then the frozen ones.
@@ -58,13 +62,16 @@ class Ingredients:
         clip: Clip | None,
         mirror: bool,
         machine: Machine | None,
+        pretraining: str = RANDOM,
     ) -> None:
+        taught = [path for path in encoders if path.suffix == ".onnx"]
+        encoders = [path for path in encoders if path not in taught]
         self.infos = [load_network(path)[1] for path in encoders]
         self.checkpoints = {info.view: path for path, info in zip(encoders, self.infos, strict=True)}
         if len(self.checkpoints) < len(encoders) or len({info.pretraining for info in self.infos}) > 1:
             raise CheckpointError("the encoders do not come from one pretraining with one file per view")
-        self.pretraining = self.infos[0].pretraining
-        self.clip = clip or self.infos[0].clip
+        self.pretraining = self.infos[0].pretraining if self.infos else pretraining
+        self.clip = clip or (self.infos[0].clip if self.infos else Clip())
         self.observed: dict[str, ObservedModel] = {}
         for name, views in by_origin(self.checkpoints).items():
             if view_named(views[0]).is_signal_of_recording:
@@ -80,7 +87,11 @@ class Ingredients:
         for view, parameters in self.extraction.items():
             if not view_named(view).is_observed:
                 settings_of(view, parameters)  # refuses what this version cannot extract
-        self._extractor = FeatureExtractor(self.clip, self.extraction, self.checkpoints, mirror, machine)
+        self.student: Path | None = None
+        networks = dict(self.checkpoints)
+        if any(map(is_of_student, self.extraction.values())):
+            self.student = networks[MOBILENET] = taught[0] if taught else untaught_file()
+        self._extractor = FeatureExtractor(self.clip, self.extraction, networks, mirror, machine)
         self._shards = shards
         self._shard_count = shard_count
         self._mirror = mirror

@@ -26,6 +26,7 @@ from cocon.inference.saved_model.config import (
     OBSERVED_SIMILARITY,
     REFERENCE,
     SIMILARITY,
+    STUDENT,
     Finetuned,
     ModelConfig,
     classifier_file,
@@ -41,7 +42,7 @@ from cocon.inference.views.kept_chunks import KeptChunks
 from cocon.inference.views.observed import ObservedModel
 from cocon.inference.views.probabilities import WindowProbabilities
 from cocon.inference.views.reference import Reference
-from cocon.registry.views import view_named
+from cocon.registry.views import MOBILENET, view_named
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
 from cocon.timelines.compat.read import read_classifier
 from cocon.timelines.prediction.scores import Segmenter
@@ -101,7 +102,10 @@ class Model:
         warn_of_changed_plugins(folder, config.made_with, extraction_code(config.extraction, readers=True))
         self.folder = folder.absolute()
         encoded_views = [view for view in config.views if view_named(view).is_encoded]
-        encoders = self._files.paths({view: encoder_file(view) for view in encoded_views})
+        networks = {view: encoder_file(view) for view in encoded_views}
+        if config.has_student:
+            networks[MOBILENET] = STUDENT
+        encoders = self._files.paths(networks)
         reference = None
         if REFERENCE in config.files:
             reference = Reference.model_validate_json(self._files.path(REFERENCE).read_bytes())
@@ -184,6 +188,13 @@ class Model:
             return self._of_events[FAST_EVENTS]
         log.warning(_NOT_FAST)
         return labeller
+
+    def labels_frames_in_memory(self, fast: bool = False) -> bool:
+        """Return whether its classifier of whole videos, or the fast one, takes frames without a file."""
+        if not (self.config.has_student and self.config.classes) or self.config.needed:
+            return False
+        labeller = self.fast_labeller if fast else self.labeller
+        return isinstance(labeller, Labeller) and self.features.reads_frames_in_memory(labeller.views)
 
     def segmenter(self, fast: bool = False, kept: KeptChunks | None = None) -> Segmenter:
         """Return what scores videos for their timelines; finished chunks of long ones stay in ``kept``."""

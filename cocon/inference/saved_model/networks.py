@@ -9,7 +9,7 @@ from cocon.files.assets import ASSETS
 from cocon.files.weights import WEIGHTS
 from cocon.installation import how_to_install, is_installed
 from cocon.registry.backends import BACKENDS
-from cocon.registry.published_models import PUBLISHED, published_model
+from cocon.registry.published_models import PUBLISHED, is_of_student, published_model
 from cocon.registry.views import view_named
 
 #: The folder of a bundled model that holds these networks.
@@ -29,7 +29,8 @@ class Network(NamedTuple):
 
     Attributes:
         view: the stored view.
-        kind: whether ``name`` is a key of ``ASSETS``, one of ``WEIGHTS``, or a pretrained model's source.
+        kind: whether ``name`` is a key of ``ASSETS``, one of ``WEIGHTS``, a pretrained model's source, or
+            the student, which every model holds itself.
         name: identifies it.
         title: its name for people.
         licence: that of its weights.
@@ -38,7 +39,7 @@ class Network(NamedTuple):
     """
 
     view: str
-    kind: Literal["asset", "weights", "published"]
+    kind: Literal["asset", "weights", "published", "student"]
     name: str
     title: str
     licence: str
@@ -74,6 +75,8 @@ def _published(view: str, parameters: Mapping[str, Any]) -> Network:
     model = published_model(source)
     repository = model.repository or (source.partition("@")[0] if is_on_hub(source) else "")
     origin = f"https://huggingface.co/{repository}" if repository else ""
+    if is_of_student(parameters):
+        return Network(view, "student", source, model.title, model.licence, origin, needs_torch=False)
     is_converted = parameters.get("precision") == "int8" and "video" not in parameters
     needs_torch = not is_converted or bool(parameters.get("own_processor"))
     return Network(view, "published", source, model.title, model.licence, origin, needs_torch)

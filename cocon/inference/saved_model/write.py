@@ -34,6 +34,7 @@ from cocon.inference.saved_model.config import (
     OBSERVED_SIMILARITY,
     REFERENCE,
     SIMILARITY,
+    STUDENT,
     ModelConfig,
     classifier_file,
     encoder_file,
@@ -47,6 +48,7 @@ from cocon.inference.saved_model.learned import Learned
 from cocon.inference.saved_model.onnx_export import write_onnx
 from cocon.inference.saved_model.onnx_files import needed_to_predict
 from cocon.inference.views.extraction import Machine
+from cocon.registry.pretrainings import RANDOM
 from cocon.registry.views import SECOND_VIDEO, by_origin
 from cocon.shards.ranges import range_of
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
@@ -97,6 +99,7 @@ def write_model(
     annotated: Path | None = None,
     finetuned: Mapping[str, Path] | None = None,
     teachers: Mapping[str, Path] | None = None,
+    pretraining: str = RANDOM,
 ) -> ModelConfig:
     """Fit a model and write its folder.
 
@@ -108,7 +111,7 @@ def write_model(
         output: the folder to write; an earlier model is replaced.
         manifest: table of the videos.
         shards: folder with one folder of shards per view.
-        encoders: a checkpoint per trained view.
+        encoders: a checkpoint per trained view, and the network of the taught student.
         settings: of windows, classifier and similarity.
         frozen: further views: the skeleton, pretrained models.
         features: files of ``cocon features`` by view; what they lack is computed from the shards.
@@ -122,6 +125,7 @@ def write_model(
         annotated: the table of the time that ``events`` has learned from; None: all of the manifest.
         finetuned: the fine-tuned classifier of each encoder, by view. They replace the fitted classifier.
         teachers: files of ``cocon features`` of further views, which help to give the pseudo-labels.
+        pretraining: that of the features and accuracies, if there is no encoder to name it.
 
     Raises:
         CoConError: an input is missing or does not belong to the others, or ``output`` is something else.
@@ -129,7 +133,9 @@ def write_model(
     FOLDER.check_replaceable(output)
     if settings.mirror and features and _has_direction(features, manifest, split):
         settings = settings.model_copy(update={"mirror": False})
-    ingredients = Ingredients(encoders, frozen, shards, shard_count, settings.clip, settings.mirror, machine)
+    ingredients = Ingredients(
+        encoders, frozen, shards, shard_count, settings.clip, settings.mirror, machine, pretraining
+    )
     if len(ingredients.views) == 1 and settings.legacy_classifier:  # it is evaluated by its plain probe
         settings = settings.model_copy(update={"ensemble_views": "all"})
     tuned = None
@@ -169,6 +175,8 @@ def write_model(
     with replaced_folder(output) as folder:
         for view, path in ingredients.checkpoints.items():
             shutil.copyfile(path, folder / encoder_file(view))
+        if ingredients.student:
+            shutil.copyfile(ingredients.student, folder / STUDENT)
         for view, path in (finetuned or {}).items():
             shutil.copyfile(path, folder / classifier_file(view))
         if events and timelines:
@@ -192,6 +200,8 @@ def write_model(
                 has_namings=bool(settings.namings),
                 has_heads=settings.heads != NO_HEADS,
                 is_finetuned=bool(tuned),
+                has_student=bool(ingredients.student),
+                has_encoders=bool(ingredients.infos),
             ),
             dataset=dataset_name(manifest),
             pretraining=ingredients.pretraining,

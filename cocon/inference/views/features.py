@@ -8,7 +8,7 @@ from collections.abc import Collection, Generator, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Self
+from typing import TYPE_CHECKING, Self, cast
 
 import numpy as np
 
@@ -17,7 +17,7 @@ from cocon.data.framing import share_shards_of_box
 from cocon.data.reader import read_windows
 from cocon.data.signal_clips import SignalClips, open_view
 from cocon.data.windows import eval_windows
-from cocon.datasets.manifest import SKIPPED, Video
+from cocon.datasets.manifest import OK, SKIPPED, Video
 from cocon.datasets.partners.cameras import second_clip
 from cocon.errors import CheckpointError, ConfigError
 from cocon.export.embeddings import video_status
@@ -25,6 +25,7 @@ from cocon.features.clips.selection import stored_views
 from cocon.inference.saved_model.networks import NETWORKS, check_runnable, place_of
 from cocon.inference.saved_model.onnx_files import Encodes
 from cocon.inference.views.extraction import Extractor, Machine, Parameters
+from cocon.inference.views.given_frames import GivenFrames, stored_pictures
 from cocon.inference.views.observed import ObservedModel, about_file
 from cocon.inference.views.onnx_encoder import OnnxEncoder
 from cocon.inference.views.reference import Reference
@@ -34,11 +35,14 @@ from cocon.inference.views.times import frame_times, window_times
 from cocon.inference.views.windows import Windows, joined_windows
 from cocon.installation import how_to_install, is_installed
 from cocon.machine.host import available_cores, is_forked
-from cocon.registry.views import by_origin, shards_of, view_named
+from cocon.registry.published_models import is_of_student
+from cocon.registry.views import MOBILENET, by_origin, shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.shards.codecs import without_numba
 from cocon.shards.signals import SignalShard
 from cocon.signals.measures import Measures
+from cocon.student.features import Pictures, Seen
+from cocon.student.runtime import Network
 from cocon.text.words import joined_clauses
 from cocon.timelines.features.blocks import BlockEncoder
 from cocon.timelines.features.encode import step_features
@@ -59,7 +63,7 @@ class FeatureExtractor:
     Args:
         clip: the blocks, frames and crop of a window.
         extraction: the parameters of the training shards, by view.
-        encoders: the checkpoints of the trained views.
+        encoders: the checkpoints of the trained views, and under ``mobilenet`` the network of the student.
         mirror: whether the skeleton and temporal pooling ignore mirroring.
         machine: device, threads and interpreters.
         batch_size: windows per forward pass.
@@ -108,6 +112,7 @@ class FeatureExtractor:
         self._block_encoders: dict[str, BlockEncoder] = {}
         self._window_encoders: dict[str, OnnxEncoder] = {}
         self.networks: dict[str, ViewNetwork] = {}
+        self._loaded_student: Network | None = None
         self._home = home
         self._extractor = Extractor(self.machine, subject, home / NETWORKS if home else None)
 
@@ -149,6 +154,9 @@ class FeatureExtractor:
             CoConError: the extraction failed as a whole, or differs from that of training.
         """
         clip = clip or self.clip
+        if videos and all(isinstance(video, GivenFrames) for video in videos):
+            yield from (self._of_given_frames(cast(GivenFrames, video), views, clip) for video in videos)
+            return
         streams = {}
         for origin, origin_views in by_origin(views).items():
             having = [video for video in videos if video.has_file_of(origin)]
@@ -166,6 +174,32 @@ class FeatureExtractor:
                     origin: next(stream) for origin, stream in streams.items() if video.has_file_of(origin)
                 }
                 yield joined_windows(video.id, parts, by_time=video.stretch == "never")
+
+    def reads_frames_in_memory(self, views: Collection[str]) -> bool:
+        """Return whether :meth:`of_videos` computes these views of :class:`GivenFrames`, without any file."""
+        return all(map(self._is_of_student, views))
+
+    def _is_of_student(self, view: str) -> bool:
+        return is_of_student(self.extraction.get(shards_of(view), {}))
+
+    @property
+    def _student(self) -> Network:
+        """The student, which is loaded at its first use."""
+        if self._loaded_student is None:
+            self._loaded_student = Network(self._encoders.get(MOBILENET), self._threads)
+        return self._loaded_student
+
+    def _of_given_frames(self, video: GivenFrames, views: Collection[str], clip: Clip) -> Windows:
+        """Return the windows of frames in memory, in the views of the student."""
+        pictures, times = stored_pictures(video, self.extraction[MOBILENET])
+        frames_F2 = frame_times(times)
+        features = self._by_student(pictures, views, clip)
+        return Windows(video.id, OK, "", frames_F2, window_times(frames_F2, clip), features)
+
+    def _by_student(self, pictures: Pictures, views: Collection[str], clip: Clip) -> dict[str, np.ndarray]:
+        """Return the features (W, D) of some of the student's views, for which its network runs once."""
+        seen = Seen.of(self._student, pictures, views, clip)
+        return {view: seen.features(view, self.mirror) for view in views}
 
     def _of_frames(
         self, videos: Sequence[Video], views: Sequence[str], clip: Clip, at_once: int
@@ -320,12 +354,19 @@ class FeatureExtractor:
         needed = {shards_of(view): shards[shards_of(view)] for view in views}
         statuses = {video: video_status(needed, video) for video in ids}
         usable = [video for video in ids if statuses[video].status != SKIPPED]
-        streams = {view: self._features(view, needed[shards_of(view)], usable, clip) for view in views}
+        of_student = list(filter(self._is_of_student, views))
+        streams = {
+            view: self._features(view, needed[shards_of(view)], usable, clip)
+            for view in views
+            if view not in of_student
+        }
         for video, status in statuses.items():
             if status.status == SKIPPED:
                 yield Windows(video, *status)
                 continue
             features = {view: next(stream) for view, stream in streams.items()}
+            if of_student:
+                features |= self._by_student(Pictures.of(needed[MOBILENET], video), of_student, clip)
             if not all(np.isfinite(x_WD).all() for x_WD in features.values()):
                 yield Windows(video, SKIPPED, "its features are not finite numbers")
                 continue
@@ -345,8 +386,10 @@ class FeatureExtractor:
             step: seconds between the time steps.
         """
         network = self._block_encoders[view] if view_named(view).is_encoded else None
+        student = self._student if self._is_of_student(view) else None
+        stored = shards[shards_of(view)]
         with without_numba():
-            return step_features(view, shards[shards_of(view)], video_id, clip, network, self.mirror, step)
+            return step_features(view, stored, video_id, clip, network, self.mirror, step, student)
 
     def _load_block_encoders(self, views: Collection[str]) -> None:
         for view in views:

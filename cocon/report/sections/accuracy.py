@@ -38,6 +38,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     tables = {name: AccuracyTable(by_protocol[name]) for name in ordered("protocol", by_protocol)}
     reported = [figure for protocol in tables for figure in published(inputs.settings.kind, protocol)]
     headline = inputs.summary.headline(inputs.pretraining)
+    tradeoffs = headline.accuracy.tradeoffs
     return {
         "headline": headline,
         "tested": what_is_tested(headline.table.protocol).replace("video", inputs.noun),
@@ -50,7 +51,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         "tables": [(table, _standardised(inputs, protocol)) for protocol, table in tables.items()],
         "titles": {name: PROTOCOLS[name].title if name in PROTOCOLS else name for name in tables},
         "ensembles": ENSEMBLES,
-        "tradeoffs": {TRADEOFFS[name]: tradeoff for name, tradeoff in headline.accuracy.tradeoffs.items()},
+        "tradeoffs": {title: tradeoffs[name] for name, title in TRADEOFFS.items() if name in tradeoffs},
         "cost_in_words": COST_IN_WORDS,
         "plot": _plot,
         "published": [(PROTOCOLS[figure.protocol].title, figure) for figure in reported],

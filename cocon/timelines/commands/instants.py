@@ -14,10 +14,12 @@ from cocon.errors import ConfigError
 from cocon.evaluation.settings import StepSettings
 from cocon.features.clips.selection import videos_to_encode
 from cocon.files import fingerprint, output_file
+from cocon.registry.published_models import is_of_student
 from cocon.registry.views import DIFFERENCES, VIEWS, shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.shards.ranges import chunk_of, range_of
 from cocon.shards.signals import SignalShard
+from cocon.student.runtime import Network
 from cocon.timelines.features.components import StepFeatures
 from cocon.timelines.features.encode import source_of, step_features
 from cocon.timelines.features.frames import step_times
@@ -67,9 +69,10 @@ def run(args: argparse.Namespace) -> None:
             process = stack.enter_context(world(args.device, args.threads))
             network, _ = load_network(args.checkpoint, process.device, view=view)
             encoder = StepNetwork(network, view, clip, settings.mirror).encode
+        student = Network(threads=args.threads or 1) if is_of_student(shards.shards[0].parameters) else None
         features = StepFeatures.compute(
             {video: step_times(shards.times(video), step) for video in ids},
-            lambda video: step_features(view, shards, video, clip, encoder, settings.mirror, step),
+            lambda video: step_features(view, shards, video, clip, encoder, settings.mirror, step, student),
             fit_on,
             standardise=view != DIFFERENCES and not (network and network.settings.encoder == "convnet"),
         )

@@ -11,8 +11,11 @@ from cocon.config.schema import Clip
 from cocon.data.framing import shards_of_box
 from cocon.features.skeleton import describe
 from cocon.registry.protocols import STEP
+from cocon.registry.published_models import is_of_student
 from cocon.registry.views import DIFFERENCES, MOTION, SILHOUETTE, SKELETON, SPARSE_SILHOUETTE, WHOLE
 from cocon.shards import ShardSet
+from cocon.student.features import Pictures, scenes_of
+from cocon.student.runtime import Network
 from cocon.timelines.features.blocks import BlockEncoder, cropped_blocks
 from cocon.timelines.features.differences import describe_pairs
 from cocon.timelines.features.frames import frames_per_step, step_frames
@@ -44,6 +47,7 @@ def step_features(
     network: BlockEncoder | None = None,
     mirror: bool = True,
     step: float = STEP,
+    student: Network | None = None,
 ) -> np.ndarray:
     """Return the features of a video, float32 (T, D), with a row for each frame of :func:`step_frames`.
 
@@ -55,6 +59,7 @@ def step_features(
         network: the encoder, if the view is trained.
         mirror: whether a mirrored skeleton has the same features.
         step: seconds between the time steps.
+        student: the network of ``mobilenet``, if it is loaded already.
     """
     info = shards.videos[video_id]
     times = shards.times(video_id)
@@ -98,6 +103,8 @@ def step_features(
         later_T = (frames_T + apart).clip(None, info.frames - 1)
         blocks_TK = np.c_[(later_T - apart).clip(0), later_T]
         network = describe_pairs
+    if is_of_student(shards.shards[0].parameters):
+        return scenes_of(student or Network(), Pictures.of(shards, video_id), frames_T)
     if network is None:
         return shards.embeddings(video_id, frames_T)
 

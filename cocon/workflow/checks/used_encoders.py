@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from cocon.config.schema import Config
+from cocon.registry.views import MOBILENET
 from cocon.workflow.checks.trial import Goal
 
 
@@ -12,9 +13,18 @@ def describe_model_views(config: Config, dataset: str) -> str:
     if not section.model_views:
         return ""
     sentences = [f"The model of {dataset} uses only {', '.join(section.model_views)}."]
-    if teachers := config.training_views_of(dataset):
+    if section.model_may_use(MOBILENET) and (teacher := config.teacher_of_student(dataset)):
+        sentences.append(f"The view {teacher} teaches {MOBILENET} where to look.")
+    teachers = config.training_views_of(dataset)
+    teaching = config.teaching_views_of(dataset)
+    has_encoders = bool(config.encoded_views_of(dataset))
+    if teachers and has_encoders:
         sentences.append(f"Only in pretraining: {', '.join(teachers)}.")
-    if teaching := config.teaching_views_of(dataset):
+    if teaching and not has_encoders:
+        sentences.append(
+            f"These are compared with it, and label any clips without a label: {', '.join(teaching)}."
+        )
+    elif teaching:
         sentences.append(f"If clips have no label, these help to label them: {', '.join(teaching)}.")
     if unused := [view for view in section.published_views if view not in config.published_views_of(dataset)]:
         sentences.append(f"Not used: {', '.join(unused)}.")

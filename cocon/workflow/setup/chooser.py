@@ -127,7 +127,9 @@ class Chooser:
             reason = "Named models outside model_views help to label the unlabelled clips."
             self.new.choose_for_dataset(reason, published_teachers=True)
         if self.download and not overwrite:
-            check_available([model for model in models if not model_views or view_name(model) in model_views])
+            section = self.new.section.model_copy(update={"model_views": tuple(model_views)})
+            sources = section.published_views
+            check_available([source for view, source in sources.items() if section.model_may_use(view)])
 
     def choose_training(self, listing: Listing, given: Given) -> None:
         """Choose all that depends on the listed videos: recipe, views, shards and batches."""

@@ -5,7 +5,7 @@ explains records and the spare inputs of a training.
 """
 
 import os
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
@@ -31,6 +31,7 @@ from cocon.workflow.stages.batches import pretraining_of
 from cocon.workflow.stages.evaluated import with_starts
 from cocon.workflow.stages.given_encoders import check_given, check_start
 from cocon.workflow.stages.pretrained_clips import contents_of_videos, has_leeway, leeway_of
+from cocon.workflow.stages.teaching import teach
 from cocon.workflow.stages.training_data import TrainingData
 
 
@@ -161,7 +162,7 @@ def seen(project: Project, dataset: str, encoders: Iterable[tuple[str, str]]) ->
     source = project.config.trained_on(dataset)
     learned: set[str] = set()
     if has_leeway(project, source) and not project.paths.given_encoders(dataset):
-        for job in _trainings(project, source, encoders):
+        for job in _trainings(project, source, list(encoders)):
             if isinstance(job.leeway, Leeway) and job.spare_inputs(project.is_forced):
                 learned.update(job.leeway.learned(project.records.settings(job)))
     if not learned:
@@ -171,8 +172,10 @@ def seen(project: Project, dataset: str, encoders: Iterable[tuple[str, str]]) ->
     return project.lists.seen(dataset, formerly)
 
 
-def _trainings(project: Project, dataset: str, encoders: Iterable[tuple[str, str]]) -> Iterator[Job]:
-    """Yield the jobs that pretrain some encoders, and those that these start from."""
+def _trainings(project: Project, dataset: str, encoders: Sequence[tuple[str, str]]) -> Iterator[Job]:
+    """Yield the jobs that pretrain some encoders, those that these start from, and the student's teaching."""
+    if project.config.teacher_of_student(dataset):
+        yield from (teach(project, dataset, run) for run in dict.fromkeys(run for run, _ in encoders))
     views = project.config.encoded_views_of(dataset, in_training=True)
     for run, pretraining in with_starts(project.paths, dataset, encoders):
         if pretraining == STAGE1:
@@ -188,7 +191,10 @@ def target(project: Project, dataset: str) -> list[str]:
     chosen = project.config.recipe_of(dataset).evaluation.chosen
     check_training(project, dataset, [chosen])
     runs = dict.fromkeys(paths.run_for(dataset, chosen, split) for split in project.lists.splits(dataset))
-    return [path for run in runs for path in paths.encoders(dataset, run, chosen, views)]
+    files = [path for run in runs for path in paths.encoders(dataset, run, chosen, views)]
+    if project.config.teacher_of_student(dataset):
+        files += [paths.student(dataset, run) for run in runs]
+    return files
 
 
 def with_training_views(project: Project, dataset: str, encoders: Iterable[tuple[str, str]]) -> list[str]:
@@ -199,6 +205,8 @@ def with_training_views(project: Project, dataset: str, encoders: Iterable[tuple
     """
     config = project.config
     if not config.datasets[dataset].model_views or project.paths.given_encoders(dataset):
+        return []
+    if not config.encoded_views_of(dataset):  # all encoders are read, to compare the model with, or none
         return []
     source = config.trained_on(dataset)
     views = config.encoded_views_of(source, in_training=True)

@@ -19,6 +19,7 @@ from cocon.registry.views import (
     ENSEMBLE_TRAINED,
     ENSEMBLE_UNTRAINED,
     ENSEMBLES,
+    TAUGHT_VIEWS,
 )
 from cocon.workflow.project import Paths
 
@@ -64,13 +65,13 @@ def joined_views(
     """
     trained = config.encoded_views_of(dataset)
     if ensemble == ENSEMBLE_UNTRAINED:
-        return config.classified_views_of(dataset)
+        return [view for view in config.classified_views_of(dataset) if view not in TAUGHT_VIEWS]
     frozen = frozen_views(config, dataset, pretraining, protocol)
     published = [view for view in frozen if view in config.published_views_of(dataset)]
     return {
         ENSEMBLE: [*trained, *frozen],
         ENSEMBLE_TRAINED: trained,
-        ENSEMBLE_LOCAL: [*trained, *(view for view in frozen if view not in published)],
+        ENSEMBLE_LOCAL: [*trained, *(view for view in frozen if view not in (*published, *TAUGHT_VIEWS))],
         ENSEMBLE_PUBLISHED: published,
     }[ensemble]
 
@@ -87,7 +88,7 @@ def summary_rows(config: Config, dataset: str, pretraining: str, protocol: str) 
     rows = [*views, *(name for joined, name in ensembles.items() if len(joined) > 1)]
     evaluation = config.recipe_of(dataset).evaluation
     has_one_view = len(config.classified_views_of(dataset)) == 1
-    if has_one_view and protocol == "linear" and evaluation.balances_classes:
+    if views and has_one_view and protocol == "linear" and evaluation.balances_classes:
         rows.append(ENSEMBLE)
     if pretraining == RANDOM and _has_untrained_ensemble(config, dataset, protocol):
         rows.append(ENSEMBLE_UNTRAINED)
@@ -101,7 +102,9 @@ def _has_untrained_ensemble(config: Config, dataset: str, protocol: str) -> bool
         return False
     # In an earlier project, a further row would make the summary and the model again.
     is_wanted = is_chosen(ENSEMBLE_UNTRAINED, config.results / config.original_of(dataset))
-    return is_wanted and bool(config.frozen_views_of(dataset))
+    frozen = config.frozen_views_of(dataset)
+    is_trained_here = bool(config.encoded_views_of(dataset)) or not set(TAUGHT_VIEWS).isdisjoint(frozen)
+    return is_wanted and bool(frozen) and is_trained_here
 
 
 def ablation_rows(config: Config, dataset: str) -> list[str]:

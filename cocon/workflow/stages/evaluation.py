@@ -21,7 +21,7 @@ from cocon.datasets.manifest import TRAIN
 from cocon.datasets.own.unlabelled import is_untrimmed, uses_unlabelled
 from cocon.datasets.splits import ANY
 from cocon.registry.protocols import PROTOCOLS
-from cocon.registry.views import ENSEMBLE, ENSEMBLE_UNTRAINED, ENSEMBLES, view_named
+from cocon.registry.views import ENSEMBLE, ENSEMBLE_UNTRAINED, ENSEMBLES, TAUGHT_VIEWS, view_named
 from cocon.training.source_code import network_code, plugin_code, training_code
 from cocon.versions import STAGES, version_of
 from cocon.workflow.jobs import Inputs, Job, changed_keys, chosen_keys
@@ -54,14 +54,16 @@ def features(project: Project, dataset: str, run: str, pretraining: str, view: s
     section = config.datasets[dataset]
     is_cached = is_untrimmed(section) or (uses_unlabelled(section) and not view_named(view).is_observed)
     caches = [path.with_name(f".{path.name}")] if is_cached else []
-    inputs: Inputs
+    inputs: dict[str, str | list[str]]
     if view_named(view).is_frozen:
         inputs = {"shards": project.paths.shards_read(dataset, [view])}
         depends["clip"] = chosen_keys(recipe.clip, {"blocks", "frames_per_block", "stride"})
         options: Document = {"pretraining": pretraining}
+        if view in TAUGHT_VIEWS:
+            inputs["encoder"] = options["checkpoint"] = project.paths.student(dataset, run)
         code = {}
     else:
-        inputs = _frames(project, dataset, run, pretraining, view, ANY)
+        inputs = dict(_frames(project, dataset, run, pretraining, view, ANY))
         depends = merged(depends, _clips(config, dataset, view), {"clip": {"pooling": recipe.clip.pooling}})
         options = chosen_keys(config.jobs.features, {"workers", "batch_size", "amp"})
         options["checkpoint"] = inputs["encoder"]
@@ -107,14 +109,17 @@ def classifier_keys(config: Config, dataset: str, *, of_model: bool = False) -> 
 
 
 def teacher_features(
-    project: Project, dataset: str, run: str, pretraining: str, split: str
+    project: Project, dataset: str, run: str, pretraining: str, split: str, *, always: bool = False
 ) -> dict[str, str]:
-    """Return the feature file of each view that only teaches the classifier; none if all is labelled."""
+    """Return the feature file of each view that only teaches the classifier.
+
+    There are none if all videos are labelled, unless they are ``always`` wanted.
+    """
     config = project.config
     paths = project.paths
     views = config.teaching_views_of(dataset)
     videos = project.lists.videos(dataset) if views else []
-    if all(video.label for video in videos if video.splits.get(split) == TRAIN):
+    if not always and all(video.label for video in videos if video.splits.get(split) == TRAIN):
         return {}
     delivered = config.recipe_of(dataset).evaluation.delivered
     files = {}
@@ -200,8 +205,10 @@ def ensemble(
         if evaluation.kind(protocol) == "linear":
             of_model = (name, pretraining) == (ENSEMBLE, evaluation.delivered)
             fusion |= classifier_keys(project.config, dataset, of_model=of_model)
-            if views == project.config.classified_views_of(dataset):  # the model, or its untrained baseline
-                teachers = teacher_features(project, dataset, run, pretraining, split)
+            is_baseline = name == ENSEMBLE_UNTRAINED and bool(project.config.encoded_views_of(dataset))
+            if is_baseline or views == project.config.classified_views_of(dataset):
+                is_compared = of_model and not project.config.encoded_views_of(dataset)
+                teachers = teacher_features(project, dataset, run, pretraining, split, always=is_compared)
         if evaluation.kind(protocol) in ("linear", "retrieval"):
             fusion |= head_keys(project.config, dataset, paths.seed_of(run))
         files = [paths.features(dataset, *sources[view], view) for view in views]

@@ -23,7 +23,7 @@ from cocon.errors import CoConError, ConfigError
 from cocon.files import weights
 from cocon.files.hub import check_available, model_files
 from cocon.registry.backends import backend_named
-from cocon.registry.published_models import PINNED, PUBLISHED, published_model
+from cocon.registry.published_models import PINNED, PUBLISHED, is_student, published_model
 from cocon.registry.views import VIEWS, view_named
 from cocon.shards.writer import previous_shard
 from cocon.training.source_code import extraction_code
@@ -231,7 +231,10 @@ def _of_all_shards(project: Project, dataset: str, view: str) -> tuple[list[str]
         views = [view] if is_alone else ["mask", "pose"]
         depends = {"version": {name: extraction_version(name, backend_of(recipe, name)) for name in views}}
     depends["extraction"] = recipe.extraction.in_use(map(command, views))
-    if view in PINNED and view_named(view).is_pretrained:  # only their kind is known before the download
+    source = depends.get("model", "")
+    if is_student(source):  # its shards hold pictures, which no setting of the models changes
+        del depends["extraction"][PUBLISHED]
+    elif published_model(source).repository:  # only the kind of a pinned one is known before the download
         unread = "frames" if PINNED[view].video else "video"
         del depends["extraction"][PUBLISHED][unread]
     depends["extraction"] |= reading_settings(project, dataset, view_named(view).origin)

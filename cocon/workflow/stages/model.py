@@ -12,6 +12,7 @@ from cocon.datasets.manifest import TRAIN
 from cocon.datasets.own.class_counts import are_unequal
 from cocon.datasets.own.unlabelled import has_report, uses_unlabelled
 from cocon.errors import ConfigError
+from cocon.registry.views import TAUGHT_VIEWS
 from cocon.versions import STAGES
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
@@ -105,13 +106,16 @@ def model_job(
         settings["training_views"] = training_views
     recorded = fusion | {name: protocol_settings(section) for name, section in protocols.items()}
     recorded["teachers"] = sorted(teachers) or None
+    encoders = paths.encoders(config.trained_on(dataset), run, pretraining, trained)
+    if not set(TAUGHT_VIEWS).isdisjoint(views):
+        encoders.append(paths.student(dataset, run))
     return project.job(
         f"{paths.dataset(dataset)}/model",
         f"model of {dataset}",
         {
             "manifest": manifest,
             "shards": paths.shards_read(dataset, views),
-            "encoders": paths.encoders(config.trained_on(dataset), run, pretraining, trained),
+            "encoders": encoders,
             "features": [*features.values(), *teachers.values()],
             "summary": summary,
         },
@@ -125,6 +129,7 @@ def model_job(
             **mirror,
         },
         frozen=[view for view in views if view not in trained],
+        pretraining=None if trained else pretraining,
         features=[f"{view}={file}" for view, file in features.items()],
         teachers=[f"{view}={file}" for view, file in teachers.items()],
         split=split,

@@ -11,12 +11,12 @@ from benchmarks.video_files import moving, write
 from cocon.registry.views import FLOW_ZERO
 from cocon.shards import Shard
 from cocon.video import Instant
+from cocon.video.unchanged import with_repeats
 from tests.tiny_published import tiny_model
 from tests.view_extractors.test_fps import views
 from view_extractors.base import Once
 from view_extractors.cli import main
 from view_extractors.networks.litert import LiteRt
-from view_extractors.pipeline.unchanged import with_repeats
 from view_extractors.published import extractor as published
 
 ROOM = (moving(1, 240, 320)[0] // 2 + 60).astype(np.uint8)

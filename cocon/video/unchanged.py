@@ -13,8 +13,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from cocon.video import Instant
-from view_extractors.base import resize
+from cocon.video.decoder import Instant
 
 #: Frames are compared at this shorter side (px), at which a person of a twentieth of the height has 6 px.
 _SIDE = 120
@@ -117,9 +116,8 @@ def _thumbnail(frame: np.ndarray, side: float) -> np.ndarray:
     """Return a small, smoothed copy of an RGB frame in YCrCb, as ``float32`` (3, H, W)."""
     height, width = frame.shape[:2]
     scale = min(1, side / min(height, width))
-    small_HWC = cv2.cvtColor(
-        resize(frame, (round(height * scale), round(width * scale))), cv2.COLOR_RGB2YCrCb
-    )
+    size = round(width * scale), round(height * scale)
+    small_HWC = cv2.cvtColor(cv2.resize(frame, size, interpolation=cv2.INTER_AREA), cv2.COLOR_RGB2YCrCb)
     return np.stack([cv2.boxFilter(plane_HW, cv2.CV_32F, (3, 3)) for plane_HW in cv2.split(small_HWC)])
 
 

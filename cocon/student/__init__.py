@@ -1,0 +1,13 @@
+"""The student: a frozen MobileNetV3 that the other views teach where to look. It needs only RGB frames.
+
+This is our extension of the paper's idea. A small head on the network's maps learns, without any label, to
+predict heatmaps of the stored poses or masks. A clip then has three views:
+
+* ``mobilenet``: the maps of the frozen network, which need no teaching;
+* ``mobilenet.parts``: these maps, pooled under the head's heatmaps;
+* ``mobilenet.movement``: where the heatmaps lie, and the optical flow under them.
+
+The shards of ``mobilenet`` hold pictures, so that the network can be taught and run without the videos.
+``targets`` and ``teaching`` train the head of ``network``; ``runtime`` runs the result without torch, and
+``features`` pools what it finds.
+"""

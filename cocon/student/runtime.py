@@ -1,0 +1,113 @@
+"""Runs the student's network with ONNX Runtime on the CPU, without torch.
+
+Axes: N pictures, C channels, K heatmaps, H x W positions.
+"""
+
+import logging
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+
+from cocon.errors import AssetError, CheckpointError
+from cocon.files import atomic_path
+from cocon.files.assets import cache_folder, cache_lock
+from cocon.installation import how_to_install, is_installed
+from cocon.registry.published_models import PINNED
+from cocon.registry.views import MOBILENET
+
+log = logging.getLogger(__name__)
+
+#: The name of the network's file, among the results and in a model.
+FILE = f"{MOBILENET}.onnx"
+INPUT = "pictures"
+#: The heatmaps have this many cells along each side.
+HEATMAP_SIDE = 24
+#: Part of the name of the cached file. Raise it when the conversion changes.
+_CONVERSION = 1
+
+
+class Maps(NamedTuple):
+    """What the network finds in N pictures, as float32.
+
+    Attributes:
+        middle: MobileNet's map at a sixteenth of the picture's size, (N, 112, 12, 12).
+        last: its last map, (N, 960, 6, 6).
+        heatmaps: the probabilities of the head, (N, K, 24, 24), of which the last shows the whole subject.
+            None if the network is untaught.
+    """
+
+    middle: np.ndarray
+    last: np.ndarray
+    heatmaps: np.ndarray | None = None
+
+
+class Network:
+    """The student's network, taught or not.
+
+    Its threads end with each call. Those of ONNX Runtime would stay, and be missing in a forked process.
+
+    Args:
+        path: its ONNX file; None for the untaught network.
+        threads: the number of threads that share the pictures of a call.
+
+    Raises:
+        CoConError: the file is missing or damaged, or the untaught network cannot be made here.
+    """
+
+    def __init__(self, path: Path | None = None, threads: int = 1) -> None:
+        import onnxruntime
+
+        path = path or untaught_file()
+        onnxruntime.disable_telemetry_events()  # for a program that imported it before cocon
+        options = onnxruntime.SessionOptions()
+        options.intra_op_num_threads = 1
+        options.log_severity_level = 4  # errors are raised as well
+        try:
+            self._session = onnxruntime.InferenceSession(
+                path.read_bytes(), options, providers=["CPUExecutionProvider"]
+            )
+        except Exception as error:  # those of ONNX Runtime have no other base in common
+            raise CheckpointError(
+                f"the network {path} is missing or damaged", "delete it, and repeat your `cocon run`"
+            ) from error
+        self._threads = threads
+
+    @property
+    def is_taught(self) -> bool:
+        """Whether it has a head, and so gives heatmaps."""
+        return len(self._session.get_outputs()) == len(Maps._fields)
+
+    def __call__(self, pictures_NHWC: np.ndarray) -> Maps:
+        """Return the maps of at least one ``uint8`` RGB picture of the network's size."""
+        inputs = [{INPUT: picture_HWC[None]} for picture_HWC in pictures_NHWC]
+        with ThreadPoolExecutor(self._threads) as pool:
+            outputs = list(pool.map(lambda picture: self._session.run(None, picture), inputs))
+        return Maps(*(np.concatenate(maps) for maps in zip(*outputs, strict=True)))
+
+
+def untaught_file() -> Path:
+    """Return the ONNX file of the untaught network in the cache. It is downloaded and converted once.
+
+    Raises:
+        AssetError: that is necessary, and the weights are out of reach or torch is not installed.
+    """
+    checksum = PINNED[MOBILENET].files["model.safetensors"]
+    path = cache_folder() / "published" / f"{MOBILENET}-{checksum[:16]}-{_CONVERSION}.onnx"
+    if path.is_file():
+        return path
+    if not is_installed("torch"):
+        raise AssetError(
+            f"{PINNED[MOBILENET].title} is converted with torch at its first use, and torch is not installed",
+            how_to_install("transformers"),
+        )
+    from cocon.student.network import Student
+
+    with cache_lock(path.name):
+        if not path.is_file():
+            log.info("converting %s to ONNX; this happens once", MOBILENET)
+            network = Student().as_onnx()
+            with atomic_path(path) as temporary:
+                temporary.write_bytes(network)
+    return path
