@@ -11,11 +11,13 @@ from collections.abc import Sequence
 import cv2
 import numpy as np
 
-from cocon.registry.published_models import PINNED, PUBLISHED
+from cocon.registry.published_models import PINNED, PUBLISHED, is_student
 from cocon.training.class_similarity import unit_rows
 from view_extractors.base import Resources
 from view_extractors.registry import extractor_of
 
+#: The pinned models that run in a lower precision.
+ROUNDED = [model for model in PINNED if not is_student(model)]
 _SIDE = 224
 _FPS = 10
 _FRAMES = 24  # one segment
@@ -80,7 +82,9 @@ def cosines(model: str, precision: str, names: Sequence[str] = ()) -> dict[str, 
 def main() -> None:
     """Print one JSON object."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("models", nargs="*", default=list(PINNED), help="default: all pinned models")
+    parser.add_argument(
+        "models", nargs="*", default=ROUNDED, help="default: the pinned models that have int8"
+    )
     parser.add_argument("--precision", default="auto", help="the value of extraction.published.precision")
     args = parser.parse_args()
     print(json.dumps({model: cosines(model, args.precision) for model in args.models}))

@@ -77,8 +77,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         n_jobs: CPU cores; None or -1: all, -2: all but one, and so on.
         verbose: show the progress on standard error.
         interpreters: the Python of each backend that is installed in another environment, by its name.
-        model_views: the views that the model may use, such as ``["rgb"]``; the others only help to train
-            it. None: all.
+        model_views: the views that the model may use, such as ``["mobilenet"]``; the others only help to
+            train it. None: all.
 
     Attributes:
         classes_: the labels, sorted; the columns of :meth:`predict_proba`.

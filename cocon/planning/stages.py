@@ -23,7 +23,7 @@ from cocon.planning.costs import Measured, Step, ViewCost
 from cocon.registry.forms import code_or, form_named
 from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.registry.protocols import FEATURES, PROTOCOLS
-from cocon.registry.views import ENSEMBLES
+from cocon.registry.views import ENSEMBLES, MOBILENET, TAUGHT_VIEWS, shards_of, view_named
 from cocon.training.memory import Need, largest_need
 from cocon.video.decoder import share_kept
 from cocon.workflow.project import Paths
@@ -36,7 +36,7 @@ _CHECKPOINT_FACTOR = 3
 #: The targets that stop before the evaluation, each with the prefixes of its rows in a plan.
 PARTIAL_TARGETS = {
     "extract": ("extract",),
-    "pretrain": ("extract", "pretrain"),
+    "pretrain": ("extract", "pretrain", "teach"),
     "export": ("extract", "pretrain"),
 }
 
@@ -240,7 +240,11 @@ class Plan:
     def _features(self) -> Iterator[PlannedJobs]:
         videos = self.roles.labelled
         runs = len({(c.run, c.pretraining) for c in self.cells if self._reads_features(c.protocol)})
-        for view in self.config.encoded_views_of(self.dataset) if runs else ():
+        views = self.config.classified_views_of(self.dataset)
+        if not self.config.encoded_views_of(self.dataset):  # such a model is compared with the other views
+            views += self.config.teaching_views_of(self.dataset)
+            runs = len({c.run for c in self.cells if c.pretraining == self.recipe.evaluation.delivered})
+        for view in [view for view in views if view_named(view).is_encoded] if runs else ():
             yield PlannedJobs(
                 f"features {view}",
                 "features",
@@ -250,9 +254,13 @@ class Plan:
                 self._gpu,
                 runs * videos * len(ARRAYS) * self.recipe.network.features * _FLOAT_BYTES,
             )
+        if runs := len({c.run for c in self.cells if c.view in TAUGHT_VIEWS}):
+            yield PlannedJobs("teach", "teach", runs, typical.TEACHING_SECONDS, 1, 0)
         for view in self.config.frozen_views_of(self.dataset):
+            window_seconds = typical.STUDENT_WINDOW_SECONDS if shards_of(view) == MOBILENET else 0.0
             if runs := len({(c.run, c.pretraining) for c in self.cells if c.view == view}):
-                yield PlannedJobs(f"features {view}", "features", runs, 0.0, 1, 0)
+                seconds = videos * self.windows * window_seconds
+                yield PlannedJobs(f"features {view}", "features", runs, seconds, 1, 0)
 
     def _protocols(self) -> Iterator[PlannedJobs]:
         counts = Counter((cell.protocol, cell.view) for cell in self.cells if cell.view not in ENSEMBLES)

@@ -8,8 +8,8 @@ from cocon.config.schema import Recipe
 from cocon.planning.costs import Step, ViewCost
 from cocon.registry.backends import backend_named
 from cocon.registry.encoders import KEYPOINT_MLP
-from cocon.registry.published_models import may_use_gpu
-from cocon.registry.views import view_named
+from cocon.registry.published_models import STUDENT_SIDE, may_use_gpu
+from cocon.registry.views import MOBILENET, view_named
 from cocon.workflow.stages.extraction import backend_of
 
 #: 10^12 operations a second that a GPU keeps up in a training
@@ -45,6 +45,9 @@ _NUMBERS_PER_FRAME = 75
 #: The seconds for reading and storing one number of a tracker or a sensor, and for loading a clip of them.
 _NUMBER_SECONDS = 3e-7
 _SIGNAL_LOADING_SECONDS = 5e-4
+#: The seconds of the student's teaching, and of one of its views for a window.
+TEACHING_SECONDS = 60.0
+STUDENT_WINDOW_SECONDS = 0.04
 #: The seconds of a retrieval per pair of videos.
 SEARCH_SECONDS = 2e-8
 
@@ -57,6 +60,8 @@ def view_cost(recipe: Recipe, view: str, device: str) -> ViewCost:
         view: the name of the view.
         device: a value of the key ``device``; ``auto`` stands for a machine with a GPU.
     """
+    if view == MOBILENET:  # its network runs with the features
+        return ViewCost(_SECONDS["decode"], STUDENT_SIDE**2 * _BYTES_PER_PIXEL["rgb"], on_gpu=False)
     if view_named(view).is_pretrained:
         seconds = _SECONDS.get(view, _SECONDS["xclip"])
         on_gpu = device != "cpu" and may_use_gpu(view, recipe.extraction.published.precision)

@@ -18,7 +18,6 @@ from cocon.features import text
 from cocon.features.text import prompt_of, zero_shot
 from cocon.files.assets import cache_folder
 from cocon.files.hub import model_files
-from cocon.registry.published_models import PINNED
 from cocon.shards import Shard
 from cocon.training.class_similarity import unit_rows
 from cocon.video import decode
@@ -138,7 +137,7 @@ def test_in_int8_the_first_layers_stay_exact(models: dict[str, str], kind: str) 
 
 
 @pytest.mark.hub
-@pytest.mark.parametrize("model", PINNED)
+@pytest.mark.parametrize("model", precision.ROUNDED)
 def test_a_pinned_model_in_int8_agrees_with_float32_on_plain_pictures(model: str) -> None:
     assert min(precision.cosines(model, "int8", ["upright between bars", "on grey"]).values()) >= 0.99
 

@@ -60,6 +60,6 @@ class PublishedSettings(PublishedExtraction):
     model: str = Field(
         "xclip",
         min_length=1,
-        description="xclip, dinov2, vjepa2, owner/name or owner/name@revision on the Hugging Face Hub, "
-        "or a folder",
+        description="xclip, dinov2, vjepa2, mobilenet, owner/name or owner/name@revision on the Hugging Face "
+        "Hub, or a folder",
     )

@@ -52,7 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     source = parser.add_mutually_exclusive_group(required=True).add_argument
     source("--model", type=Path, metavar="FOLDER", help="results/<name>/model: the vectors of its search")
     source("--encoder", type=Path, help="folder written by `cocon export`")
-    about = "pretrained models: xclip, dinov2, vjepa2, names on the Hugging Face Hub or folders, with commas"
+    about = "pretrained models: xclip, dinov2, vjepa2, mobilenet, names on the hub or folders, with commas"
     source("--published-models", type=model_names, metavar="NAMES", help=about)
     add("--output", type=output_file, required=True, help=".h5, .npz or .csv")
     add("--views", nargs="+", metavar="VIEW", help="some of the encoder's views; default: all")

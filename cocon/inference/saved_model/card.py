@@ -82,7 +82,7 @@ def model_card(
         how = (
             f"handcrafted features of its files, and two encoders, {training}"
             if name in config.needed
-            else "only in pretraining"
+            else f"only in {'pretraining' if encoders else 'training'}"
         )
         share = sum(weights[view] for view in by_origin(weights).get(name, ()))
         cell = f" {100 * share:.0f} % " if share else " "

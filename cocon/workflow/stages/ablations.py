@@ -24,6 +24,7 @@ from cocon.workflow.stages.encoders import seen, with_training_views
 from cocon.workflow.stages.evaluated import (
     Cell,
     ablation_rows,
+    check_has_encoders,
     frozen_views,
     model_views_setting,
     with_starts,
@@ -249,6 +250,7 @@ def with_curves(config: Config) -> list[str]:
 def target(project: Project, ablation: str) -> list[str]:
     """Return the files of ``ablation_<name>``: the table, any plot, and the encoders of training views."""
     section = project.config.ablations[ablation]
+    check_has_encoders(project.config, section.dataset, "compare")
     folder = project.paths.dataset(section.dataset)
     kinds = ["json", "csv"]
     if ablation in with_curves(project.config):

@@ -9,6 +9,7 @@ from typing import NamedTuple
 from cocon.config.compat.releases import is_chosen
 from cocon.config.keys_read import Document
 from cocon.config.schema import Config
+from cocon.errors import ConfigError
 from cocon.evaluation.paper import NETWORKS, Setting, wanted
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
 from cocon.registry.protocols import FEATURES, FRAMES, PROTOCOLS
@@ -43,6 +44,16 @@ def model_views_setting(config: Config, dataset: str) -> Document:
     """Return ``model_views`` for the record of a job whose inputs stay as they are when that key changes."""
     # In a section of the recipe, a key differs from a record that lacks it.
     return {"evaluation": {"model_views": sorted(config.datasets[dataset].model_views) or None}}
+
+
+def check_has_encoders(config: Config, dataset: str, verb: str) -> None:
+    """Raise ConfigError if a data set's model has only pretrained models, and so no encoder to ``verb``."""
+    if not config.encoded_views_of(dataset):
+        named = ", ".join(config.datasets[dataset].model_views)
+        raise ConfigError(
+            f"the model of {dataset} uses only {named}, so it has no encoder to {verb}",
+            "add a view such as rgb to its model_views; `cocon model --bundle` copies the model itself",
+        )
 
 
 def frozen_views(config: Config, dataset: str, pretraining: str, protocol: str = "linear") -> list[str]:

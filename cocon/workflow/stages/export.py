@@ -8,7 +8,7 @@ from cocon.registry.pretrainings import RANDOM
 from cocon.versions import STAGES
 from cocon.workflow.jobs import Job
 from cocon.workflow.project import Project
-from cocon.workflow.stages.evaluated import model_views_setting
+from cocon.workflow.stages.evaluated import check_has_encoders, model_views_setting
 from cocon.workflow.stages.observed import observed_settings
 
 
@@ -22,6 +22,7 @@ def export(project: Project, dataset: str, pretraining: str) -> Job:
     paths = project.paths
     section = config.datasets[dataset]
     source = exported_from(config, dataset, pretraining)
+    check_has_encoders(config, dataset, "export")
     views = config.encoded_views_of(dataset)
     followed = config.recipe_of(source).clip.follows
     reads_shards = pretraining == RANDOM or (followed and followed not in views)

@@ -29,8 +29,11 @@ def check_given(project: Project, dataset: str, pretrainings: Iterable[str]) -> 
     Raises:
         CheckpointError: a file is missing, or holds something else.
     """
+    config = project.config
+    compared = [view for view in config.teaching_views_of(dataset) if view_named(view).is_encoded]
+    views = config.encoded_views_of(dataset) or compared
     for pretraining in sorted(set(pretrainings) - {RANDOM}):
-        for view in project.config.encoded_views_of(dataset):
+        for view in views:
             _check_file(project, dataset, pretraining, view)
 
 

@@ -12,7 +12,7 @@ from cocon.config.schema import Config
 from cocon.workflow.checks.trial import goals_of
 from cocon.workflow.checks.used_encoders import warnings_of_pretrain_on
 from cocon.workflow.project import Project
-from cocon.workflow.stages import ablations, encoders, export, extraction, model, tables
+from cocon.workflow.stages import ablations, encoders, export, extraction, model, tables, teaching
 from cocon.workflow.stages.evaluated import setting_of, summary_rows
 from tests.workflow.conftest import DEMO, config_with
 
@@ -105,9 +105,8 @@ def test_with_the_papers_crops_only_what_follows_the_pretraining_reruns() -> Non
     [
         (["rbg"], "no view 'rbg' .there are: rgb, flow, mask, pose, imu, xclip"),
         (["rgb", "skeleton"], "skeleton is computed from pose"),
-        (["rgb", "vjepa2"], "vjepa2 is not among the published_models"),
         (["rgb", "imu"], "imu is a training view"),
-        (["xclip"], "name at least one of rgb, flow, mask, pose"),
+        (["mobilenet.parts", "mobilenet"], "mobilenet.parts is computed from mobilenet"),
     ],
 )
 def test_views_that_give_no_model_are_refused(named: list[str], fault: str) -> None:
@@ -160,3 +159,28 @@ def test_an_export_has_the_evaluated_encoders_unless_it_was_made_of_its_own() ->
     inputs = export.export(Project(config), "other", "cocon").inputs
     assert inputs["encoders"] == ["results/other/pretrain/cocon/rgb.safetensors"]
     assert "delete results/other/export" in warnings_of(config, "export_other")
+
+
+def test_a_model_of_mobilenet_keeps_the_encoders_and_is_compared_with_them() -> None:
+    usual = Project(demo_with(published_models=["xclip"]))
+    project = Project(demo_with(published_models=["xclip"], model_views=["mobilenet"]))
+    trainings = [encoders.pretrain_stage2(each, "demo", "", "cocon").depends for each in (usual, project)]
+    assert trainings[0] == trainings[1]
+    assert model.model(project, "demo").inputs["encoders"] == ["results/demo/pretrain/taught/mobilenet.onnx"]
+    assert summary_rows(project.config, "demo", "random", "linear") == ["ensemble_untrained"]
+
+
+@pytest.mark.parametrize(
+    ("views", "teacher"),
+    [(["rgb", "mask", "pose"], "pose"), (["rgb", "mask"], "mask"), (["rgb", "flow"], "")],
+)
+def test_poses_teach_the_student_or_else_masks(views: list[str], teacher: str) -> None:
+    config = demo_with({}, views=views, model_views=["mobilenet"])
+    assert config.teacher_of_student("demo") == teacher
+    assert ("mobilenet.parts" in config.frozen_views_of("demo")) == bool(teacher)
+
+
+def test_with_borrowed_encoders_the_student_learns_from_videos_that_no_split_tests() -> None:
+    project = Project(borrowing({"published_models": ["mobilenet"]}, model_views=["mobilenet"]))
+    assert teaching.teach(project, "other", "").depends["split"] == "common"
+    assert teaching.teach(project, "demo", "").depends["split"] == "1"
