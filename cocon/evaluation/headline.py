@@ -119,14 +119,13 @@ class Headline:
     def beside_all_views(self) -> str:
         """A sentence on the accuracy and cost of all views, for a model without encoders; otherwise empty."""
         tradeoffs = self.accuracy.tradeoffs
-        if self.table.has_encoders or not tradeoffs or tradeoffs[ALL_VIEWS].cost <= tradeoffs[DELIVERED].cost:
+        if self.table.has_encoders or not tradeoffs:
             return ""
         all_views = tradeoffs[ALL_VIEWS]
         split = f" in split {self.table.splits[0]}" if len(self.table.splits) > 1 else ""
-        return (
-            f"All views together give {100 * all_views.top1:.1f} %{split}, and take about "
-            f"{all_views.cost / tradeoffs[DELIVERED].cost:.0f} times as long as the model."
-        )
+        ratio = round(all_views.cost / tradeoffs[DELIVERED].cost)
+        cost = f", and take about {ratio} times as long as the model" if ratio > 1 else ""
+        return f"All views together give {100 * all_views.top1:.1f} %{split}{cost}."
 
     def warnings(self) -> Iterator[str]:
         """Yield sentences on why the result may mean less than it seems to."""

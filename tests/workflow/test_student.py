@@ -51,7 +51,7 @@ def test_one_option_gives_a_taught_model_that_needs_neither_files_nor_torch(
     assert views == {"mobilenet", "mobilenet.parts", "mobilenet.movement", "ensemble", "ensemble_untrained"}
     tradeoffs = tradeoffs_of(results)
     assert tradeoffs["untaught"]["views"] == ["mobilenet"]
-    assert tradeoffs["all"]["cost"] > tradeoffs["delivered"]["cost"]
+    assert tradeoffs["all"]["cost"] >= tradeoffs["delivered"]["cost"]
     assert "the model untaught" in (results / "report.html").read_text()
     assert not list((results / "model").glob("*.safetensors"))
 
@@ -96,7 +96,9 @@ def test_the_teaching_is_kept_or_repeated_as_a_pretraining_is(tmp_path: Path) ->
     assert is_taught_again("--forcerun teach")
     assert is_taught_again("--config seed=1")
     table.write_text(table.read_text().replace("\n2.mp4,left,train", "\n2.mp4,left,test"))
-    assert is_taught_again()  # it has learned from what is a test clip now
+    assert "(transductive): 1 of" in said(tmp_path, RUN)  # it is kept, and has seen what is a test clip now
+    table.write_text(table.read_text().replace(",left,test", ",left,train", 4))
+    assert is_taught_again()
 
 
 @pytest.mark.e2e

@@ -98,10 +98,10 @@ class RecordingsChooser(Chooser):
         reason = f"The videos are stored whole, as recordings, since {cause}."
         self.new.choose_for_dataset(reason, untrimmed=True)
 
-    def _usual_models(self) -> tuple[str, Sequence[str]]:
+    def _usual_models(self, are_used: bool) -> tuple[str, Sequence[str]]:
         if is_chosen("published_models", self.results):
             return "Pretrained models do not improve the timelines of recordings.", ()
-        return super()._usual_models()
+        return super()._usual_models(are_used)
 
     def _choose_motifs(self, listing: Untrimmed, count: int | None) -> None:
         """Let recordings without events get motifs: as many as the user asks for, or the usual number."""

@@ -120,7 +120,7 @@ class Chooser:
         elif self.results.exists() and not overwrite:  # their settings were deleted
             reason = "Existing results get no extra views unless you ask for them."
         else:
-            reason, models = self._usual_models()
+            reason, models = self._usual_models(are_used=not model_views)
         self.new.choose_for_dataset(reason, published_models=list(models))
         left_out = [model for model in named or () if model_views and view_name(model) not in model_views]
         if left_out and self.new.section.form == CLIPS and is_chosen("published_teachers", self.results):
@@ -149,14 +149,19 @@ class Chooser:
     def _uses_whole_folder(self, given: Given) -> bool:
         return given.is_folder and is_chosen("use_unlabelled", self.results)
 
-    def _usual_models(self) -> tuple[str, Sequence[str]]:
-        """Return a reason, and the pretrained models of a project that names none."""
+    def _usual_models(self, are_used: bool) -> tuple[str, Sequence[str]]:
+        """Return a reason, and the pretrained models of a project that names none.
+
+        Unless they ``are_used`` by its model, nothing is said about them.
+        """
         reason = "Pretrained models, as further views, improve the labels of clips."
         if not is_chosen("video_model", self.results):
             return reason, PUBLISHED_MODELS
         all_models = (*PUBLISHED_MODELS, VIDEO_MODEL)
         if self._has_gpu():
             return reason, all_models
+        if not are_used:
+            return reason, PUBLISHED_MODELS
         self.tell(
             f"Without a GPU, V-JEPA 2 is left out; --published-models {','.join(all_models)} adds it, for "
             f"{PINNED[VIDEO_MODEL].size / 1e9:.1f} GB and about {cost_of([VIDEO_MODEL])} CPU minutes per "
