@@ -90,11 +90,11 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # the views of this dataset, a subset of the top-level key views; empty: all of them [list, each rgb, flow, mask or
     # pose]
     views: []
-    # the views, modalities and pretrained models that the table, the model and the export may use, such as [rgb]; other
-    # views only help to train it; empty: all [list, each text]
+    # the views, modalities and pretrained models that the table, the model and the export may use, such as [mobilenet]
+    # or [rgb]; other views only help to train it; empty: all [list, each text]
     model_views: []
-    # frozen models used as extra views: xclip, dinov2, vjepa2, or another encoder of transformers by its name on the
-    # model hub or its folder [list, each text]
+    # frozen models used as extra views: xclip, dinov2, vjepa2, mobilenet, or another encoder of transformers by its
+    # name on the model hub or its folder [list, each text]
     published_models: []
     # the published_models that model_views leaves out are extracted too, and help to label the unlabelled clips for the
     # model; --published-models sets it

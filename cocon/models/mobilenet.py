@@ -65,7 +65,7 @@ class _FirstBlock(nn.Module):
         self.bn2 = nn.BatchNorm2d(channels)
 
     def forward(self, x_NCHW: torch.Tensor) -> torch.Tensor:
-        y_NCHW = self.bn1(self.conv_dw(x_NCHW)).relu()
+        y_NCHW: torch.Tensor = self.bn1(self.conv_dw(x_NCHW)).relu()
         y_NCHW = self.bn2(self.conv_pw(y_NCHW))
         return x_NCHW + y_NCHW
 

@@ -130,7 +130,7 @@ def _train(head: Head, lessons: Lessons) -> list[float]:
         logits_NKHW = head(batch.middle_NCHW, batch.last_NCHW)
         loss = functional.binary_cross_entropy_with_logits(logits_NKHW, batch.heatmaps_NKHW)
         optimiser.zero_grad()
-        loss.backward()  # type: ignore[no-untyped-call]
+        loss.backward()
         optimiser.step()
         schedule.step()
         losses.append(loss.item())

@@ -5,6 +5,7 @@ import textwrap
 from collections.abc import Mapping
 from itertools import starmap
 
+from cocon.registry.views import view_named
 from cocon.text.terminal import aligned, duration, printable
 from cocon.text.words import counted, listed
 from cocon.timelines.classifier.peaks import NEAR_SECONDS
@@ -36,6 +37,7 @@ def held_out_in_words(evaluation: Evaluation) -> str:
 def caveat(evaluation: Evaluation) -> str:
     """Return why the metrics may flatter; empty for whole test recordings that training has not seen."""
     reasons = []
+    has_only_pretrained = all(view_named(view).is_pretrained for view in evaluation.delivered.views)
     if evaluation.held_out != "test" and evaluation.excerpts:
         reasons.append(
             "These metrics are not an estimate for whole recordings: they come from selected excerpts, "
@@ -48,7 +50,7 @@ def caveat(evaluation: Evaluation) -> str:
             "start empty, so no model has influenced them. But excerpts give rough figures and cut events "
             "short: to publish a figure, annotate whole recordings with the split 'test'."
         )
-    elif evaluation.held_out != "test":
+    elif evaluation.held_out != "test" and not has_only_pretrained:
         fast = ", and the views of --fast were chosen on these folds" if evaluation.fast else ""
         reasons.append(
             f"The encoders were pretrained on these recordings without their labels{fast}. A recording whose "
