@@ -71,7 +71,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         recipe: ``small`` for up to some hundred videos on a CPU, ``large`` for more on a GPU, ``recordings``
             for long ones of a fixed camera; None: as ``cocon run`` chooses.
         published_models: pretrained models that are further views, downloaded at their first use; None:
-            X-CLIP and DINOv2 for clips, with a GPU also V-JEPA 2, and none for recordings.
+            X-CLIP and MobileNet for clips, with a GPU also V-JEPA 2, and none for recordings.
         settings: overrides of the configuration, for instance ``{"views": ["rgb", "flow"]}``.
         device: ``auto``, ``cpu`` or ``cuda``.
         n_jobs: CPU cores; None or -1: all, -2: all but one, and so on.

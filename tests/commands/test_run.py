@@ -67,7 +67,7 @@ def test_a_folder_gets_a_table_and_settings_once(clips: Path, capsys: pytest.Cap
     assert "my_clips.csv: new, 8 videos of 2 classes, 6 to train and 2 to test" in said
     assert "Clips of one recording may be on both sides of the split" in said
     section = load_config(CONFIG, Path("my_clips.yaml")).datasets["my_clips"]
-    assert (section.recipe, section.shards, section.published_models) == ("small", 1, ("xclip", "dinov2"))
+    assert (section.recipe, section.shards, section.published_models) == ("small", 1, ("xclip", "mobilenet"))
 
     table, settings = Path("my_clips.csv"), Path("my_clips.yaml")
     table.write_text(table.read_text().replace("running/v0.mp4,running,train", "running/v0.mp4,running,test"))
@@ -112,7 +112,7 @@ def test_the_example_in_the_settings_is_one_and_published_models_use_a_gpu(
     assert recipe.pretraining.stage2.learning_rate == 0.003
     assert recipe.extraction.published.precision == ["auto", "float16"][gpus]
     assert ("vjepa2" in load_config(CONFIG, settings).datasets["my_clips"].published_models) == bool(gpus)
-    assert ("--published-models xclip,dinov2,vjepa2 adds it" in capsys.readouterr().out) != bool(gpus)
+    assert ("--published-models xclip,mobilenet,vjepa2 adds it" in capsys.readouterr().out) != bool(gpus)
 
 
 def test_only_earlier_projects_have_small_batches_in_their_settings(clips: Path) -> None:

@@ -71,7 +71,7 @@ def test_table_model_export_and_cards_have_only_rgb(tmp_path: Path) -> None:
 
     output = said(tmp_path, f"{RUN} --model-views rgb")
     assert "uses only rgb. Only in pretraining: mask." in output
-    assert "these help to label them: mask. Not used: xclip, dinov2." in output
+    assert "these help to label them: mask. Not used: xclip, mobilenet." in output
     assert "With an untrained encoder, rgb gives" in output
     results = tmp_path / "results/videos"
     assert {row["view"] for row in read_csv(results / "summary.csv")} == {"rgb", "ensemble"}

@@ -37,6 +37,7 @@ _CHOSEN_SINCE = {
     "follow_folders": "0.14.0",
     "published_teachers": "0.15.0",
     "batches_in_training": "0.15.0",
+    "mobilenet": "0.16.0",
 }
 
 

@@ -27,6 +27,7 @@ from cocon.registry.views import PHOTOGRAPH
 from cocon.text.words import counted
 from cocon.workflow.setup.new_settings import NewSettings
 from cocon.workflow.setup.recipe_choice import (
+    FORMER_PUBLISHED_MODELS,
     OF_OBSERVED_VIEWS,
     PUBLISHED_MODELS,
     RECIPE,
@@ -155,19 +156,20 @@ class Chooser:
         Unless they ``are_used`` by its model, nothing is said about them.
         """
         reason = "Pretrained models, as further views, improve the labels of clips."
+        models = PUBLISHED_MODELS if is_chosen("mobilenet", self.results) else FORMER_PUBLISHED_MODELS
         if not is_chosen("video_model", self.results):
-            return reason, PUBLISHED_MODELS
-        all_models = (*PUBLISHED_MODELS, VIDEO_MODEL)
+            return reason, models
+        all_models = (*models, VIDEO_MODEL)
         if self._has_gpu():
             return reason, all_models
         if not are_used:
-            return reason, PUBLISHED_MODELS
+            return reason, models
         self.tell(
             f"Without a GPU, V-JEPA 2 is left out; --published-models {','.join(all_models)} adds it, for "
             f"{PINNED[VIDEO_MODEL].size / 1e9:.1f} GB and about {cost_of([VIDEO_MODEL])} CPU minutes per "
             "minute of video"
         )
-        return reason, PUBLISHED_MODELS
+        return reason, models
 
     def _has_gpu(self) -> bool:
         return self.config.device != "cpu" and bool(find_gpus().cards)
