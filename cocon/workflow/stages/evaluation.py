@@ -205,8 +205,7 @@ def ensemble(
         if evaluation.kind(protocol) == "linear":
             of_model = (name, pretraining) == (ENSEMBLE, evaluation.delivered)
             fusion |= classifier_keys(project.config, dataset, of_model=of_model)
-            is_baseline = name == ENSEMBLE_UNTRAINED and bool(project.config.encoded_views_of(dataset))
-            if is_baseline or views == project.config.classified_views_of(dataset):
+            if views == project.config.classified_views_of(dataset):  # the model, or its untrained baseline
                 is_compared = of_model and not project.config.encoded_views_of(dataset)
                 teachers = teacher_features(project, dataset, run, pretraining, split, always=is_compared)
         if evaluation.kind(protocol) in ("linear", "retrieval"):
