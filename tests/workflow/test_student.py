@@ -70,7 +70,8 @@ def test_one_option_gives_a_taught_model_that_needs_neither_files_nor_torch(
     said(tmp_path, "model --bundle results/videos/model --output bundle")
     assert "MobileNetV3 | Apache-2.0" in (tmp_path / "bundle/networks/LICENCES.md").read_text()
     (tmp_path / "absent").mkdir()
-    (tmp_path / "absent/sitecustomize.py").write_text(ABSENT)
+    without_packages = f"import sys; sys.modules.update(dict.fromkeys({ABSENT}))"
+    (tmp_path / "absent/sitecustomize.py").write_text(without_packages)
     offline = os.environ | {"PYTHONPATH": str(tmp_path / "absent"), "COCON_CACHE": str(tmp_path / "empty")}
     predict = [sys.executable, "-m", "cocon", "predict", str(video), "--model", str(tmp_path / "bundle")]
     assert "right" in subprocess.run(predict, env=offline, capture_output=True, text=True, check=True).stdout
