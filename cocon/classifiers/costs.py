@@ -14,8 +14,8 @@ UNTAUGHT = "untaught"
 #: The name of the classifier of ``cocon predict --fast``.
 FAST = "fast"
 COST_IN_WORDS = (
-    "Cost: typical CPU seconds to extract the views from a second of 320 x 240 px. The views were "
-    "chosen on folds of the training videos of the first split; no test video was used."
+    "Cost: typical CPU seconds to extract the views from a second of 320 x 240 px. The weights of the "
+    "views were chosen on folds of the training videos of the first split; no test video was used."
 )
 #: The extraction pass that detects the subjects.
 _SUBJECTS = "subjects"

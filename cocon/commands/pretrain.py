@@ -83,5 +83,5 @@ def _teach(args: argparse.Namespace) -> None:
     pictures = ShardSet.of_folder(args.shards / MOBILENET, args.shard_count)
     teacher = ShardSet.of_folder(args.shards / args.views[0], args.shard_count)
     with world("cpu", args.threads):
-        network, losses = teach(videos, args.split, pictures, teacher, args.seed, args.threads or 1)
-    write_student(args.output_dir, args.log, network, losses)
+        network, rows = teach(videos, args.split, pictures, teacher, args.seed, args.threads or 1)
+    write_student(args.output_dir, args.log, network, rows)

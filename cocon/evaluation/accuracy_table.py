@@ -143,7 +143,7 @@ class AccuracyTable:
         if statistics := [view for view in self.cells if view.endswith(STATISTICS)]:
             origins |= dict.fromkeys([*statistics, SKELETON], "Statistics, no training")
             origins[ENSEMBLE_LOCAL] = "CoCon's encoders and statistics"
-        if any(row.tradeoffs for row in results):
+        if any(row.tradeoffs for row in results) or not self.has_encoders:
             origins[ENSEMBLE] = "The views that the model takes"
         self.groups = grouped(
             self.cells, lambda view: origins.get(view, "Pretrained models") if with_frozen_views else ""

@@ -78,7 +78,7 @@ class Headline:
         elif overall_view == ENSEMBLE and table.only_view:
             views_title = table.only_view
         elif overall_view == ENSEMBLE:
-            views_title = "all views"
+            views_title = "all views" if table.has_encoders else "the model's views"
         else:
             views_title = overall_view
         self.title = f"{heading(protocol)}, {views_title}, pretraining {name}"
@@ -94,7 +94,7 @@ class Headline:
         }
         self.parts = {}
         for origin, views in origins.items():
-            if views and views[-1] in cells and views[-1] != overall_view:
+            if table.has_encoders and views and views[-1] in cells and views[-1] != overall_view:
                 self.parts[origin] = cells[views[-1]].value
 
         untrained = table.cells[ours[-1]].get(RANDOM) if ours and name != RANDOM else None

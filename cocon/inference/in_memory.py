@@ -151,11 +151,13 @@ def _checked(video: Any, fps: float | None) -> tuple[list[np.ndarray], float]:
     """Return the frames of a video, without copying them, and its rate. Raise ConfigError for wrong ones."""
     if fps is None:
         raise ConfigError("frames need their rate", "give the frames per second, as in rate=25")
+    if not len(video):
+        raise ConfigError("the video has no frames")
+    if any(picture is None for picture in video):
+        raise ConfigError("one of the frames is None", "leave out the frames that could not be read")
     pictures = list(map(np.asarray, video))
     if len({picture.shape for picture in pictures}) > 1:
         raise ConfigError("the frames of a video must all have one size")
-    if not pictures:
-        _check_frames(video.dtype, video.shape, fps)
     for picture in pictures:
         _check_frames(picture.dtype, (len(pictures), *picture.shape), fps)
     return pictures, fps

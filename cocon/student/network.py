@@ -12,9 +12,9 @@ from torch import nn
 from torch.nn import functional
 
 from cocon.files.hub import model_files
-from cocon.models.mobilenet import LAST_CHANNELS, MIDDLE_CHANNELS, load_mobilenet
 from cocon.registry.published_models import STUDENT_SIDE
 from cocon.registry.views import MOBILENET, PHOTOGRAPH, VIEWS
+from cocon.student.mobilenet import LAST_CHANNELS, MIDDLE_CHANNELS, load_mobilenet
 from cocon.student.runtime import HEATMAP_SIDE, INPUT, Maps
 
 _WIDTH = 48

@@ -23,6 +23,7 @@ from cocon.shards import ShardSet
 from cocon.student.network import Head, Student
 from cocon.student.runtime import FILE, Network
 from cocon.student.targets import heatmaps_of
+from cocon.training.log import Row
 
 log = logging.getLogger(__name__)
 
@@ -48,7 +49,7 @@ class Lessons(NamedTuple):
 
 def teach(
     videos: Sequence[Video], split: str, pictures: ShardSet, teacher: ShardSet, seed: int, threads: int = 1
-) -> tuple[bytes, list[float]]:
+) -> tuple[bytes, list[Row]]:
     """Teach the student on the training videos of a split, and read no label.
 
     Args:
@@ -60,7 +61,7 @@ def teach(
         threads: the number of threads that run MobileNet.
 
     Returns:
-        The whole network in ONNX format, and the loss of each step.
+        The whole network in ONNX format, and the rows of a log: the step, the epoch and the mean loss.
 
     Raises:
         CoConError: no training video has frames in both views, or MobileNet's weights are out of reach.
@@ -73,17 +74,13 @@ def teach(
     torch.manual_seed(seed)
     head = Head(lessons.heatmaps_NKHW.shape[1])
     losses = _train(head, lessons)
-    return Student(head).as_onnx(), losses
+    return Student(head).as_onnx(), _rows(losses, len(lessons.last_NCHW))
 
 
-def write_student(folder: Path, log_file: Path, network: bytes, losses: Sequence[float]) -> None:
-    """Write the results of :func:`teach`: the network into a folder, and then a line of JSON per 50 steps."""
+def write_student(folder: Path, log_file: Path, network: bytes, rows: Sequence[Row]) -> None:
+    """Write the results of :func:`teach`: the network into a folder, and then a line of JSON per row."""
     with atomic_path(folder / FILE) as temporary:
         temporary.write_bytes(network)
-    rows = []
-    for first in range(0, len(losses), _STEPS_OF_ROW):
-        losses_of_row = losses[first : first + _STEPS_OF_ROW]
-        rows.append({"step": first + len(losses_of_row), "loss": float(np.mean(losses_of_row))})
     write_text(log_file, "".join(json.dumps(row) + "\n" for row in rows))
 
 
@@ -135,3 +132,15 @@ def _train(head: Head, lessons: Lessons) -> list[float]:
         schedule.step()
         losses.append(loss.item())
     return losses
+
+
+def _rows(losses: Sequence[float], pictures: int) -> list[Row]:
+    """Summarise the losses of all steps. An epoch is as many pictures as the sample has."""
+    rows = []
+    for first in range(0, len(losses), _STEPS_OF_ROW):
+        losses_of_row = losses[first : first + _STEPS_OF_ROW]
+        step = first + len(losses_of_row)
+        rows.append(
+            {"step": step, "epoch": step * _BATCH_SIZE / pictures, "loss": float(np.mean(losses_of_row))}
+        )
+    return rows

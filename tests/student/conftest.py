@@ -9,8 +9,8 @@ import torch
 from safetensors.torch import save_file
 
 from cocon.files import hub, write_json
-from cocon.models.mobilenet import MobileNet
 from cocon.registry.published_models import PINNED
+from cocon.student.mobilenet import MobileNet
 
 
 def put_mobilenet_into_cache(folder: Path) -> None:

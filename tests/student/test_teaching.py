@@ -69,10 +69,10 @@ def test_masks_teach_where_the_subject_is_and_test_videos_are_not_read(
         return read(shards, video, indices)
 
     monkeypatch.setattr(ShardSet, "read", noted_read)
-    onnx, losses = teaching.teach(videos, "1", pictures, teacher, seed=0)
+    onnx, rows = teaching.teach(videos, "1", pictures, teacher, seed=0)
     assert were_read == set("12345")
 
-    teaching.write_student(tmp_path, tmp_path / "log.jsonl", onnx, losses)
+    teaching.write_student(tmp_path, tmp_path / "log.jsonl", onnx, rows)
     found_N2 = pooling.parts_in(Network(tmp_path / FILE)(frames["0"]).heatmaps).centres_NK2[:, 0]
     true_N2 = (places[0] + 32) / 96 - 1
     assert np.abs(found_N2 - true_N2).mean() < 0.5 * np.abs(true_N2).mean()

@@ -52,7 +52,9 @@ def test_one_option_gives_a_taught_model_that_needs_neither_files_nor_torch(
     tradeoffs = tradeoffs_of(results)
     assert tradeoffs["untaught"]["views"] == ["mobilenet"]
     assert tradeoffs["all"]["cost"] >= tradeoffs["delivered"]["cost"]
-    assert "the model untaught" in (results / "report.html").read_text()
+    report = (results / "report.html").read_text()
+    assert "the model untaught" in report
+    assert "Teaching MobileNet where to look" in report
     assert not list((results / "model").glob("*.safetensors"))
 
     video = tmp_path / "videos/11.mp4"
@@ -64,6 +66,8 @@ def test_one_option_gives_a_taught_model_that_needs_neither_files_nor_torch(
         frames = list(decode(video))
         np.testing.assert_allclose(model.predict_proba(frames, rate=25), of_file[0], atol=1e-3)
         np.testing.assert_allclose(model.embed(np.array(frames), rate=25), of_file[1], atol=1e-3)
+        (of_covered_lens,) = model.annotate(np.zeros_like(frames), rate=25)
+        assert "far less contrast" in of_covered_lens.reason
         with pytest.raises(ConfigError, match="must be RGB as uint8"):
             model.predict(np.array(frames) / 255, rate=25)
 

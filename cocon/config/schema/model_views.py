@@ -26,7 +26,8 @@ def faults_of_model_views(section: Dataset, views: Sequence[str], followed: str)
         elif name in REGISTRY and shards_of(name) in available:
             yield f"{name} is computed from {shards_of(name)}; name that view instead"
         else:
-            yield f"the dataset has no view '{name}' (there are: {', '.join(available)})"
+            choices = dict.fromkeys([*available, *(PINNED if views else ())])
+            yield f"the dataset has no view '{name}' (there are: {', '.join(choices)})"
     main_views = [*views, *section.published_views] or [section.in_place_of_videos]
     if not any(map(section.model_may_use, main_views)):
         yield f"name at least one of {', '.join(main_views)}"

@@ -317,7 +317,7 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
     parts[config.views] = ENSEMBLE, f"**this model**: {used_views}"
     lines = ["| features | top-1 | 95 % interval |", "| --- | --- | --- |"]
     for views in dict.fromkeys([trained, local, tuple(config.published), config.views]):
-        if not views:
+        if not trained and views != config.views:  # "Accuracy against cost" has what it is compared with
             continue
         name, title = parts[views]
         if len(views) == 1 and all(row["view"] != name for row in rows):

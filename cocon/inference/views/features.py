@@ -194,7 +194,8 @@ class FeatureExtractor:
         pictures, times = stored_pictures(video, self.extraction[MOBILENET])
         frames_F2 = frame_times(times)
         features = self._by_student(pictures, views, clip)
-        return Windows(video.id, OK, "", frames_F2, window_times(frames_F2, clip), features)
+        windows = Windows(video.id, OK, "", frames_F2, window_times(frames_F2, clip), features)
+        return _with_doubts(windows, self.reference.about_frames(MOBILENET, pictures))
 
     def _by_student(self, pictures: Pictures, views: Collection[str], clip: Clip) -> dict[str, np.ndarray]:
         """Return the features (W, D) of some of the student's views, for which its network runs once."""

@@ -10,13 +10,15 @@ from pydantic import BaseModel
 
 from cocon.files import fingerprint
 from cocon.inference.views.traits import Traits, oddness, picture_traits, signal_traits
-from cocon.registry.views import SIGNAL, view_named
+from cocon.registry.published_models import is_of_student
+from cocon.registry.views import MOBILENET, PHOTOGRAPH, SIGNAL, view_named
 from cocon.shards import ShardSet
 from cocon.shards.ranges import range_of
 from cocon.shards.signals import SignalShard
 from cocon.signals.measures import Measures
 from cocon.signals.missing import describe_missing
 from cocon.signals.signal import Signal
+from cocon.student.features import Pictures
 
 #: So many training videos are described, and so many signatures of a view are kept.
 _VIDEOS = 500
@@ -125,10 +127,14 @@ class Reference(BaseModel, frozen=True):
         """
         sample = sorted(ids, key=fingerprint)[:_VIDEOS]
         views = {}
-        for stored in shards:
-            if view_named(stored.view).content == "photograph":
-                traits = [picture_traits(stored, video) for video in sample if stored.has(video)]
-                views[_name_of(stored.view)] = ViewReference.of(_PICTURES, traits)
+        by_view = {stored.view: stored for stored in shards}
+        described = [stored for view, stored in by_view.items() if view_named(view).content == "photograph"]
+        student = by_view.get(MOBILENET)
+        if student and PHOTOGRAPH not in by_view and is_of_student(student.shards[0].parameters):
+            described.append(student)
+        for stored in described:
+            traits = [picture_traits(Pictures.of(stored, video)) for video in sample if stored.has(video)]
+            views[_name_of(stored.view)] = ViewReference.of(_PICTURES, traits)
         for shard in signals:
             views[_name_of(shard.view)] = _of_signals(shard, sample)
         media = [view.medium for view in views.values()]
@@ -141,10 +147,15 @@ class Reference(BaseModel, frozen=True):
         """Return sentences on how a video, whose views are in these shards, is unlike the training."""
         sentences = []
         for view, stored in shards.items():
-            name = _name_of(view)
-            if name in self.views and view_named(view).content == "photograph" and stored.has(video_id):
-                sentences += _sentences(name, self._differences(name, [picture_traits(stored, video_id)]))
+            if _name_of(view) in self.views and not view_named(view).is_observed and stored.has(video_id):
+                sentences += self.about_frames(_name_of(view), Pictures.of(stored, video_id))
         return sentences
+
+    def about_frames(self, name: str, pictures: Pictures) -> list[str]:
+        """Return sentences on how the pictures of the view of this name are unlike the training."""
+        if name not in self.views:
+            return []
+        return _sentences(name, self._differences(name, [picture_traits(pictures)]))
 
     def about_signal(
         self, name: str, signal: Signal, measures: Measures, static_TC: np.ndarray | None = None

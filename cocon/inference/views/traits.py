@@ -9,7 +9,6 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from cocon.shards import ShardSet
 from cocon.shards.codecs import without_numba
 from cocon.signals.body import length, sure_points
 from cocon.signals.keypoints import Keypoints
@@ -17,6 +16,7 @@ from cocon.signals.layout import Layout
 from cocon.signals.measures import Measures
 from cocon.signals.signal import Signal
 from cocon.signals.trajectory import vectors_of
+from cocon.student.features import Pictures
 from cocon.text.words import listed
 
 #: A video is described by so many frames, and its signature has so many pixels on a side.
@@ -40,11 +40,10 @@ class Traits(NamedTuple):
 
 
 @without_numba()
-def picture_traits(shards: ShardSet, video_id: str) -> Traits:
+def picture_traits(pictures: Pictures) -> Traits:
     """Return the brightness, the contrast and the colourfulness of a video's stored frames, from 0 to 255."""
-    frames = shards.videos[video_id].frames
-    middles_T = (np.arange(_FRAMES) + 0.5) * frames / _FRAMES
-    x_THWC = shards.read(video_id, middles_T.astype(int).tolist()).astype(np.float32)
+    middles_T = (np.arange(_FRAMES) + 0.5) * pictures.frames / _FRAMES
+    x_THWC = pictures.read(middles_T.astype(int)).astype(np.float32)
     grey_THW1 = x_THWC.mean(3, keepdims=True)
     values = {
         ("brightness", ""): float(grey_THW1.mean()),

@@ -5,6 +5,7 @@ from pathlib import Path
 from cocon.evaluation.accuracy_table import ordered
 from cocon.evaluation.summary import read_lines
 from cocon.registry.pretrainings import PAIRS, RANDOM, STAGE1, TERMS, WITHOUT_STAGE1
+from cocon.registry.views import MOBILENET
 from cocon.report.charts import HUGE, Scale, Series, line_chart
 from cocon.report.inputs import Inputs, Missing, Values
 
@@ -73,6 +74,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
             _read_log(path, stage1, view=path.name.removesuffix(".log.jsonl"))
     stage1.pop("loss", None)  # a single term: the same as L_cpc
     logs = {path.parent.name: path for path in folder.glob("*/log.jsonl")}
+    teaching_log = logs.pop("taught", None)
     trained = logs.keys() | set(inputs.pretrainings) - {RANDOM}
     if stage1:
         runs.append(_run(inputs, "Stage 1: every view alone", stage1, unfolded=True))
@@ -89,6 +91,11 @@ def section(inputs: Inputs, missing: Missing) -> Values:
                 runs.append(_run(inputs, f"Stage 2: all views together, {name}", log, unfolded=shown))
             else:
                 missing.append(f"The log {logs[name]} has no epoch yet.")
+    if teaching_log:
+        with missing.on_failure(f"The log {teaching_log} cannot be read"):
+            teaching: dict[str, Lines] = {}
+            _read_log(teaching_log, teaching, view=MOBILENET)
+            runs.append(_run(inputs, "Teaching MobileNet where to look", teaching, unfolded=not runs))
     if not runs and not missing:
         missing.append("No encoder was trained, so there are no training curves.")
     return {"runs": runs}

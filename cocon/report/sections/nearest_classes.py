@@ -25,6 +25,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     """Relate the classes of the test videos by every encoder whose features there are."""
     settings = inputs.settings.recipe.evaluation.relations
     views = [view for view in inputs.views if view in inputs.evaluated]  # training views have no features
+    views = views or list(inputs.evaluated)  # the model has no encoder
     features = inputs.shown_features(views, missing)
     related = {}
     if features:

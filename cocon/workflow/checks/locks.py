@@ -42,8 +42,8 @@ class RunLocks:
         self._has_shared_files = True
 
     def is_in_use(self, dataset: str) -> bool:
-        """Return whether a run has reserved a data set."""
-        if not self._file(dataset).exists():
+        """Return whether another run has reserved a data set."""
+        if dataset in self._locked_datasets or not self._file(dataset).exists():
             return False
         lock = hold(self._file(dataset), wait=False)
         if lock is not None:

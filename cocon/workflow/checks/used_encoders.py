@@ -22,7 +22,8 @@ def describe_model_views(config: Config, dataset: str) -> str:
         sentences.append(f"Only in pretraining: {', '.join(teachers)}.")
     if teaching and not has_encoders:
         sentences.append(
-            f"These are compared with it, and label any clips without a label: {', '.join(teaching)}."
+            f"The other views ({', '.join(teaching)}) are trained to compare the model with, "
+            "and to label clips that have no label."
         )
     elif teaching:
         sentences.append(f"If clips have no label, these help to label them: {', '.join(teaching)}.")

@@ -145,3 +145,10 @@ def test_pretrained_models_are_the_default_of_clips_alone(tmp_path: Path) -> Non
     assert models("with_times", table) == models("long", None) == ()
     table.write_text("video,label\na.mp4,turn\n")
     assert models("clips", table) == PUBLISHED_MODELS
+
+    keep_release(tmp_path / "results" / "x", "0.15.0")
+    settings = tmp_path / "fit.yaml"
+    start_project(
+        load_settings(), "x", videos, settings, print, table=table, subjects="other", overwrite=True
+    )
+    assert yaml.safe_load(settings.read_text())["datasets"]["x"]["published_models"] == ["xclip", "dinov2"]

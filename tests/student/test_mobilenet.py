@@ -6,7 +6,7 @@ import pytest
 import torch
 
 from cocon.files.hub import model_files
-from cocon.models.mobilenet import load_mobilenet
+from cocon.student.mobilenet import load_mobilenet
 
 
 @pytest.mark.hub
