@@ -8,6 +8,6 @@ predict heatmaps of the stored poses or masks. A clip then has three views:
 * ``mobilenet.movement``: where the heatmaps lie, and the optical flow under them.
 
 The shards of ``mobilenet`` hold pictures, so that the network can be taught and run without the videos.
-``network`` puts the head on ``mobilenet``, and ``teaching`` trains it on the ``targets``. ``runtime`` runs the
-result without torch, and ``pooling`` and ``features`` turn what it finds into vectors.
+``network`` puts the head on ``mobilenet``, and ``teaching`` trains it on the ``targets``. ``runtime`` runs
+the result without torch, and ``pooling`` and ``features`` turn what it finds into vectors.
 """
