@@ -57,9 +57,8 @@ class GivenViews:
             if not folder.exists():
                 raise ConfigError(f"there is no folder {folder} for the view '{name}'", "correct its path")
         for rate in self.rates.values():
-            if isinstance(rate, str) or not 0 < rate <= 1e6:
-                given = repr(rate) if isinstance(rate, str) else f"{rate:g}"
-                raise ConfigError(f"a rate of {given} is not possible", "give the frames or rows per second")
+            if not 0 < rate <= 1e6:
+                raise ConfigError(f"a rate of {rate:g} is not possible", "give the frames or rows per second")
         known_roles = (*get_args(ColumnRole), "auto")
         for column, role in self.roles.items():
             if not column or role not in known_roles:

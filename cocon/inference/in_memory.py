@@ -151,6 +151,8 @@ def _checked(video: Any, fps: float | None) -> tuple[list[np.ndarray], float]:
     """Return the frames of a video, without copying them, and its rate. Raise ConfigError for wrong ones."""
     if fps is None:
         raise ConfigError("frames need their rate", "give the frames per second, as in rate=25")
+    if isinstance(fps, str):
+        raise ConfigError(f"the rate must be a number, and it is the text {fps!r}")
     if not len(video):
         raise ConfigError("the video has no frames")
     if any(picture is None for picture in video):

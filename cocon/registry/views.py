@@ -235,7 +235,7 @@ REGISTRY: dict[str, View] = {
         _observed(_OBSERVED + SIGNAL, 160, source=""),
         _observed(_OBSERVED + STATISTICS, features="described", source=_OBSERVED + SIGNAL),
         replace(_RGB, name=_OBSERVED + SECOND_VIDEO, is_cropped=False, origin=_OBSERVED),
-        _numbers(_MODEL, 3, features="pretrained"),
+        _numbers(_MODEL, features="pretrained"),
         *(_numbers(name, features="taught", source=MOBILENET) for name in TAUGHT_VIEWS),
         *(_numbers(name, features="joined") for name in ENSEMBLES),
     )

@@ -26,7 +26,7 @@ from xxhash import xxh64_intdigest
 from cocon import system
 from cocon.errors import ShardError
 from cocon.registry.backends import FROM_FILES
-from cocon.registry.views import MOBILENET, view_named
+from cocon.registry.views import MOBILENET, PHOTOGRAPH, view_named
 from cocon.shards.codecs import decode_into, render_heatmaps, with_nobody_counted
 from cocon.shards.format import (
     FORMAT,
@@ -184,9 +184,9 @@ class Shard:
             points_NJ3, counts_T = self._points(video_id, indices)
             return render_heatmaps(points_NJ3, counts_T, info.height, info.width, self._sigma())
         frames = list(self.stored(video_id, indices))
-        frames_THWC = np.empty(
-            (len(frames), info.height, info.width, view_named(self.view).channels), np.uint8
-        )
+        view = view_named(self.view)
+        channels = view_named(PHOTOGRAPH).channels if view.is_pretrained else view.channels
+        frames_THWC = np.empty((len(frames), info.height, info.width, channels), np.uint8)
         try:
             decode_into(frames, frames_THWC)
         except ValueError as error:

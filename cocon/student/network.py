@@ -14,8 +14,8 @@ from torch.nn import functional
 from cocon.files.hub import model_files
 from cocon.registry.published_models import STUDENT_SIDE
 from cocon.registry.views import MOBILENET, PHOTOGRAPH, VIEWS
+from cocon.student.maps import HEATMAP_SIDE, INPUT, Maps
 from cocon.student.mobilenet import LAST_CHANNELS, MIDDLE_CHANNELS, load_mobilenet
-from cocon.student.runtime import HEATMAP_SIDE, INPUT, Maps
 
 _WIDTH = 48
 #: Most of a heatmap is empty, so the head starts from a probability of 3 %.

@@ -9,7 +9,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from cocon.student.runtime import HEATMAP_SIDE, Maps
+from cocon.student.maps import HEATMAP_SIDE, Maps
 
 #: The middle map is pooled on a grid of so many cells along each side.
 _SCENE_GRID = 3

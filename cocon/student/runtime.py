@@ -1,12 +1,8 @@
-"""Runs the student's network with ONNX Runtime on the CPU, without torch.
-
-Axes: N pictures, C channels, K heatmaps, H x W positions.
-"""
+"""Runs the student's network with ONNX Runtime on the CPU, without torch."""
 
 import logging
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import NamedTuple
 
 import numpy as np
 
@@ -16,31 +12,14 @@ from cocon.files.assets import cache_folder, cache_lock
 from cocon.installation import how_to_install, is_installed
 from cocon.registry.published_models import PINNED
 from cocon.registry.views import MOBILENET
+from cocon.student.maps import INPUT, Maps
 
 log = logging.getLogger(__name__)
 
 #: The name of the network's file, among the results and in a model.
 FILE = f"{MOBILENET}.onnx"
-INPUT = "pictures"
-#: The heatmaps have this many cells along each side.
-HEATMAP_SIDE = 24
 #: Part of the name of the cached file. Raise it when the conversion changes.
 _CONVERSION = 1
-
-
-class Maps(NamedTuple):
-    """What the network finds in N pictures, as float32.
-
-    Attributes:
-        middle: MobileNet's map at a sixteenth of the picture's size, (N, 112, 12, 12).
-        last: its last map, (N, 960, 6, 6).
-        heatmaps: the probabilities of the head, (N, K, 24, 24), of which the last shows the whole subject.
-            None if the network is untaught.
-    """
-
-    middle: np.ndarray
-    last: np.ndarray
-    heatmaps: np.ndarray | None = None
 
 
 class Network:

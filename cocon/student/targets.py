@@ -10,7 +10,7 @@ import numpy as np
 
 from cocon.registry.views import COCO_KEYPOINTS
 from cocon.shards import ShardSet
-from cocon.student.runtime import HEATMAP_SIDE
+from cocon.student.maps import HEATMAP_SIDE
 
 #: The keypoints of each heatmap, by the ends of their names. Left and right share one, and the last has all.
 PARTS = (

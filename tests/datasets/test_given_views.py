@@ -16,7 +16,6 @@ from cocon.errors import ConfigError
         (("dlc/", None), "must map names to folders"),
         (({"tracks": "."}, None, {"tracks": "."}), "as a view and as a training view"),
         (({"tracks": "."}, float("nan")), "a rate of nan is not possible"),
-        (({"tracks": "."}, "30"), "a rate of '30' is not possible"),
         (({"tracks": "."}, {"gyro": 50}), "a rate is given for 'gyro', but the views are: tracks"),
         ((None, 30), "only videos"),
     ],

@@ -12,7 +12,7 @@ from cocon.errors import CheckpointError
 from cocon.registry.views import MOBILENET, MOVEMENT, PARTS
 from cocon.student import features, pooling
 from cocon.student.features import Pictures, Seen, scenes_of
-from cocon.student.runtime import Maps
+from cocon.student.maps import Maps
 
 CLIP = Clip(blocks=8, frames_per_block=3, stride=1)
 VIEWS = (MOBILENET, PARTS, MOVEMENT)

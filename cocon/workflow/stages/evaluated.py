@@ -52,7 +52,7 @@ def check_has_encoders(config: Config, dataset: str, verb: str) -> None:
         named = ", ".join(config.datasets[dataset].model_views)
         raise ConfigError(
             f"the model of {dataset} uses only {named}, so it has no encoder to {verb}",
-            "add a view such as rgb to its model_views; `cocon model --bundle` copies the model itself",
+            "add a view such as rgb to its model_views; the model itself needs no export",
         )
 
 
