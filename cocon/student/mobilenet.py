@@ -86,8 +86,8 @@ class _InvertedResidual(nn.Module):
     def forward(self, x_NCHW: torch.Tensor) -> torch.Tensor:
         y_NCHW = self._activation(self.bn1(self.conv_pw(x_NCHW)))
         y_NCHW = self._activation(self.bn2(self.conv_dw(y_NCHW)))
-        y_NCHW = self.bn3(self.conv_pwl(self.se(y_NCHW)))
-        return x_NCHW + y_NCHW if self._is_residual else y_NCHW
+        output_NCHW: torch.Tensor = self.bn3(self.conv_pwl(self.se(y_NCHW)))
+        return x_NCHW + output_NCHW if self._is_residual else output_NCHW
 
 
 class _LastBlock(nn.Module):
