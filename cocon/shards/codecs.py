@@ -83,8 +83,10 @@ def encode_as(codec: PictureCodec, frame_HWC: np.ndarray, quality: int) -> bytes
         return _HEADER.pack(b"D", channels, 0, height, width) + bytes(body)
     import cv2
 
-    # OpenCV expects BGR.
-    image = frame_HWC[:, :, ::-1] if channels == 3 else frame_HWC.transpose(2, 0, 1).reshape(-1, width)
+    if channels == 3:
+        image = cv2.cvtColor(np.ascontiguousarray(frame_HWC), cv2.COLOR_RGB2BGR)  # far faster than numpy
+    else:
+        image = frame_HWC.transpose(2, 0, 1).reshape(-1, width)
     ok, data = cv2.imencode(".jpg", np.ascontiguousarray(image), [cv2.IMWRITE_JPEG_QUALITY, quality])
     if not ok:
         raise ValueError(f"JPEG cannot hold a frame of size {frame_HWC.shape}")

@@ -44,7 +44,8 @@ def picture_traits(pictures: Pictures) -> Traits:
     """Return the brightness, the contrast and the colourfulness of a video's stored frames, from 0 to 255."""
     middles_T = (np.arange(_FRAMES) + 0.5) * pictures.frames / _FRAMES
     x_THWC = pictures.read(middles_T.astype(int)).astype(np.float32)
-    grey_THW1 = x_THWC.mean(3, keepdims=True)
+    channels = x_THWC.shape[3]
+    grey_THW1 = np.einsum("thwc->thw", x_THWC)[..., None] / channels  # several times as fast as mean(3)
     values = {
         ("brightness", ""): float(grey_THW1.mean()),
         ("contrast", ""): float(grey_THW1.std((1, 2, 3)).max()),
