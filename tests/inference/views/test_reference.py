@@ -63,7 +63,7 @@ class Stills:
     def __init__(self, view, pictures):
         self.view = view
         self.videos = {
-            video: SimpleNamespace(frames=9, picture=picture) for video, picture in pictures.items()
+            video: SimpleNamespace(frames=9, picture=picture, fps=10) for video, picture in pictures.items()
         }
         self.has = self.videos.__contains__
 
