@@ -34,7 +34,7 @@ class HeldFiles:
                 weakref.finalize(self, os.close, self._descriptors[name])
 
     def path(self, name: str) -> Path:
-        """Return a path to read at once: the file's own, or that of a copy if it is no longer there."""
+        """Return a path to read at once: the file's own, or that of a copy if its folder was replaced."""
         path = self._folder / name
         if name not in self._descriptors:
             return path

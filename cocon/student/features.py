@@ -30,7 +30,7 @@ _AT_ONCE = 32
 
 
 class Pictures(NamedTuple):
-    """The stored frames of a video, at the network's size.
+    """The stored frames of a video in one view.
 
     Attributes:
         read: returns the frames of some numbers, ``uint8`` RGB (T, H, W, 3).
@@ -44,12 +44,12 @@ class Pictures(NamedTuple):
 
     @classmethod
     def of(cls, shards: ShardSet, video_id: str) -> Self:
-        """Return the pictures of a video that has frames in the shards of ``mobilenet``."""
+        """Return the pictures of a video that has frames in these shards."""
         info = shards.videos[video_id]
         return cls(partial(shards.read, video_id), info.frames, info.fps)
 
 
-class _Found(NamedTuple):
+class _FrameFeatures(NamedTuple):
     """What is found in the frames of a video. What no wanted view needs is empty."""
 
     scene_SD: np.ndarray
@@ -67,7 +67,7 @@ class Seen:
     windows: list[np.ndarray]
     seen_S: np.ndarray
     pair_starts_M: np.ndarray
-    found: _Found
+    per_frame: _FrameFeatures
 
     @classmethod
     def of(cls, network: Network, pictures: Pictures, views: Collection[str], clip: Clip) -> Self:
@@ -99,8 +99,8 @@ class Seen:
             is_inside_M = (nearest_M >= first) & (nearest_M < first + _AT_ONCE)
             pairs = _Pairs(pair_starts_M[is_inside_M], nearest_M[is_inside_M] - first, step)
             stretches.append(_find(network, pictures, seen_S[first : first + _AT_ONCE], pairs, views))
-        found = _Found(*(np.concatenate(arrays) for arrays in zip(*stretches, strict=True)))
-        return cls(eval_windows(pictures.frames, clip), seen_S, pair_starts_M, found)
+        per_frame = _FrameFeatures(*(np.concatenate(arrays) for arrays in zip(*stretches, strict=True)))
+        return cls(eval_windows(pictures.frames, clip), seen_S, pair_starts_M, per_frame)
 
     def features(self, view: str, mirror: bool) -> np.ndarray:
         """Return the features of each window in one view, float32 (W, D).
@@ -113,22 +113,22 @@ class Seen:
             if view == MOVEMENT:
                 rows.append(self._movement(seen, _within(self.pair_starts_M, window), mirror))
             elif view == PARTS:
-                rows.append(_over_time(self.found.appearance_SD[seen]))
+                rows.append(_over_time(self.per_frame.appearance_SD[seen]))
             else:
-                rows.append(_over_time(self.found.scene_SD[seen]))
+                rows.append(_over_time(self.per_frame.scene_SD[seen]))
         return np.array(rows, np.float32)
 
     def _movement(self, seen: slice, pairs: slice, mirror: bool) -> np.ndarray:
         """Return where the parts lie relative to the subject's mean place and height, and their speeds."""
-        found = self.found
-        presence_SK1 = found.presence_SK[seen, :, None]
-        centre_2 = found.centres_SK2[seen, -1].mean(0)
-        places_SK2 = (found.centres_SK2[seen] - centre_2) / found.heights_S[seen].mean()
+        per_frame = self.per_frame
+        presence_SK1 = per_frame.presence_SK[seen, :, None]
+        centre_2 = per_frame.centres_SK2[seen, -1].mean(0)
+        places_SK2 = (per_frame.centres_SK2[seen] - centre_2) / per_frame.heights_S[seen].mean()
         places_SK2 = places_SK2 * np.sqrt(presence_SK1)
-        speeds_D = _over_time(found.speeds_MR4[pairs])
+        speeds_D = _over_time(per_frame.speeds_MR4[pairs])
         if mirror:
             places_SK2[..., 0] = np.abs(places_SK2[..., 0])
-            speeds_D = (speeds_D + _over_time(pooling.mirrored_speeds(found.speeds_MR4[pairs]))) / 2
+            speeds_D = (speeds_D + _over_time(pooling.mirrored_speeds(per_frame.speeds_MR4[pairs]))) / 2
         return np.concatenate([_over_time(places_SK2), _over_time(presence_SK1), speeds_D])
 
 
@@ -150,13 +150,13 @@ class _Pairs(NamedTuple):
 
 def _find(
     network: Network, pictures: Pictures, seen_S: np.ndarray, pairs: _Pairs, views: Collection[str]
-) -> _Found:
+) -> _FrameFeatures:
     """Run the network on a stretch of the seen frames, and the flow on the pairs that belong to them."""
     nothing = np.zeros(0, np.float32)
     maps = network(pictures.read(seen_S))
     scene_SD = pooling.scene_of(maps) if MOBILENET in views else nothing
     if maps.heatmaps is None:
-        return _Found(scene_SD, nothing, nothing, nothing, nothing, nothing)
+        return _FrameFeatures(scene_SD, nothing, nothing, nothing, nothing, nothing)
     parts = pooling.parts_in(maps.heatmaps)
     appearance_SD = pooling.appearance_of(maps, parts) if PARTS in views else nothing
     regions_SRHW = pooling.regions_of(parts)
@@ -166,7 +166,7 @@ def _find(
         paired_NHWC = pictures.read(np.append(pairs.starts_M, last_frame))
         pair_seconds = pairs.step * frame_seconds(pictures.fps)
         speeds_MR4 = pooling.speeds_in(paired_NHWC, regions_SRHW[pairs.seen_M]) / pair_seconds**0.5
-    return _Found(
+    return _FrameFeatures(
         scene_SD, appearance_SD, parts.presence_NK, parts.centres_NK2, parts.sizes_N2[:, 1], speeds_MR4
     )
 

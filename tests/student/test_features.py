@@ -53,7 +53,7 @@ def seen_in(pictures: np.ndarray, network: Any = None, fps: float = 10) -> Seen:
 @pytest.mark.parametrize(("step", "direction"), [((4, 0), 0), ((0, 4), 1), ((-4, 0), 2), ((0, -4), 3)])
 def test_the_speed_under_a_heatmap_is_that_of_the_subject(step: tuple[int, int], direction: int) -> None:
     pictures = square_at([(64 + n * step[0], 64 + n * step[1]) for n in range(12)])
-    speeds_4 = seen_in(pictures).found.speeds_MR4[:, 0].mean(0)
+    speeds_4 = seen_in(pictures).per_frame.speeds_MR4[:, 0].mean(0)
     assert speeds_4.argmax() == direction
     assert speeds_4[direction] ** 2 == pytest.approx(4 / 192 * 10, rel=0.35)  # picture sides per second
 
@@ -61,8 +61,8 @@ def test_the_speed_under_a_heatmap_is_that_of_the_subject(step: tuple[int, int],
 def test_the_speed_does_not_depend_on_the_stored_rate() -> None:
     slow = seen_in(square_at([(20 + 6 * n, 64) for n in range(8)]), fps=10)
     fast = seen_in(square_at([(20 + 2 * n, 64) for n in range(22)]), fps=30)
-    assert fast.found.speeds_MR4[:, 0, 0].mean() == pytest.approx(
-        slow.found.speeds_MR4[:, 0, 0].mean(), rel=0.1
+    assert fast.per_frame.speeds_MR4[:, 0, 0].mean() == pytest.approx(
+        slow.per_frame.speeds_MR4[:, 0, 0].mean(), rel=0.1
     )
 
 

@@ -31,7 +31,7 @@ class StudentPictures(Extractor):
 
     @property
     def parameters(self) -> dict[str, Any]:
-        """What the pictures depend on; the weights and the settings of other models are no part of it."""
+        """The settings that the pictures depend on, which exclude the weights and other models' keys."""
         return {
             "model": MOBILENET,
             "side": STUDENT_SIDE,

@@ -149,11 +149,11 @@ class Fingerprints:
 
     @cached_property
     def _sources(self) -> list[Mapping[str, VideoNote]]:
-        own = [self.stored.videos, self.stored.former]
+        of_results = [self.stored.videos, self.stored.former]
         if self._folder_of_shards == self._folder:
-            return own
+            return of_results
         of_shards = VideoNotes.read(self._folder_of_shards)
-        return [of_shards.videos, of_shards.former, *own]
+        return [of_shards.videos, of_shards.former, *of_results]
 
     @cached_property
     def _notes_by_file(self) -> dict[str, list[VideoNote]]:

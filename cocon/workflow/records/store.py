@@ -96,7 +96,7 @@ class Records:
         return not recorded or not all(key.startswith(("videos.", "version")) for key in changes)
 
     def returned_videos(self, job: Job) -> set[str]:
-        """Return the ids of the videos that were gone when a job ran, and are no longer."""
+        """Return the ids of the videos that were missing when a job ran, and are back."""
         return set(self._record(job.results[0]).get("gone", ())).difference(job.gone)
 
     def edited_code(self, job: Job) -> list[str]:
