@@ -20,24 +20,11 @@ from typing import Any, Self, TextIO
 
 from tqdm.utils import disp_len, disp_trim
 
+from cocon.registry.rules import RunStage, rule_named
 from cocon.text.messages import level
 from cocon.text.terminal import printable, roughly, say
 from cocon.workflow.plain_errors import sentence
 
-#: the rules of each stage. Those that render or try have a further name behind theirs. A rule without a
-#: stage is a target, which runs nothing.
-STAGES = {
-    "videos": "render get index index_for_pretraining index_events",
-    "smoke test": "check_backend try trial",
-    "views": "download extract_in_one_pass extract extract_persons extract_signals "
-    "score_shards score_backends",
-    "encoders": "initialise pretrain_stage1 pretrain_stage2 encoder teach export",
-    "accuracies": "features evaluate_features finetune ensemble relations neighbours frame_size compare",
-    "timelines": "instants segmentation events motifs",
-    "report": "audit summary page curves paper_cells reproduce_paper",
-    "model": "model",
-}
-_STAGE_OF = {rule: stage for stage, rules in STAGES.items() for rule in rules.split()}
 #: Snakemake's messages that are shown because they announce a long wait
 _SLOW = ("Creating conda environment", "Running post-deploy script", "Pulling singularity image")
 #: its errors that are hidden because they only repeat that a job failed
@@ -59,7 +46,7 @@ class RunningJob:
 
     Attributes:
         text: what it does.
-        stage: a key of :data:`STAGES`.
+        stage: its line in the display.
         logs: its log files.
         began: its start by the monotonic clock, in seconds.
         seen: the first and the latest progress that its log showed, each as (count, time).
@@ -172,12 +159,12 @@ class Progress:
         """Count the jobs of the run by stage; after a download, this is called again."""
         self.total = Counter()
         for rule, count in jobs_by_rule.items():
-            if stage := stage_of(rule):
+            if stage := rule_named(rule).stage:
                 self.total[stage] += count
 
     def _started(self, fields: dict[str, Any]) -> None:
         rule = fields["rule_name"]
-        if stage := stage_of(rule):
+        if stage := rule_named(rule).stage:
             text = printable(fields["rule_msg"] or rule)
             self._jobs[fields["jobid"]] = RunningJob(text, stage, [Path(log) for log in fields["log"]])
         else:
@@ -232,7 +219,7 @@ class Progress:
         if not self.total:
             return [] if self._end.is_set() else [f"reading the settings and planning, {passed}"]
         lines = []
-        for stage in STAGES:
+        for stage in RunStage:
             if total := self.total[stage]:
                 done = self._done[stage]
                 lines.append(f"{stage:<11}{done:>4}/{total:<4}{' done' if done == total else ''}".rstrip())
@@ -242,13 +229,6 @@ class Progress:
         end = "" if self._end.is_set() else " Ctrl-C stops; the same command resumes."
         last = f"{done} of {total} steps, {passed}.{end}"
         return [*lines[: height - 1], disp_trim(last, width)]
-
-
-def stage_of(rule: str) -> str:
-    """Return the stage that a rule belongs to, or "" for a target."""
-    if rule.startswith(("render", "try_")):
-        rule = rule.partition("_")[0]
-    return _STAGE_OF.get(rule, "")
 
 
 def clock(seconds: float) -> str:

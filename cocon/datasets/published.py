@@ -89,6 +89,7 @@ class Download:
         is_replacement: tells from a path whether its file replaces a broken one of the same name.
         bytes_per_video: the mean size of a video, to check the free space if archives have no pinned size.
         size: the approximate size of all archives in bytes, which is also that of the videos.
+        is_automatic: whether a run that lacks the videos downloads them. Otherwise ``get_<name>`` does.
     """
 
     list_name: re.Pattern[str]
@@ -97,6 +98,7 @@ class Download:
     is_replacement: Callable[[PurePath], bool] = lambda path: False
     bytes_per_video: int = 0
     size: int = 0
+    is_automatic: bool = True
 
 
 @dataclass(frozen=True)

@@ -8,6 +8,7 @@ from pathlib import Path
 from cocon.registry.commands import COMMANDS, Command
 from cocon.registry.forms import FORMS, RECORDINGS, Form
 from cocon.registry.report_sections import REPORT_SECTIONS, ReportSection
+from cocon.registry.rules import RULES, Rule, RunStage
 
 FORMS[RECORDINGS] = Form(
     listing="cocon.timelines.recordings.listing:list_untrimmed",
@@ -21,6 +22,12 @@ FORMS[RECORDINGS] = Form(
     rules=(Path(__file__).with_name("workflow") / "rules.smk",),
     rows="parts of recordings",
 )
+
+RULES["index_events"] = Rule(RunStage.VIDEOS)
+RULES["instants"] = Rule(RunStage.TIMELINES)
+RULES["segmentation"] = Rule(RunStage.TIMELINES)
+RULES["events"] = Rule(RunStage.TIMELINES)
+RULES["motifs"] = Rule(RunStage.TIMELINES)
 
 REPORT_SECTIONS["cocon.timelines.report.motifs"] = ReportSection("motifs", "Motifs", "Motifs", leads=True)
 REPORT_SECTIONS["cocon.timelines.report.timelines"] = ReportSection(

@@ -14,7 +14,7 @@ from typing import Any
 from snakemake.logging import logger
 
 from cocon.config.advised_commands import run_command
-from cocon.config.schema import Hmdb51Dataset, Ucf101Dataset
+from cocon.config.schema.datasets import PublicDataset
 from cocon.errors import CoConError, ConfigError
 from cocon.text.terminal import printable
 from cocon.wiring import checked
@@ -181,7 +181,7 @@ class Downloads:
         if not self._workflow.is_main_process or not downloads.is_awaited(self._config, dataset):
             return None
         section = self._config.datasets[dataset]
-        assert isinstance(section, Hmdb51Dataset | Ucf101Dataset)
+        assert isinstance(section, PublicDataset)
         return self._downloader_by_folder.setdefault(section.videos, dataset)
 
     def _awaited_by(self, verb: str, dataset: str) -> list[str]:

@@ -10,6 +10,7 @@ from snakemake.settings.types import DeploymentMethod
 from cocon.machine.gpu import Survey, find_gpus
 from cocon.machine.gpu_driver import CONDA_CUDA, within_reach
 from cocon.machine.host import available_cores, gpu_count
+from cocon.registry.rules import rule_named
 from cocon.wiring.patches.benchmarks import count_forked_jobs
 from cocon.wiring.patches.planning import enable_conda, plans_for_cluster
 from cocon.workflow.checks.gpu_start import GpuWork, prepare_gpus
@@ -17,7 +18,6 @@ from cocon.workflow.project import Project
 from cocon.workflow.setup import backend_choice
 from cocon.workflow.stages.resources import Gpus
 
-_RULES_WITH_BACKENDS = ("check_backend", "try_extract", "extract")
 #: Conda's variables for environments whose jobs get a GPU. Unasked, it may install builds for the CPU, and on
 #: a login node it always does.
 _CUDA_BUILDS = {
@@ -63,7 +63,7 @@ class Machine:
         jobs = [
             job
             for job in self._workflow.dag.needrun_jobs()
-            if self._own_name(job.rule.name) in _RULES_WITH_BACKENDS
+            if rule_named(self._own_name(job.rule.name)).uses_backend
         ]
         datasets = {job.wildcards.dataset for job in jobs if job.conda_env_spec}
         if any(backend_choice.uses_conda(config, dataset) for dataset in datasets):

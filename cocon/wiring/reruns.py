@@ -17,6 +17,7 @@ from snakemake.logging import logger
 from snakemake.settings.types import RerunTrigger
 
 from cocon.datasets.findings import named
+from cocon.registry.rules import rule_named
 from cocon.text.terminal import printable
 from cocon.wiring.patches import options, planning
 from cocon.workflow.checks.stored_frames import check_extractions
@@ -157,9 +158,7 @@ class Reruns:
             raise options.nothing_selected("--forcerun", map(str, forced))
         if not self._workflow.touch and not any(dag.reason(node).forced for node in dag.needrun_jobs()):
             pretrainings = [
-                node
-                for node in dag.needrun_jobs()
-                if self._own_name(node.rule.name).startswith("pretrain_stage")
+                node for node in dag.needrun_jobs() if rule_named(self._own_name(node.rule.name)).pretrains
             ]
             for _, job in self.with_jobs(pretrainings):
                 given_encoders.refuse_to_overwrite(self._project, job)

@@ -32,7 +32,8 @@ from cocon.machine.run_guard import guarded_processes
 from cocon.machine.slurm import cancel_orphans, keep_configuration
 from cocon.machine.storage import keep_bucket, why_no_room
 from cocon.registry.parts import PARTS
-from cocon.registry.pretrainings import RANDOM, STAGE1
+from cocon.registry.pretrainings import STAGE1
+from cocon.registry.rules import FINETUNING, STAGE2, rule_named
 from cocon.text import messages
 from cocon.text.terminal import printable
 from cocon.wiring import checked
@@ -266,13 +267,13 @@ class Session:
         """Refuse the settings with which a planned training would fail."""
         checks: set[tuple[Any, ...]] = set()
         for node in () if self.workflow.touch else self.workflow.dag.needrun_jobs():
-            rule = self.own_name(node.rule.name)
+            rule = rule_named(self.own_name(node.rule.name))
             names = node.wildcards
-            if rule.startswith("pretrain_stage"):
+            if rule.pretrains:
                 checks.add(
                     (trainings.check_pretraining, names.dataset, names.run, names.get("pretraining", STAGE1))
                 )
-            elif rule == "finetune":
+            elif rule.trains == FINETUNING:
                 checks.add((trainings.check_finetuning, names.dataset, names.protocol, names.split))
         for check, *wildcards in sorted(checks, key=lambda entry: entry[1:]):
             check(self.project, *wildcards)
@@ -281,11 +282,11 @@ class Session:
         """Return, by data set, the pretrainings whose encoders some of Snakemake's jobs make."""
         pretrainings = defaultdict(set)
         for node in nodes:
-            rule = self.own_name(node.rule.name)
-            if rule == "pretrain_stage2":
+            rule = rule_named(self.own_name(node.rule.name))
+            if rule.trains == STAGE2:
                 pretrainings[node.wildcards.dataset].add(node.wildcards.pretraining)
-            elif rule in ("initialise", "pretrain_stage1"):
-                pretrainings[node.wildcards.dataset].add(RANDOM if rule == "initialise" else STAGE1)
+            elif rule.initialises:
+                pretrainings[node.wildcards.dataset].add(rule.initialises)
         return pretrainings
 
     @checked
@@ -298,7 +299,7 @@ class Session:
     def _lock(self) -> None:
         """Keep other runs away from the data sets of the plan, and from what all data sets share."""
         rules = {self.own_name(job.rule.name) for job in self.workflow.dag.needrun_jobs()}
-        writes_videos = any(rule == "get" or rule.startswith("render") for rule in rules)
+        writes_videos = any(rule_named(rule).writes_videos for rule in rules)
         if writes_videos or self.machine.is_cluster() or self.machine.uses_conda or self.config.shard_storage:
             self._locks.lock_shared_files()
         for dataset in sorted(self.reruns.datasets):
@@ -356,8 +357,11 @@ class Session:
         return jobs
 
     def _insists_on_gpu(self) -> bool:
-        long_rules = (*trial.RULES, "extract_persons")
-        datasets = {dataset for rule, dataset, _ in self._planned_jobs() if rule in long_rules}
+        datasets = set()
+        for name, dataset, _ in self._planned_jobs():
+            rule = rule_named(name)
+            if rule.trains or rule.uses_backend:
+                datasets.add(dataset)
         return any(map(self.project.insists_on_gpu, datasets))
 
     def _fetch_models(self) -> None:

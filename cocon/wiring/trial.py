@@ -87,14 +87,16 @@ def _goals(session: Session, dataset: str) -> list[trial.Goal]:
 def _planned_rules(session: Session) -> tuple[str, ...]:
     """Return the rules of a trial that ``--until`` and ``--omit-from`` leave in the run."""
     asked = session.workflow.dag_settings
-    count = len(trial.RULES)
+    count = len(trial.TRIED_RULES)
     until = {session.own_name(str(name)).removesuffix("_persons") for name in asked.until}
-    if until and until <= set(trial.RULES):
-        count = 1 + max(map(trial.RULES.index, until))
+    if until and until <= set(trial.TRIED_RULES):
+        count = 1 + max(map(trial.TRIED_RULES.index, until))
     omitted = [
-        trial.RULES.index(name) for name in map(session.own_name, asked.omit_from) if name in trial.RULES
+        trial.TRIED_RULES.index(name)
+        for name in map(session.own_name, asked.omit_from)
+        if name in trial.TRIED_RULES
     ]
-    return trial.RULES[: min([count, *omitted])]
+    return trial.TRIED_RULES[: min([count, *omitted])]
 
 
 @cache

@@ -15,7 +15,7 @@ import yaml
 from cocon.commands.run import new_defaults, run
 from cocon.commands.run_folder import describe_folder
 from cocon.commands.run_guide import Choices
-from cocon.commands.run_progress import Progress, RunningJob, sentence, stage_of
+from cocon.commands.run_progress import Progress, RunningJob, sentence
 from cocon.config import PROGRAM
 from cocon.config.compat.defaults import kept_keys
 from cocon.config.compat.releases import keep_release, release_of
@@ -26,7 +26,6 @@ from cocon.errors import ConfigError
 from cocon.machine.gpu import Card, Survey
 from cocon.versions import __version__
 from tests import warm
-from tests.conftest import RULE_FILES
 from tests.workflow.conftest import jobs_in, official_lists, shipped_with_few_shards, stand_in_videos
 
 CONFIG = PROGRAM / "config.yaml"
@@ -365,14 +364,6 @@ def test_errors_and_long_waits_without_an_event_are_shown() -> None:
     assert (
         stream.getvalue() == "Creating conda environment envs/a.yml...\nnothing can be written to results\n"
     )
-
-
-def test_every_rule_that_runs_something_has_a_stage(repository: Path) -> None:
-    for path in RULE_FILES:
-        for block in re.split(r"(?m)^ *rule", path.read_text())[1:]:
-            name = re.match(r" (\w+):|:\s+name:\s+f?\"(\w+)", block)
-            if name and re.search(r"^ +shell:", block, re.M):
-                assert stage_of(name[1] or name[2]), f"{path.name}: {name[0]}"
 
 
 def record(

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import Annotated, Any, ClassVar, Literal, Self
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, Self
 
 from pydantic import (
     BeforeValidator,
@@ -272,8 +272,14 @@ class DemoDataset(_Dataset):
         return self.model_dump(include=demo_keys - {"kind", "compare_backends"})
 
 
-class _PublicDataset(_Dataset):
+class PublicDataset(_Dataset):
+    """A data set with official lists, which can be downloaded."""
+
     published: ClassVar[bool] = True
+
+    if TYPE_CHECKING:  # each kind declares them, with a description of its own layout
+        videos: Path
+        lists: Path
 
     archives: Path | None = Field(
         None, description="where get_<name> puts its archives, or finds yours; null: next to the videos"
@@ -283,7 +289,7 @@ class _PublicDataset(_Dataset):
     )
 
 
-class _InClassFolders(_PublicDataset):
+class _InClassFolders(PublicDataset):
     deprecated: ClassVar[frozenset[str]] = _Dataset.deprecated | {"any_case"}
 
     any_case: bool = Field(True, description="folders and files may differ in letter case from the lists")
@@ -312,7 +318,7 @@ class Hmdb51Dataset(_InClassFolders):
     )
 
 
-class Kinetics400Dataset(_PublicDataset):
+class Kinetics400Dataset(PublicDataset):
     """Kinetics-400 in ``videos/<split>/<label>/<id>_<start>_<end>.mp4`` and its csv lists."""
 
     kind: Literal["kinetics400"] = Field(description="Kinetics-400 (Kay et al. 2017)")

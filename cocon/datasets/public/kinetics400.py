@@ -165,5 +165,6 @@ def _rows(path: Path) -> Iterator[tuple[str, str, str]]:
             yield labels[label], youtube_id, times[span]
 
 
-_DOWNLOAD = Download(_LIST_NAME, _LISTS, list_parts, is_replacement, _BYTES_PER_CLIP)
+# 380 GB are only downloaded on request.
+_DOWNLOAD = Download(_LIST_NAME, _LISTS, list_parts, is_replacement, _BYTES_PER_CLIP, is_automatic=False)
 SOURCE = Source("Kinetics-400", list_videos, _ADVICE, _OFFICIAL, _DOWNLOAD)

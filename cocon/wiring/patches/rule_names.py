@@ -4,6 +4,7 @@ from collections import OrderedDict
 from collections.abc import Callable, Collection
 from typing import Any
 
+from cocon.registry.rules import rule_named
 from cocon.wiring.patches import internal, optional, replace
 
 RULES = {
@@ -90,11 +91,10 @@ def overwrite_trials(workflow: Any, own_name_of: Callable[[str], str]) -> None:
     """Give the rules of a trial the partition, GPU and so on that a profile sets for the rules they try."""
     overwritten = _overwritten_resources(workflow)
     for rule in workflow.rules:
-        trial = own_name_of(rule.name)
-        tried = "extract" if trial == "check_backend" else trial.removeprefix("try_")
+        tried = rule_named(own_name_of(rule.name)).stands_for
         own_keys = {key for name, key, _ in overwritten if name == rule.name}
         for name, key, value in overwritten:
-            if tried != trial and own_name_of(name) == tried and key not in own_keys:
+            if tried and own_name_of(name) == tried and key not in own_keys:
                 rule.resources[key] = value
 
 

@@ -15,13 +15,13 @@ from cocon.machine import gpu_check
 from cocon.machine.gpu import Card, Survey
 from cocon.machine.gpu_lease import visible_devices
 from cocon.registry.backends import backend_named
+from cocon.registry.rules import rule_named
 from cocon.registry.views import view_named
 from cocon.training.memory import Footprint, Need, check_fit, largest_need
 from cocon.workflow.project import Project
 from cocon.workflow.stages.extraction import backend_of
 
 _TIMEOUT_SECONDS = 300
-_STAGES = {"pretrain_stage1": "stage1", "pretrain_stage2": "stage2"}
 
 
 @dataclass(frozen=True)
@@ -42,7 +42,7 @@ class GpuWork:
 
     def part(self, config: Config) -> str:
         """Return which of :data:`cocon.machine.gpu_check.PARTS` the job computes."""
-        if not self.rule.startswith(("extract", "try_extract", "check_backend")):
+        if not rule_named(self.rule).uses_backend:
             return "training"
         view = self.wildcards.get("view", "pose")
         if view_named(view).is_pretrained:
@@ -125,7 +125,7 @@ def _check_fit(need: Need, smallest: Card, found: Survey, recipe: str) -> str:
 
 
 def _need(project: Project, dataset: str, work: Sequence[GpuWork], card: Card) -> Need | None:
-    jobs = [job for job in work if job.rule in (*_STAGES, "finetune")]
+    jobs = [job for job in work if rule_named(job.rule).trains]
     if not jobs:
         return None
     recipe = project.config.recipe_of(dataset)
@@ -133,7 +133,8 @@ def _need(project: Project, dataset: str, work: Sequence[GpuWork], card: Card) -
     for view, footprint in _footprints(recipe, project.config.views_of(dataset)).items():
         for job in jobs:
             if job.wildcards.get("view", view) == view:
-                trainings[_STAGES.get(job.rule) or job.wildcards["protocol"]][view] = footprint
+                section = job.wildcards.get("protocol") or rule_named(job.rule).trains
+                trainings[section][view] = footprint
     videos = [video for video in project.lists.videos(dataset) if video.label]
     splits = {job.wildcards.get("split", "") for job in jobs}
     labelled = max(sum(video.splits.get(split) == TRAIN for video in videos) for split in splits)

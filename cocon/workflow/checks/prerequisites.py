@@ -11,6 +11,7 @@ from cocon.config.under_snakemake import configfile_option
 from cocon.errors import AssetError, ConfigError
 from cocon.files import assets, weights
 from cocon.registry.backends import BACKENDS, backend_named
+from cocon.registry.rules import rule_named
 from cocon.workflow.checks.backend_check import is_checked
 from cocon.workflow.stages.extraction import backend_of, weights_of
 from cocon.workflow.stages.wildcards import rendering
@@ -20,9 +21,11 @@ def extracted_views(jobs: Iterable[tuple[str, str, str]]) -> list[tuple[str, str
     """Return the data sets and views that backends extract, given the rule, data set and view of jobs."""
     pairs = set()
     for rule, dataset, view in jobs:
-        if rule == "extract_persons":
+        if not rule_named(rule).uses_backend:
+            continue
+        if not view:
             pairs |= {(dataset, "mask"), (dataset, "pose")}
-        elif rule in ("extract", "try_extract", "check_backend") and view in BACKENDS:
+        elif view in BACKENDS:
             pairs.add((dataset, view))
     return sorted(pairs)
 
@@ -68,7 +71,7 @@ def fetch_other_files(config: Config, jobs: Iterable[tuple[str, str, str]]) -> N
     for rule, dataset, view in jobs:
         if rule in renderers:
             assets.fetch("makehuman")
-        elif rule in ("initialise", "pretrain_stage1"):
+        elif rule_named(rule).initialises:
             network = config.recipe_of(dataset).network.of(view)
             if network.weights != "random":
                 weights.fetch(network.encoder)

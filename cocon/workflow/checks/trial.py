@@ -19,6 +19,7 @@ from cocon.config.schema import Config, Finetune
 from cocon.files import fingerprint
 from cocon.registry.pretrainings import RANDOM, STAGE1
 from cocon.registry.protocols import FRAMES, PROTOCOLS
+from cocon.registry.rules import RULES, rule_of_pretraining
 from cocon.registry.views import SECOND_VIDEO, view_named
 from cocon.shards.signals import SHARD
 from cocon.workflow.checks.backend_check import needs_extraction
@@ -29,7 +30,7 @@ from cocon.workflow.stages.evaluated import with_starts
 from cocon.workflow.stages.export import exported_from
 
 #: The rules that are tried, in the order of a run.
-RULES = ("extract", "pretrain_stage1", "pretrain_stage2", "finetune")
+TRIED_RULES = tuple(dict.fromkeys(rule.stands_for for rule in RULES.values() if rule.stands_for))
 _SAMPLE_VIDEOS = 4
 
 
@@ -125,7 +126,7 @@ def long_extractions(project: Project, dataset: str) -> list[str]:
 def speeds_files(project: Project, goal: Goal) -> dict[str, list[str]]:
     """Return the outputs of the jobs that try a goal, by the rule that they stand for."""
     config = project.config
-    files: dict[str, list[str]] = {rule: [] for rule in RULES}
+    files: dict[str, list[str]] = {rule: [] for rule in TRIED_RULES}
     for dataset in goal.datasets(config):
         for view in long_extractions(project, dataset):
             files["extract"].append(_speeds_file(project, dataset, "extract", view))
@@ -147,7 +148,7 @@ def _trainings(project: Project, goal: Goal) -> list[tuple[str, str, str]]:
                 continue
             is_finished = os.path.exists(project.paths.log(source, "", name, first_view))
             if _gets_new_frames(project, source) or not is_finished:
-                trainings.append((source, _rule_of(name), name))
+                trainings.append((source, rule_of_pretraining(name), name))
     evaluation = config.recipe_of(goal.dataset).evaluation
     if config.datasets[goal.dataset].published and (trainings or _gets_new_frames(project, goal.dataset)):
         for protocol in goal.protocols:
@@ -159,10 +160,6 @@ def _trainings(project: Project, goal: Goal) -> list[tuple[str, str, str]]:
 def _gets_new_frames(project: Project, dataset: str) -> bool:
     views = long_extractions(project, project.config.owner_of_shards(dataset))
     return any(view in views for view in project.config.views_of(dataset))
-
-
-def _rule_of(pretraining: str) -> str:
-    return "pretrain_stage1" if pretraining == STAGE1 else "pretrain_stage2"
 
 
 def _passes(project: Project, dataset: str) -> list[tuple[str, ...]]:
@@ -224,7 +221,7 @@ def try_pretraining(project: Project, dataset: str, training: str) -> Job:
     else:
         real = encoders.pretrain_stage2(project, dataset, "", training)
     settings = json.loads(real.options[real.options.index("--settings") + 1])
-    return _training(project, dataset, _rule_of(training), training, settings)
+    return _training(project, dataset, rule_of_pretraining(training), training, settings)
 
 
 def try_finetune(project: Project, dataset: str, training: str) -> Job:

@@ -6,8 +6,10 @@ mounted, or a copy that others share.
 
 from pathlib import Path
 
-from cocon.config.schema import Config, Hmdb51Dataset, Ucf101Dataset
+from cocon.config.schema import Config
+from cocon.config.schema.datasets import PublicDataset
 from cocon.datasets.public.get import is_lacking
+from cocon.datasets.registry import source
 from cocon.workflow.project import Paths
 from cocon.workflow.stages.export import exported_from
 
@@ -51,12 +53,15 @@ def new_to(config: Config, verb: str, dataset: str) -> list[str]:
 
 
 def is_awaited(config: Config, dataset: str) -> bool:
-    """Return whether a run that needs a data set downloads it. Kinetics, with 380 GB, never is.
+    """Return whether a run that needs a data set downloads it.
 
     Videos that were deleted after their extraction stay away, since their frames are stored.
     """
     settings = config.datasets[dataset]
-    if not isinstance(settings, Hmdb51Dataset | Ucf101Dataset) or settings.archives:
+    if not isinstance(settings, PublicDataset) or settings.archives:
+        return False
+    download = source(settings.kind).download
+    if download is None or not download.is_automatic:
         return False
     home = Path("data", settings.kind)
     if (settings.videos, settings.lists) != (home / "videos", home / "lists"):

@@ -12,7 +12,8 @@ from cocon.errors import CheckpointError, ConfigError
 from cocon.files.checked import parse_object, reading
 from cocon.registry.encoders import ENCODERS
 from cocon.registry.parts import missing_part
-from cocon.registry.pretrainings import RANDOM, STAGE1
+from cocon.registry.pretrainings import RANDOM
+from cocon.registry.rules import rule_of_pretraining
 from cocon.registry.views import view_named
 from cocon.workflow.jobs import Job
 from cocon.workflow.project import Project
@@ -128,7 +129,7 @@ def refuse_to_overwrite(project: Project, training: Job) -> None:
     if predates_records or records.path(training.results[0]).exists():
         return
     folder = (records.root / training.results[0]).parent
-    rule = "pretrain_stage1" if folder.name == STAGE1 else "pretrain_stage2"
+    rule = rule_of_pretraining(folder.name)
     if any((folder / f"{view}.safetensors").exists() for view in training.depends["views"]):
         raise ConfigError(
             f"the run would replace the encoders in {folder}, which were not trained in this project",
