@@ -13,7 +13,7 @@ import numpy as np
 
 from cocon.classifiers.clips.constants import PENALTY
 
-_BATCH = 8192
+_BATCH = 2048
 _HELD_OUT_BATCH = 512
 
 
@@ -95,12 +95,19 @@ def _fit_dual(x_ND: np.ndarray, y_NC: np.ndarray, groups: list[np.ndarray]) -> t
 def _solve_dual(
     gram_NN: np.ndarray, y_NC: np.ndarray, groups: list[np.ndarray]
 ) -> tuple[np.ndarray, np.ndarray]:
-    """Return the dual coefficients and the held-out scores, both (N, C)."""
-    inverse_NN = np.linalg.inv(gram_NN + PENALTY * np.eye(len(gram_NN)))
-    dual_NC = inverse_NN @ y_NC
+    """Return the dual coefficients and the held-out scores, both (N, C). ``gram_NN`` is overwritten."""
+    from scipy.linalg import cholesky, lapack  # a model that predicts needs no scipy
+
+    gram_NN = np.asarray(gram_NN, float)
+    gram_NN[np.diag_indices_from(gram_NN)] += PENALTY
+    # The inverse is root.T @ root. Only its blocks of groups are needed, for a quarter of its operations.
+    factor_NN = cholesky(gram_NN.T, lower=True, overwrite_a=True, check_finite=False)
+    root_NN, _ = lapack.dtrtri(factor_NN, lower=True, overwrite_c=True)
+    dual_NC = root_NN.T @ (root_NN @ y_NC)
     held_out_NC = y_NC.copy()
     for rows in groups:
-        held_out_NC[rows] -= np.linalg.solve(inverse_NN[np.ix_(rows, rows)], dual_NC[rows])
+        root_NG = root_NN[:, rows]
+        held_out_NC[rows] -= np.linalg.solve(root_NG.T @ root_NG, dual_NC[rows])
     return dual_NC, held_out_NC
 
 
@@ -108,6 +115,8 @@ def _fit_primal(
     x_ND: np.ndarray, y_NC: np.ndarray, groups: list[np.ndarray]
 ) -> tuple[np.ndarray, np.ndarray]:
     """Return the weights and the held-out scores by the primal form, which needs no N x N matrix."""
+    from scipy.linalg import cho_solve, cholesky, solve_triangular  # a model that predicts needs no scipy
+
     feature_count = x_ND.shape[1]
     gram_DD = PENALTY * np.eye(feature_count)
     moments_DC = np.zeros((feature_count, y_NC.shape[1]))
@@ -115,8 +124,9 @@ def _fit_primal(
         x_BD = x_ND[first : first + _BATCH].astype(float)
         gram_DD += x_BD.T @ x_BD
         moments_DC += x_BD.T @ y_NC[first : first + _BATCH]
-    inverse_DD = np.linalg.inv(gram_DD)
-    weight_DC = inverse_DD @ moments_DC
+    # A Cholesky factor takes an eighth of an inverse's operations, and halves those of the leverages.
+    factor_DD = cholesky(gram_DD, lower=True, check_finite=False)
+    weight_DC = cho_solve((factor_DD, True), moments_DC, check_finite=False)
     held_out_NC = np.empty_like(y_NC)
     small_groups = []
     for rows in groups:
@@ -128,14 +138,16 @@ def _fit_primal(
             small_groups.append(rows)
     for batch in _batches_of(small_groups):
         rows_B = np.concatenate(batch)
-        held_out_NC[rows_B] = _held_out_by_leverage(
-            x_ND[rows_B].astype(float), y_NC[rows_B], list(map(len, batch)), inverse_DD, weight_DC
-        )
+        x_BD = x_ND[rows_B].astype(float)
+        whitened_BD = solve_triangular(factor_DD, x_BD.T, lower=True, check_finite=False).T
+        residuals_BC = y_NC[rows_B] - x_BD @ weight_DC
+        sizes = [len(rows) for rows in batch]
+        held_out_NC[rows_B] = y_NC[rows_B] - _held_out_residuals(whitened_BD, residuals_BC, sizes)
     return weight_DC, held_out_NC
 
 
 def _batches_of(groups: list[np.ndarray]) -> Iterator[list[np.ndarray]]:
-    """Yield whole groups with a few hundred rows together. One row alone would read all of the inverse."""
+    """Yield whole groups with a few hundred rows together. One row alone would read all of the factor."""
     batch = []
     row_count = 0
     for rows in groups:
@@ -149,16 +161,16 @@ def _batches_of(groups: list[np.ndarray]) -> Iterator[list[np.ndarray]]:
         yield batch
 
 
-def _held_out_by_leverage(
-    x_BD: np.ndarray, y_BC: np.ndarray, sizes: list[int], inverse_DD: np.ndarray, weight_DC: np.ndarray
-) -> np.ndarray:
-    """Return the held-out scores (B, C) of consecutive groups of these sizes, given the fit on all rows."""
-    projected_BD = x_BD @ inverse_DD
-    residuals_BC = y_BC - x_BD @ weight_DC
+def _held_out_residuals(whitened_BD: np.ndarray, residuals_BC: np.ndarray, sizes: list[int]) -> np.ndarray:
+    """Turn the residuals of the fit on all rows into those of fits without each group, (B, C).
+
+    The groups are consecutive and have these ``sizes``. Dot products of whitened rows are their leverages.
+    """
+    held_out_BC = np.empty_like(residuals_BC)
     first = 0
     for size in sizes:
         rows = slice(first, first + size)
-        rest_GG = np.eye(size) - projected_BD[rows] @ x_BD[rows].T
-        residuals_BC[rows] = np.linalg.solve(rest_GG, residuals_BC[rows])
+        rest_GG = np.eye(size) - whitened_BD[rows] @ whitened_BD[rows].T
+        held_out_BC[rows] = np.linalg.solve(rest_GG, residuals_BC[rows])
         first += size
-    return np.asarray(y_BC - residuals_BC)
+    return held_out_BC
