@@ -21,7 +21,7 @@ from cocon.config.schema.extraction import DECODING
 from cocon.datasets.manifest import PICTURES_PREFIX, Video
 from cocon.errors import CoConError
 from cocon.files import output_file, write_json
-from cocon.files.video_notes import folder_of_notes, use_original_states
+from cocon.files.video_notes import use_original_states
 from cocon.machine.exit_status import run
 from cocon.machine.host import available_cores
 from cocon.registry.backends import BACKENDS, Backend
@@ -270,7 +270,7 @@ def _extract(options: argparse.Namespace, networks: dict[Any, SharedNetwork]) ->
     if not 0 <= options.shard < options.shards:
         raise CoConError(f"--shard {options.shard} is not one of {options.shards} (they count from 0)")
     rows = from_manifest(options.manifest) if options.manifest else {}
-    use_original_states(folder_of_notes(options.manifest) if options.manifest else None)
+    use_original_states(options.manifest)
     videos = from_names(options.videos) | {key: row.path for key, row in rows.items()}
     outputs = _outputs(options)
     for output in outputs:

@@ -8,16 +8,15 @@ from cocon.config.schema import AnyDataset, Dataset
 from cocon.datasets.elsewhere import stand_in_for_absent_videos
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.identity import as_text, members_of, states_of, table_of, tracked
-from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video, glance, write_manifest
 from cocon.datasets.own.equal_files import with_copies_marked
-from cocon.datasets.partners.cameras import second_clip
 from cocon.datasets.precomputed import with_precomputed
 from cocon.datasets.registry import listing_of
+from cocon.datasets.shard_lists import read_shard_list, second_videos_to_extract
 from cocon.datasets.splits import limited_to
 from cocon.errors import DatasetError
 from cocon.files import output_file
-from cocon.files.video_notes import folder_of_notes, use_original_states
+from cocon.files.video_notes import results_around, use_original_states
 from cocon.registry.forms import CLIPS
 
 log = logging.getLogger(__name__)
@@ -46,16 +45,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def _second_videos(settings: Dataset, listing: Listing, view: str, videos: list[Video]) -> list[Video]:
-    """Return what is extracted of a second camera. For clips, that takes opening the files of both."""
-    if settings.form != CLIPS:
-        return listing.second_videos_of(view, videos)
-    files = listing.second_videos[view]
-    rate = settings.observed[view].rate
-    with reading_of(settings).applied():
-        return [second_clip(video, files[video.path], rate) for video in listing.filmed_by(view, videos)]
-
-
 def run(args: argparse.Namespace) -> None:
     """Read the official lists (or the table) and write the manifest.
 
@@ -63,8 +52,14 @@ def run(args: argparse.Namespace) -> None:
         DatasetError: the lists are wrong, or not those that ``--expect`` identifies.
     """
     settings = parse_settings(args.settings, AnyDataset).root
-    results = folder_of_notes(args.output)
-    use_original_states(results)
+    results = results_around(args.output)
+    use_original_states(args.output)
+    if results and args.shard is not None and args.expect:
+        planned = read_shard_list(results, args.shard, args.second_video or "")
+        if planned is not None and _are_as_planned(planned, settings, args):
+            _write(planned, settings, args)
+            return
+
     if results:
         stand_in_for_absent_videos(settings, results)
     # Tracks and sensors beside the videos change no row, and their many files take time to check.
@@ -81,11 +76,8 @@ def run(args: argparse.Namespace) -> None:
     if args.second_video:
         if args.second_video not in listing.second_videos:
             raise DatasetError(f"the settings have no videos under observed.{args.second_video}")
-        videos = _second_videos(settings, listing, args.second_video, videos)
-    reading = reading_of(settings, args.second_video or "")
-    files = states_of(videos, reading) if tracked(settings) and args.expect else None
-    identity = table_of(videos, files, labels=True) if args.shard is None else members_of(videos, files)
-    if args.expect not in (None, as_text(identity)):
+        videos = second_videos_to_extract(settings, listing, args.second_video, videos)
+    if args.expect and not _are_as_planned(videos, settings, args):
         raise DatasetError(
             f"the list of videos or one of their files changed after the run was planned ({what})",
             "run the same command again; it plans with the new list",
@@ -95,6 +87,19 @@ def run(args: argparse.Namespace) -> None:
         return
     if args.for_pretraining:
         videos = listing.rows_for_pretraining(settings, videos)
+    _write(videos, settings, args)
+
+
+def _are_as_planned(videos: list[Video], settings: Dataset, args: argparse.Namespace) -> bool:
+    """Return whether some videos and their present files have the fingerprint of ``--expect``."""
+    reading = reading_of(settings, args.second_video or "")
+    files = states_of(videos, reading) if tracked(settings) else None
+    identity = table_of(videos, files, labels=True) if args.shard is None else members_of(videos, files)
+    return as_text(identity) == str(args.expect)
+
+
+def _write(videos: list[Video], settings: Dataset, args: argparse.Namespace) -> None:
+    """Write the manifest of some videos, with the facts of their files."""
     if args.split:
         videos = limited_to(videos, args.split)
     if args.sample:
@@ -104,7 +109,7 @@ def run(args: argparse.Namespace) -> None:
     # their times would contradict a later shard's. The few files of a shard are: those already missing do
     # not count as failures of its extraction.
     checks_files = tracked(settings) or args.shard is not None
-    with reading.applied():
+    with reading_of(settings, args.second_video or "").applied():
         facts = {video.id: glance(video.path) for video in videos} if checks_files else {}
         if settings.own and settings.form == CLIPS and args.shard is None and not args.for_pretraining:
             videos = with_copies_marked(videos, facts)

@@ -6,6 +6,7 @@ file has gone. :mod:`cocon.workflow.records.fingerprints` keeps them up to date.
 """
 
 import json
+import re
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -17,6 +18,9 @@ from cocon.files import read_json, write_text
 FILE = "fingerprints.json"
 #: The table of an extraction lies so many folders below that of its data set, in ``logs/extract/``.
 _DEEPEST_TABLE = 2
+_TABLE_OF_SHARD = re.compile(r".+_(?P<shard>\d+)\.videos\.csv")
+#: The folder of :mod:`cocon.datasets.shard_lists`, among a data set's results.
+OF_SHARDS = ".shard_lists"
 
 #: In a job: the size and the original time of videos, by their absolute path, size and time on the disk.
 original_states: dict[tuple[str, int, int], tuple[int, int]] = {}
@@ -75,15 +79,33 @@ class VideoNotes:
         write_text(folder / FILE, json.dumps(vars(self)) + "\n")  # indenting takes several times as long
 
 
-def folder_of_notes(table: Path) -> Path | None:
-    """Return the folder of the data set's results that a table of videos lies in, if that has notes."""
-    folders = table.absolute().parents[: _DEEPEST_TABLE + 1]
-    return next((folder for folder in folders if (folder / FILE).is_file()), None)
+def folder_of_shard(results: Path, shard: int) -> Path:
+    """Return where a run leaves the list and the notes of one shard, given the data set's results."""
+    return results / OF_SHARDS / f"{shard:05d}"
 
 
-def use_original_states(folder: Path | None) -> None:
-    """Let the videos that are noted in a folder count with their original times, in this process."""
+def results_around(table: Path) -> Path | None:
+    """Return the folder of the data set's results that a table of videos lies in, if a run has noted any."""
+    for folder in table.absolute().parents[: _DEEPEST_TABLE + 1]:
+        if (folder / FILE).is_file() or (folder / OF_SHARDS).is_dir():
+            return folder
+    return None
+
+
+def _folder_of_notes(table: Path) -> Path | None:
+    """Return the folder with the notes on a table's videos: that of its shard, or else of its data set."""
+    results = results_around(table)
+    if results and (match := _TABLE_OF_SHARD.fullmatch(table.name)):
+        folder = folder_of_shard(results, int(match["shard"]))
+        if (folder / FILE).is_file():
+            return folder
+    return results
+
+
+def use_original_states(table: Path | None) -> None:
+    """Let the videos of a table among the results count with their original times, in this process."""
     original_states.clear()
+    folder = _folder_of_notes(table) if table else None
     notes = VideoNotes.read(folder).videos.values() if folder else ()
     for note in notes:
         if note.is_gone:

@@ -4,6 +4,7 @@ import os
 from functools import cache
 
 from cocon.datasets.public.get import is_lacking
+from cocon.registry.pretrainings import PRESETS
 from cocon.wiring.session import Session
 from cocon.workflow.stages import extraction, one_pass
 
@@ -17,13 +18,28 @@ def lost_videos(session: Session, dataset: str) -> list[str]:
 
 @cache
 def _passes(session: Session, dataset: str) -> dict[str, one_pass.Pass]:
-    """Return the passes over all views by shard: only on one machine, and for targets that need all views."""
-    asked = session.workflow.dag_settings
-    needs_all_views = any(f"{verb}_{dataset}" in session.targets for verb in ("extract", "eval", "model"))
-    if not needs_all_views or session.is_partial or asked.allowed_rules or session.machine.is_cluster():
+    """Return the passes over several views by shard. There are only any on one machine."""
+    if session.is_partial or session.workflow.dag_settings.allowed_rules or session.machine.is_cluster():
         return {}
     cores = session.workflow.resource_settings.cores or 1
-    return one_pass.plan_passes(session.project, session.machine.gpus, dataset, cores)
+    views = _needed_views(session, dataset)
+    return one_pass.plan_passes(session.project, session.machine.gpus, dataset, views, cores)
+
+
+def _needed_views(session: Session, dataset: str) -> list[str]:
+    """Return the views of a data set that the targets are sure to read, if only to pretrain on them."""
+    config = session.config
+    needed: set[str] = set()
+    for goal in session.goals:
+        if goal.verb in ("extract", "eval", "model") and config.owner_of_shards(goal.dataset) == dataset:
+            needed.update(config.views_of(goal.dataset), config.published_views_of(goal.dataset))
+        source = goal.pretrained_on(config)
+        trains_all_views = PRESETS.keys() & goal.pretrainings and not config.datasets[source].encoders
+        if trains_all_views and config.owner_of_shards(source) == dataset:
+            needed.update(config.views_of(source))
+    return [
+        view for view in (*config.views_of(dataset), *config.published_views_of(dataset)) if view in needed
+    ]
 
 
 def after_one_pass(session: Session, dataset: str, shard: str, view: str = "pose") -> list[str]:

@@ -6,10 +6,12 @@ finished.
 
 import math
 import os
+from collections import defaultdict
 from collections.abc import Collection, Iterable
 from pathlib import Path
 from typing import Any
 
+from cocon.datasets.shard_lists import remove_shard_lists, write_shard_lists
 from cocon.shards.writer import forget
 from cocon.wiring.patches import planning
 from cocon.wiring.reruns import MARKER, Reruns
@@ -69,8 +71,20 @@ class Notes:
         for node, job in self._reruns.with_jobs(dag.jobs):
             if isinstance(job.leeway, Leeway):
                 job.leeway.note(project.records.settings(job), will_run=dag.needrun(node))
+        self._list_shards(nodes)
         project.times.save()
         project.times.will_be_replaced(file for node in nodes for file in node.output)
+
+    def _list_shards(self, nodes: Iterable[Any]) -> None:
+        """Hand the videos of their shards to the extractions among some jobs."""
+        shards_by_dataset = defaultdict(set)
+        for node, job in self._reruns.with_jobs(nodes):
+            if shard := node.wildcards.get("shard"):
+                shards_by_dataset[job.dataset].add(int(shard))
+        config = self._project.config
+        for dataset, shards in shards_by_dataset.items():
+            listing = self._project.lists.listing(dataset)
+            write_shard_lists(config.results / dataset, config.datasets[dataset], listing, shards)
 
     def remember_shards(self) -> None:
         """Give the shards that are about to be replaced a second name, by which their frames are reused."""
@@ -92,7 +106,8 @@ class Notes:
         self.forget_shards(self._reruns.datasets)
 
     def forget_shards(self, datasets: Iterable[str]) -> None:
-        """Remove the second names of finished shards. No other run may be using their data sets."""
+        """Remove the lists and the second names of shards. No other run may be using their data sets."""
         for dataset in datasets:
+            remove_shard_lists(self._project.config.results / dataset)
             for link in (self._project.config.results / dataset).glob("shards/*/.*.last"):
                 forget(link.with_name(f"{link.stem.lstrip('.')}.h5"))

@@ -8,7 +8,8 @@ import pytest
 
 from cocon.cli import main
 from cocon.datasets.identity import as_text, members_of, states_of
-from cocon.datasets.registry import list_videos
+from cocon.datasets.registry import list_videos, listing_of
+from cocon.datasets.shard_lists import write_shard_lists
 from cocon.shards import shard_of
 from cocon.video.reading import Reading
 from tests.datasets.cases import put, rows_in, section
@@ -78,6 +79,25 @@ def test_a_file_or_row_that_changed_since_it_was_planned_is_refused(
         affected = shard == shard_of(changed, 2)
         assert index(*options) == (2 if affected else 0)
         assert Path("m.csv").exists() != affected
+    assert "changed after the run was planned" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("tracked", [True, False])
+def test_a_shard_that_the_run_has_listed_needs_nothing_of_the_others(tracked: bool) -> None:
+    options = planned(1, tracked)
+    rows = listed(*options, track_videos=tracked)
+    write_shard_lists(Path(), section(**SECTION), listing_of(section(**SECTION)), [1])
+    Path("t.csv").unlink()
+    assert listed(*options, track_videos=tracked) == rows
+
+
+def test_a_file_that_changed_after_the_run_has_listed_it_is_refused(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    options = planned(shard_of("v3", 2))
+    write_shard_lists(Path(), section(**SECTION), listing_of(section(**SECTION)), [0, 1])
+    put(Path("v/v3.mp4"), b"a longer video")
+    assert index(*options) == 2
     assert "changed after the run was planned" in capsys.readouterr().err
 
 

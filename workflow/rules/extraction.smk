@@ -125,7 +125,7 @@ rule download:
 
 # From videos to HDF5 shards, one job per view and shard.
 #
-# Each job lists the videos of its shard by itself, and refuses if they are not those of the plan.
+# Each job first lists the videos of its shard, and refuses if their files are not those of the plan.
 
 # The Python of a backend finds our code by PYTHONPATH. The folder is a parameter and no part of the command,
 # so that moving it does not count as a change of the code.

@@ -50,6 +50,10 @@ class Goal:
     pretrainings: tuple[str, ...] = ()
     protocols: tuple[str, ...] = ()
 
+    def pretrained_on(self, config: Config) -> str:
+        """Return the data set whose encoders it needs."""
+        return self.dataset if self.verb in ("pretrain", "export") else config.trained_on(self.dataset)
+
     def datasets(self, config: Config) -> list[str]:
         """Return the data sets whose shards it reads: its own, and the one that it pretrains on, if any."""
         datasets = downloads.read_by(config, self.verb, self.dataset)
@@ -138,7 +142,7 @@ def speeds_files(project: Project, goal: Goal) -> dict[str, list[str]]:
 def _trainings(project: Project, goal: Goal) -> list[tuple[str, str, str]]:
     """Return the data set, the rule and the name of each kind of training that lies ahead of a goal."""
     config = project.config
-    source = goal.dataset if goal.verb in ("pretrain", "export") else config.trained_on(goal.dataset)
+    source = goal.pretrained_on(config)
     trainings = []
     if config.datasets[source].published and not config.datasets[source].encoders:
         needed = with_starts(project.paths, source, [("", name) for name in goal.pretrainings])

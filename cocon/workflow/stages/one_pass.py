@@ -36,8 +36,8 @@ class Pass(NamedTuple):
     shards: Sequence[str]
 
 
-def choose_views(project: Project, gpus: Gpus, dataset: str, shard: str) -> list[str]:
-    """Return the views of a shard that are extracted in one pass: none, or at least two.
+def choose_views(project: Project, gpus: Gpus, dataset: str, needed: Sequence[str], shard: str) -> list[str]:
+    """Return those ``needed`` views of a shard that are extracted in one pass: none, or at least two.
 
     Their jobs are due, and need neither a GPU nor another environment.
     """
@@ -46,7 +46,7 @@ def choose_views(project: Project, gpus: Gpus, dataset: str, shard: str) -> list
         return []
     views = [
         view
-        for view in [*config.views_of(dataset), *config.published_views_of(dataset)]
+        for view in needed
         if not gpus.of_extraction(dataset, view)
         and not environment(config, dataset, view)
         and python(config, dataset, view) == "python"
@@ -55,8 +55,10 @@ def choose_views(project: Project, gpus: Gpus, dataset: str, shard: str) -> list
     return views if len(views) > 1 else []
 
 
-def plan_passes(project: Project, gpus: Gpus, dataset: str, cores: int) -> dict[str, Pass]:
-    """Return the pass of each shard that has one.
+def plan_passes(
+    project: Project, gpus: Gpus, dataset: str, needed: Sequence[str], cores: int
+) -> dict[str, Pass]:
+    """Return the pass of each shard that has one, given the views that are ``needed``.
 
     A few added videos fall into as many shards, and loading the networks takes longer than extracting one.
     So the shards that have only other videos share one pass per core.
@@ -65,7 +67,7 @@ def plan_passes(project: Project, gpus: Gpus, dataset: str, cores: int) -> dict[
     updated_by_views = defaultdict(list)
     for number in range(project.config.shard_count(dataset)):
         shard = f"{number:05d}"
-        views = tuple(choose_views(project, gpus, dataset, shard))
+        views = tuple(choose_views(project, gpus, dataset, needed, shard))
         if not views:
             continue
         if all(

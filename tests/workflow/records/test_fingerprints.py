@@ -62,7 +62,7 @@ def test_of_a_copy_only_an_edited_video_has_changed(monkeypatch: pytest.MonkeyPa
     times = [video.stat().st_mtime_ns for video in VIDEOS]
     assert unchanged(save=save) == "ac"
     assert [video.stat().st_mtime_ns for video in VIDEOS] == times
-    video_notes.use_original_states(Path("results/mine"))
+    video_notes.use_original_states(Path("results/mine/manifest.csv"))
     of_job = "".join(video.stem for video in VIDEOS if FileState.of(video).modified == LONG_AGO)
     video_notes.use_original_states(None)
     assert of_job == ("ac" if save else "")
@@ -132,7 +132,7 @@ def test_precomputed_pictures_are_known_by_their_content() -> None:
         project = Project(config_with(mine={"precomputed": {"mask": "masks"}}), look=False)
         states = project.lists.states_of_pictures("mine", "mask", project.lists.videos("mine"))
         project.lists.note_files("mine", project.times)
-        video_notes.use_original_states(Path("results/mine"))
+        video_notes.use_original_states(Path("results/mine/manifest.csv"))
         of_job = FileState.of_pictures("mask", pictures[0].parent)
         video_notes.use_original_states(None)
         assert of_job == states["a"]

@@ -14,7 +14,7 @@ from cocon.workflow.stages.one_pass import choose_views
 from cocon.workflow.stages.resources import Gpus
 from tests import tiny
 from tests.tiny_published import tiny_model
-from tests.workflow.conftest import FEW_VIDEOS, VIEWS, Workflow, config_with, document_with, jobs_in
+from tests.workflow.conftest import FEW_VIDEOS, MINE, VIEWS, Workflow, config_with, document_with, jobs_in
 
 RULE = "extract_in_one_pass"
 RECIPE = FEW_VIDEOS | {
@@ -110,4 +110,15 @@ def test_which_views_share_the_pass(
     monkeypatch.chdir(tmp_path)
     write_videos(tmp_path)
     config = config_with(RECIPE, **keys)
-    assert choose_views(Project(config), Gpus(config, gpus, lambda: False), "mine", "00000") == list(expected)
+    machine = Gpus(config, gpus, lambda: False)
+    assert choose_views(Project(config), machine, "mine", config.views, "00000") == list(expected)
+
+
+def test_videos_that_are_only_pretrained_on_get_a_pass_without_their_frozen_views(workflow: Workflow) -> None:
+    write_videos(workflow.folder)
+    document = document_with(RECIPE, {"pretrain_on": "large"})
+    document["datasets"]["large"] = MINE | {"published_models": ["dinov2"]}
+    workflow.configure(document)
+    shown = workflow.shown("model_mine")
+    assert "Extracting all views of large in one pass" in shown
+    assert "shards/dinov2" not in shown

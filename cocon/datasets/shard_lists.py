@@ -1,0 +1,79 @@
+"""The videos of single shards, which a run hands to its jobs.
+
+If each job listed the whole data set to find its own videos, the extraction would grow with the square of
+their number. The lists exist only while a run lasts. A job that finds none lists the data set itself.
+"""
+
+import shutil
+from collections import defaultdict
+from collections.abc import Iterable
+from pathlib import Path
+
+from cocon.config.schema import Dataset, FolderDataset
+from cocon.datasets.frame_folders import reading_of
+from cocon.datasets.listing import Listing
+from cocon.datasets.manifest import Video, read_manifest, write_manifest
+from cocon.datasets.precomputed import with_precomputed
+from cocon.files.absent_videos import is_absent
+from cocon.files.video_notes import OF_SHARDS, VideoNote, VideoNotes, folder_of_shard
+from cocon.registry.forms import CLIPS
+
+
+def second_videos_to_extract(
+    settings: Dataset, listing: Listing, camera: str, videos: list[Video]
+) -> list[Video]:
+    """Return what is extracted of a second camera. For clips, that takes opening the files of both."""
+    from cocon.datasets.partners.cameras import second_clip  # it loads the decoder
+
+    if settings.form != CLIPS:
+        return listing.second_videos_of(camera, videos)
+    files = listing.second_videos[camera]
+    rate = settings.observed[camera].rate
+    with reading_of(settings).applied():
+        return [second_clip(video, files[video.path], rate) for video in listing.filmed_by(camera, videos)]
+
+
+def write_shard_lists(results: Path, settings: Dataset, listing: Listing, shards: Iterable[int]) -> None:
+    """Give each of some shards a folder with the table of its videos, and with the notes on their files.
+
+    Args:
+        results: the folder of the data set's results, whose notes must be up to date.
+        settings: the data set.
+        listing: its videos.
+        shards: the numbers of the shards that are about to be extracted.
+    """
+    if isinstance(settings, FolderDataset) and is_absent(settings.videos):
+        remove_shard_lists(results)  # only the notes of all videos can stand in for their folder
+        return
+    videos_by_shard = defaultdict(list)
+    for video in with_precomputed(listing.stored, settings.precomputed):
+        videos_by_shard[video.shard(settings.shards)].append(video)
+    notes_by_id: dict[str, dict[str, VideoNote]] = defaultdict(dict)
+    for key, note in VideoNotes.read(results).videos.items():
+        notes_by_id[key.partition(":")[2]][key] = note
+
+    for shard in shards:
+        videos = videos_by_shard[shard]
+        folder = folder_of_shard(results, shard)
+        write_manifest(_table(folder, ""), videos)
+        for camera in listing.second_videos:
+            write_manifest(
+                _table(folder, camera), second_videos_to_extract(settings, listing, camera, videos)
+            )
+        notes = {key: note for video in videos for key, note in notes_by_id[video.id].items()}
+        VideoNotes(videos=notes).write(folder)
+
+
+def read_shard_list(results: Path, shard: int, camera: str = "") -> list[Video] | None:
+    """Return the videos of a shard, or those of a second camera; None unless a run has listed them."""
+    table = _table(folder_of_shard(results, shard), camera)
+    return read_manifest(table) if table.is_file() else None
+
+
+def remove_shard_lists(results: Path) -> None:
+    """Delete the lists among the results of a data set."""
+    shutil.rmtree(results / OF_SHARDS, ignore_errors=True)
+
+
+def _table(folder: Path, camera: str) -> Path:
+    return folder / (f"videos_{camera}.csv" if camera else "videos.csv")
