@@ -26,6 +26,7 @@ from cocon.config.signature import section_from_signature
 from cocon.errors import ConfigError
 from cocon.registry import pretrainings
 from cocon.registry.backends import BACKENDS, Backend
+from cocon.registry.costs import LARGE_NETWORK
 from cocon.registry.encoders import ENCODERS, EncoderEntry
 from cocon.registry.parts import PARTS, Kind, Origin, Part, parts_of
 from cocon.registry.plugins import load_plugins
@@ -184,7 +185,7 @@ def view(
         entry = View(name, channels, mean=(0.0,) * channels, std=(1.0,) * channels, colours=colours)
         REGISTRY[name] = VIEWS[name] = entry
         # The section of a view's settings is made from this table, and needs the name of the default.
-        BACKENDS[name] = {backend: Backend(name, backend, backend, "")}
+        BACKENDS[name] = {backend: Backend(name, backend, backend, "", LARGE_NETWORK)}
         return _add_backend(backend, name, conda, gpu, code)
 
     _check_name(name)
@@ -284,7 +285,9 @@ def _add_backend(name: str, view: str, conda: str, gpu: bool, code: CodeT) -> Co
         raise ConfigError(f"a backend of {view} is a subclass of Extractor, since one frame is not enough")
     taken = [*_keys(section_of_view(view)), *(known.name for known in BACKENDS[view].values() if known.path)]
     part = _add("backend", f"{view}/{name}", code, taken=[f"{view}/{word}" for word in taken])
-    entry = Backend(view, name, f"from {part.origin.file.name}", "", "auto" if gpu else "never", part=part)
+    entry = Backend(
+        view, name, f"from {part.origin.file.name}", "", LARGE_NETWORK, "auto" if gpu else "never", part=part
+    )
     if conda:
         environment = part.origin.file.parent / conda
         if not environment.is_file():

@@ -24,16 +24,16 @@ paper: []  # datasets that fill the paper's table of results [list, each text]
 
 jobs:  # How the stages run: threads, memory and time. Only the number of GPUs can change a result.
   render:  # Resources for rendering the demo.
-    # time limit of a job on a cluster, in minutes; rules without such a key never ask for more than that of features
-    # [integer ≥ 1]
+    # time limit of a job on a cluster, in minutes; rules without such a key never ask for more than is set for
+    # features; the defaults of extract and features grow with the data [integer ≥ 1]
     runtime_minutes: 240
     threads: 2  # CPU cores of a job [integer ≥ 1]
     memory_mb: 4000  # memory of a job, MB, for a scheduler; doubled, then tripled on a retry [integer ≥ 1]
   extract:  # Resources for extracting one shard.
     runtime_minutes: 240
-    threads: null  # CPU cores of a job; null: 1, or 4 for each of its GPUs [integer ≥ 1 or null]
-    # memory of a job, MB, for a scheduler; doubled, then tripled on a retry; null: 4000, or 8000 for each of its GPUs
-    # [integer ≥ 1 or null]
+    threads: null  # CPU cores of a job; null: 1, or a GPU's share of the cores (4 on a cluster) [integer ≥ 1 or null]
+    # memory of a job, MB, for a scheduler; doubled, then tripled on a retry; null: estimated, on a cluster at least
+    # 4000, or 8000 per GPU [integer ≥ 1 or null]
     memory_mb: null
     max_failed_fraction: 0.05  # a shard fails if more than this fraction of its videos cannot be read [number 0 to 1]
     # stop before the extraction if masks or poses of Detectron2, MMPose or torchvision disagree with MoveNet
@@ -67,9 +67,9 @@ jobs:  # How the stages run: threads, memory and time. Only the number of GPUs c
     gpus: 1
   pretrain_stage2:  # Resources for pretraining all views together.
     # as in jobs.pretrain_stage1: every key that is not given below
-    threads: null  # CPU cores of a job; null: 4, or 8 for each of its GPUs [integer ≥ 1 or null]
-    # memory of a job, MB, for a scheduler; doubled, then tripled on a retry; null: 8000, or 16000 for each of its GPUs
-    # [integer ≥ 1 or null]
+    threads: null  # CPU cores of a job; null: 4, or a GPU's share of the cores (8 on a cluster) [integer ≥ 1 or null]
+    # memory of a job, MB, for a scheduler; doubled, then tripled on a retry; null: estimated, on a cluster at least
+    # 8000, or 16000 per GPU [integer ≥ 1 or null]
     memory_mb: null
   features:  # Resources for computing features.
     # as in jobs.extract: runtime_minutes, threads, memory_mb

@@ -28,6 +28,7 @@ ALLOWED_BY_EXTRACTORS = {
     "cocon.machine.gpu_check",
     "cocon.machine.host",
     "cocon.registry.backends",
+    "cocon.registry.costs",
     "cocon.registry.parts",
     "cocon.registry.plugins",
     "cocon.registry.published_models",

@@ -14,6 +14,7 @@ from cocon.errors import CoConError
 from cocon.files.hub import model_files
 from cocon.installation import PKG_RESOURCES, how_to_install
 from cocon.registry.backends import BACKENDS, Backend
+from cocon.registry.costs import LARGE_NETWORK
 from cocon.registry.published_models import PINNED, PUBLISHED, is_student, view_name
 from cocon.registry.views import view_named
 from view_extractors.base import Extractor, Resources
@@ -53,7 +54,7 @@ def backends_of(view: str) -> dict[str, Backend]:
         raise CoConError(f"there is no view '{view}'", f"choose one of {', '.join(BACKENDS)}")
     known = BACKENDS[view]
     added = {
-        name: Backend(view, name, name, path)
+        name: Backend(view, name, name, path, LARGE_NETWORK)
         for name, path in _former.get(view, {}).items()
         if name not in known or known[name].path != path
     }

@@ -3,6 +3,9 @@
 from collections.abc import Callable, Iterable, Sequence
 from itertools import combinations
 
+from cocon.registry.backends import BACKENDS
+from cocon.registry.costs import UNKNOWN_MODEL
+from cocon.registry.published_models import PINNED
 from cocon.registry.views import shards_of, view_named
 
 #: The name of the classifier that reads all views.
@@ -26,20 +29,15 @@ _FILES = "files"
 #: Seconds of a core per second of video at 320 x 240 px, with the recipe ``small``, on clips of a second.
 #: Only their ratios decide anything.
 _SECONDS = {
-    "rgb": 0.04,
-    "flow": 0.15,
-    _SUBJECTS: 0.2,
-    _SEGMENTATION: 0.06,
-    "mobilenet": 0.08,
-    "dinov2": 0.17,
-    "xclip": 0.32,
-    "vjepa2": 2.8,
+    "rgb": BACKENDS["rgb"]["decode"].cost.per_second,
+    "flow": BACKENDS["flow"]["tvl1"].cost.per_second,
+    _SUBJECTS: BACKENDS["pose"]["movenet"].cost.per_second,
+    _SEGMENTATION: BACKENDS["mask"]["selfie"].cost.per_second,
+    **{view: model.cost.per_second for view, model in PINNED.items()},
     _FILES: 0.001,
 }
 #: Overrides for videos without persons: the mask needs no network, and flow is stored at a larger size.
-_WITHOUT_PERSONS = {_SUBJECTS: 0.04, "flow": 0.39}
-#: A network that was not measured is assumed to cost as much as a transformer of the size "base".
-_UNKNOWN = 0.6
+_WITHOUT_PERSONS = {_SUBJECTS: BACKENDS["mask"]["motion"].cost.per_second, "flow": 0.39}
 _SUBJECT_VIEWS = ("mask", "pose")
 
 
@@ -53,7 +51,7 @@ def cost_of(views: Iterable[str], follows_persons: bool = False, *, follows_mask
     """
     seconds = _SECONDS | (_WITHOUT_PERSONS if follows_mask else {})
     passes = _required_passes(views, follows_persons, follows_mask)
-    return round(sum(seconds.get(view_named(name).like, _UNKNOWN) for name in passes), 6)
+    return round(sum(seconds.get(view_named(name).like, UNKNOWN_MODEL.per_second) for name in passes), 6)
 
 
 def view_sets(

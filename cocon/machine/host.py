@@ -55,7 +55,12 @@ def processor() -> str:
 
 def gpu_count(environment: Mapping[str, str] = os.environ) -> int:
     """Return the number of GPUs that jobs may use; within a SLURM allocation, on all its nodes."""
-    return len(visible_devices(environment)) * int(environment.get("SLURM_JOB_NUM_NODES", "1"))
+    return len(visible_devices(environment)) * allocated_nodes(environment)
+
+
+def allocated_nodes(environment: Mapping[str, str] = os.environ) -> int:
+    """Return the number of nodes of the SLURM allocation that this process runs in, or else 1."""
+    return int(environment.get("SLURM_JOB_NUM_NODES", "1"))
 
 
 def put_commands_on_path() -> None:

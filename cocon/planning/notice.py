@@ -14,18 +14,19 @@ from cocon.config.schema import Config, Recipe
 from cocon.datasets.listing import Listing
 from cocon.datasets.public.get import room_needed
 from cocon.datasets.registry import source
-from cocon.errors import ConfigError, OutputError
+from cocon.errors import OutputError
 from cocon.evaluation import authors_code
 from cocon.evaluation.paper import TESTED_ON
 from cocon.evaluation.paper_differences import paper_differences, splits_seen_in_pretraining
 from cocon.files.hub import is_cached
 from cocon.files.weights import WEIGHTS
+from cocon.planning import memory
 from cocon.planning.costs import Measured
-from cocon.planning.stages import PARTIAL_TARGETS, PlannedJobs, hours, stages_of_target
+from cocon.planning.stages import PARTIAL_TARGETS, PlannedJobs, stages_of_target, total_hours
 from cocon.planning.typical import GPU_TFLOPS
 from cocon.registry.backends import backend_named
 from cocon.registry.published_models import published_model
-from cocon.text.terminal import roughly
+from cocon.text.terminal import roughly, size_in_words
 from cocon.workflow.setup.backend_choice import conda_python, explain_choice
 from cocon.workflow.stages.downloads import is_awaited, new_to
 from cocon.workflow.stages.extraction import backend_of, weights_of
@@ -53,6 +54,7 @@ class Notice:
         conda: where the environments of backends are created; None: they get none.
         listings: the lists that have been read, by data set.
         targets: those that the user has named, for an advised command.
+        memory_mb: the memory that jobs may use on this machine; 0 if they go to a cluster.
     """
 
     config: Config
@@ -63,6 +65,7 @@ class Notice:
     conda: Path | None = None
     listings: Mapping[str, Listing] = field(default_factory=dict)
     targets: Sequence[str] = ()
+    memory_mb: int = 0
 
     def lines(self) -> list[str]:
         """Return the text of the notice: a title, and one entry per topic."""
@@ -74,6 +77,7 @@ class Notice:
             "download": self._download(),
             "disk": self._disk(),
             "device": self._device(),
+            "memory": self._memory(),
             "time": self._time(),
             "backends": _NEXT_LINE.join(self._backends()),
             "paper": _NEXT_LINE.join(self._differences_from_paper()),
@@ -95,9 +99,9 @@ class Notice:
         for folder, needed in self._bytes_by_disk(_REQUIRED_SHARE).items():
             if needed > (free := shutil.disk_usage(folder).free):
                 raise OutputError(
-                    f"{self.dataset} needs about {_with_unit(whole[folder])} "
+                    f"{self.dataset} needs about {size_in_words(whole[folder])} "
                     f"on the disk of {folder.resolve()}, "
-                    f"where {_with_unit(free)} are free",
+                    f"where {size_in_words(free)} are free",
                     "make room, or use another disk: `--config results=FOLDER`, and a link in place of data/",
                 )
 
@@ -129,10 +133,9 @@ class Notice:
     @cached_property
     def _hours(self) -> float | None:
         """The estimated hours; None on a cluster, or if a job needs more GPUs than there are."""
-        try:
-            return sum(hours(stage, self.cores, self.gpus) for stage in self._stages) if self.cores else None
-        except ConfigError:
+        if not self.cores or any(jobs.gpus > self.gpus for stage in self._stages for jobs in stage):
             return None
+        return total_hours(self._stages, self.cores, self.gpus)
 
     def _views(self) -> list[tuple[Recipe, str]]:
         config = self.config
@@ -170,8 +173,8 @@ class Notice:
         sizes |= {m.title: m.size for m in map(published_model, models) if m.size and not is_cached(m.view)}
         others = {"weights": sum(self._weights().values()), "conda environments": self._environments() // 2}
         sizes |= {title: size for title, size in others.items() if size}
-        itemised = ", ".join(f"{title} {_with_unit(size)}" for title, size in sizes.items())
-        return f"{_with_unit(sum(sizes.values()))} ({itemised})" if len(sizes) > 1 else itemised
+        itemised = ", ".join(f"{title} {size_in_words(size)}" for title, size in sizes.items())
+        return f"{size_in_words(sum(sizes.values()))} ({itemised})" if len(sizes) > 1 else itemised
 
     def _bytes_by_disk(self, share: float) -> Counter[Path]:
         """Return the bytes needed on each disk, by a folder on it; estimated sizes count with ``share``."""
@@ -191,8 +194,8 @@ class Notice:
 
     def _disk(self) -> str:
         return "; ".join(
-            f"about {_with_unit(needed)} in {folder.resolve()}, "
-            f"where {_with_unit(shutil.disk_usage(folder).free)} are free"
+            f"about {size_in_words(needed)} in {folder.resolve()}, "
+            f"where {size_in_words(shutil.disk_usage(folder).free)} are free"
             for folder, needed in self._bytes_by_disk(1.0).items()
         )
 
@@ -201,6 +204,18 @@ class Notice:
             return "the nodes of the cluster"
         gpus = f"{self.gpus} GPU{'s' * (self.gpus > 1)}" if self.gpus else "no GPU"
         return f"{self.cores} CPU core{'s' * (self.cores > 1)}, {gpus}"
+
+    def _memory(self) -> str:
+        largest = max(
+            (jobs for stage in self._stages for jobs in stage), key=lambda jobs: jobs.memory_mb, default=None
+        )
+        if not self.memory_mb or largest is None:
+            return ""
+        need = size_in_words(1e6 * largest.memory_mb)
+        text = f"up to {need} for one job ({largest.row}), of {size_in_words(1e6 * self.memory_mb)}"
+        if largest.memory_mb > self.memory_mb:
+            text += f"{_NEXT_LINE}warning: {memory.MAY_NOT_FIT}"
+        return text
 
     def _time(self) -> str:
         if self.verb == "ablation" or (self.cores and self._hours is None):
@@ -219,7 +234,7 @@ class Notice:
 
     def _time_on_cluster(self) -> str:
         """Return the time of each stage's longest job in turn, and the work of all jobs."""
-        seconds = sum(max(jobs.seconds for jobs in stage) for stage in self._stages if stage)
+        seconds = 3600 * total_hours(self._stages, None, self.gpus)
         planned = [jobs for stage in self._stages for jobs in stage]
         work = f"{math.ceil(sum(jobs.hours(gpu=False) for jobs in planned)):,} core hours"
         if gpu_hours := sum(jobs.hours(gpu=True) for jobs in planned):
@@ -261,9 +276,3 @@ class Notice:
             time = Notice(self.config, self.verb, twin, self.cores, self.gpus)._hours
             takes = f" takes roughly {roughly(3600 * time)}" if time else " is far smaller"
             yield f"The target {self.verb}_{twin}{takes}: {self._title(twin)} alone, with small networks."
-
-
-def _with_unit(size: float) -> str:
-    if size < 1e8:
-        return f"{size / 1e6:.0f} MB"
-    return f"{size / 1e9:,.{1 if size < 1e10 else 0}f} GB"

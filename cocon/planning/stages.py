@@ -17,7 +17,7 @@ from cocon.datasets.listing import Listing
 from cocon.datasets.registry import source
 from cocon.errors import ConfigError
 from cocon.features.clips.table import ARRAYS
-from cocon.planning import typical
+from cocon.planning import memory, typical
 from cocon.planning.amount import Roles, roles_of
 from cocon.planning.costs import Measured, Step, ViewCost
 from cocon.registry.forms import code_or, form_named
@@ -53,6 +53,7 @@ class PlannedJobs:
         threads: the cores that one job occupies.
         gpus: the GPUs that one job occupies.
         bytes: the disk space that all of them together leave in use.
+        memory_mb: the main memory of one job, if it is one of the large ones.
     """
 
     name: str
@@ -62,6 +63,7 @@ class PlannedJobs:
     threads: int
     gpus: int
     bytes: float = 0.0
+    memory_mb: float = 0.0
 
     def hours(self, *, gpu: bool) -> float:
         """Return the GPU hours or the core hours of all jobs; jobs with a GPU count no core hours."""
@@ -84,6 +86,14 @@ def hours(stage: Sequence[PlannedJobs], cores: int, gpus: int) -> float:
     on_cores = sum(jobs.hours(gpu=False) for jobs in stage) / cores
     on_gpus = sum(jobs.hours(gpu=True) for jobs in stage) / max(gpus, 1)
     return max(on_cores, on_gpus, *(jobs.seconds / 3600 for jobs in stage))
+
+
+def total_hours(stages: Sequence[Sequence[PlannedJobs]], cores: int | None, gpus: int) -> float:
+    """Return the hours of some stages in turn. On a cluster, without ``cores``, each has its longest job."""
+    if cores is None:
+        return sum(max(jobs.seconds for jobs in stage) for stage in stages) / 3600
+    # A training that asks for more GPUs than there are says so itself.
+    return sum(hours(stage, cores, max(gpus, *(jobs.gpus for jobs in stage))) for stage in stages)
 
 
 @dataclass(frozen=True)
@@ -204,6 +214,7 @@ class Plan:
                 self.config.jobs.extract.threads_with(gpus),
                 gpus,
                 self.frames * sum(cost.bytes for cost in view_costs),
+                0 if views[0] in signals else memory.of_extraction(self.recipe, views[:1], on_gpu=gpus > 0),
             )
 
     def _pretraining(self, preset: str, views: list[str]) -> PlannedJobs:
@@ -225,6 +236,7 @@ class Plan:
         if tried := self.measured.job_seconds.get(f"{stage} {name}"):
             seconds = tried / training_cost
         kept = int(running_settings(job, settings).get("keep_checkpoints", job.keep_checkpoints))
+        loaders = job.threads_with(job.gpus) - job.gpus if gpus else None
         footprints = self.measured.footprints
         weights = sum(footprints[view].stored for view in views if view in footprints)
         return PlannedJobs(
@@ -235,6 +247,7 @@ class Plan:
             job.nodes * job.threads_with(self._gpu * job.gpus),
             gpus,
             trainings * weights * (1 + _CHECKPOINT_FACTOR * kept),
+            memory.of_pretraining(self.config, self.dataset, stage, views, self.roles.videos, loaders),
         )
 
     def _features(self) -> Iterator[PlannedJobs]:
@@ -260,7 +273,8 @@ class Plan:
             window_seconds = typical.STUDENT_WINDOW_SECONDS if shards_of(view) == MOBILENET else 0.0
             if runs := len({(c.run, c.pretraining) for c in self.cells if c.view == view}):
                 seconds = videos * self.windows * window_seconds
-                yield PlannedJobs(f"features {view}", "features", runs, seconds, 1, 0)
+                stored = runs * videos * memory.width_of(self.config, self.dataset, [view]) * _FLOAT_BYTES
+                yield PlannedJobs(f"features {view}", "features", runs, seconds, 1, 0, stored)
 
     def _protocols(self) -> Iterator[PlannedJobs]:
         counts = Counter((cell.protocol, cell.view) for cell in self.cells if cell.view not in ENSEMBLES)
@@ -296,6 +310,7 @@ class Plan:
         trained = self.measured.job_seconds.get(f"{protocol} {view}", trained)
         batch = section.model_copy(update={"batch_size": min(section.batch_size, max(1, roles.train))})
         clips = section.whole_epochs(_steps(roles.train, batch)) * roles.train
+        loaders = job.threads_with(1) - 1 if self._gpu else None
         passes = roles.test * section.test_crops
         if section.head == "probe":  # it is fitted on the training videos, and mirrors every window
             fits = 2 if section.refit else 1
@@ -308,6 +323,7 @@ class Plan:
             job.threads_with(self._gpu),
             self._gpu,
             count * roles.test * roles.classes * _FLOAT_BYTES,
+            memory.of_finetuning(self.config, self.dataset, protocol, view, roles.videos, loaders),
         )
 
     @property
@@ -336,6 +352,13 @@ def plan_class(settings: Dataset) -> type[Plan]:
     return code_or(form_named(settings.form).plan, Plan)
 
 
+def stages_for(verb: str, plan: Plan) -> list[list[PlannedJobs]]:
+    """Return those stages and jobs of a plan that a target with this first word needs."""
+    prefixes = PARTIAL_TARGETS.get(verb, ("",))
+    stages = [[jobs for jobs in stage if jobs.row.startswith(prefixes)] for stage in plan.stages()]
+    return [stage for stage in stages if stage]
+
+
 def stages_of_target(
     config: Config, target: str, gpus: int, new: Mapping[str, Measured], listings: Mapping[str, Listing]
 ) -> Iterator[list[PlannedJobs]]:
@@ -349,17 +372,15 @@ def stages_of_target(
         listings: the lists that have been read, by data set.
     """
     verb, _, dataset = target.partition("_")
-    rows = {name: PARTIAL_TARGETS["extract"] for name in new if name != dataset}
+    verbs = {name: "extract" for name in new if name != dataset}
     pretrained_on = config.trained_on(dataset)
     if verb not in PARTIAL_TARGETS and config.owner_of_shards(pretrained_on) in new:
-        rows[pretrained_on] = PARTIAL_TARGETS["pretrain"]
-    rows[dataset] = PARTIAL_TARGETS.get(verb, ("",))
-    for name, prefixes in rows.items():
+        verbs[pretrained_on] = "pretrain"
+    verbs[dataset] = verb
+    for name, its_verb in verbs.items():
         if config.datasets[name].published:
             roles, _ = roles_of(name, config.datasets[name], listings.get(name))
-            for stage in Plan(config, name, roles, gpus, new.get(name, Measured())).stages():
-                if needed := [jobs for jobs in stage if jobs.row.startswith(prefixes)]:
-                    yield needed
+            yield from stages_for(its_verb, Plan(config, name, roles, gpus, new.get(name, Measured())))
 
 
 def _steps(videos: int, section: Stage | Finetune, processes: int = 1) -> int:

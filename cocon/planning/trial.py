@@ -14,7 +14,7 @@ from cocon.errors import ConfigError
 from cocon.files import fingerprint, read_json
 from cocon.planning.costs import Measured
 from cocon.planning.document import rows_of, table_of
-from cocon.planning.stages import hours, stages_of_target
+from cocon.planning.stages import stages_of_target, total_hours
 from cocon.text.terminal import roughly
 from cocon.workflow.jobs import changed_keys
 
@@ -53,7 +53,7 @@ def summarise(config: Config, target: str, files: Sequence[Path], cores: int | N
         "target": target,
         "cores": cores,
         "gpus": gpus if cores else None,
-        "hours": sum(hours(stage, cores, gpus) for stage in stages) if cores else None,
+        "hours": total_hours(stages, cores, gpus) if cores else None,
         "stages": rows_of(stages),
         "machines": list(machines.values()),
         "speeds": speeds,

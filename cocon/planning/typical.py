@@ -1,14 +1,14 @@
 """Typical costs, for what has not been measured. They take no time to compute, and no torch.
 
-Times are those of one core of the machine of the benchmarks. Other processors, GPUs, and
-backends without an entry here may be off by a factor of two or more.
+Times are those of one core of the machine of the benchmarks. Other processors, GPUs, and the backends of
+plugins may be off by a factor of two or more. Each backend has its own :class:`~cocon.registry.costs.Cost`.
 """
 
 from cocon.config.schema import Recipe
 from cocon.planning.costs import Step, ViewCost
 from cocon.registry.backends import backend_named
 from cocon.registry.encoders import KEYPOINT_MLP
-from cocon.registry.published_models import STUDENT_SIDE, may_use_gpu
+from cocon.registry.published_models import STUDENT_SIDE, may_use_gpu, published_model
 from cocon.registry.views import MOBILENET, view_named
 from cocon.workflow.stages.extraction import backend_of
 
@@ -20,19 +20,15 @@ _CORE_FLOPS = 4e10
 _LOADING_SECONDS = {"rgb": 5e-4, "mask": 5e-5}
 #: This many cores load the clips of a GPU.
 _LOADING_CORES = 7
-#: seconds for a frame of 320 x 240 px, by backend or pretrained model; TV-L1 by its preset
-_SECONDS = {"decode": 0.002, "exact": 0.094, "fast": 0.04, "tvl1_opencv": 1.2, "dis": 0.01, "farneback": 0.02}
-_SECONDS |= {"movenet": 0.028, "selfie": 0.007, "blazepose": 0.015, "motion": 0.002, "files": 0.003}
-_SECONDS |= {"xclip": 0.03, "dinov2": 0.012, "vjepa2": 0.28}
-#: The shape of such a frame.
+#: The preset ``fast`` of TV-L1 takes this share of the time of ``exact``.
+_FAST_TVL1 = 0.425
+#: The shape of the frame that the costs of backends are given for.
 _ASPECT = 4 / 3
 _SHORT_SIDE = 240
 #: The operations for such a frame with one person, as ``benchmarks.operations`` counts them.
 _MMPOSE_FLOPS = 82e9
 _DETECTRON2_HEAD_FLOPS = 30e9
 _DETECTRON2_FLOPS_PER_PIXEL = 515e3
-#: The seconds per frame of any other network, such as an R-CNN.
-_LARGE_NETWORK_SECONDS = 2.0
 #: A GPU extracts this many times as fast as a core.
 _GPU_GAIN = 40
 _BYTES_PER_PIXEL = {"rgb": 0.25, "flow": 0.15, "mask": 0.2}
@@ -50,6 +46,15 @@ TEACHING_SECONDS = 60.0
 STUDENT_WINDOW_SECONDS = 0.04
 #: The seconds of a retrieval per pair of videos.
 SEARCH_SECONDS = 2e-8
+#: The seconds for decoding one pixel of H.264.
+DECODING_SECONDS = 4e-9
+#: What a plan leaves out: the jobs of tables, model and report, and the files of these and of small encoders.
+SMALL_JOBS_SECONDS = 60.0
+SMALL_FILES_BYTES = 50e6
+#: The memory of the maps that the student is taught on.
+TEACHING_MB = 1200
+#: An ensemble or a model fits up to this many classifiers.
+_FITS = 3
 
 
 def view_cost(recipe: Recipe, view: str, device: str) -> ViewCost:
@@ -60,20 +65,19 @@ def view_cost(recipe: Recipe, view: str, device: str) -> ViewCost:
         view: the name of the view.
         device: a value of the key ``device``; ``auto`` stands for a machine with a GPU.
     """
-    if view == MOBILENET:  # its network runs with the features
-        return ViewCost(_SECONDS["decode"], STUDENT_SIDE**2 * _BYTES_PER_PIXEL["rgb"], on_gpu=False)
     if view_named(view).is_pretrained:
-        seconds = _SECONDS.get(view, _SECONDS["xclip"])
+        seconds = published_model(view).cost.per_frame
+        stored = STUDENT_SIDE**2 * _BYTES_PER_PIXEL["rgb"] if view == MOBILENET else _VECTOR_BYTES
         on_gpu = device != "cpu" and may_use_gpu(view, recipe.extraction.published.precision)
-        return ViewCost(seconds / _GPU_GAIN if on_gpu else seconds, _VECTOR_BYTES, on_gpu)
+        return ViewCost(seconds / _GPU_GAIN if on_gpu else seconds, stored, on_gpu)
     if view_named(view).is_observed:
         return signal_cost(_NUMBERS_PER_FRAME)
     view = view_named(view).like
     section = getattr(recipe.extraction, view)
     backend = backend_named(view, backend_of(recipe, view))
-    seconds = _SECONDS.get(
-        section.tvl1.preset if backend.name == "tvl1" else backend.name, _LARGE_NETWORK_SECONDS
-    )
+    seconds = backend.cost.per_frame
+    if backend.name == "tvl1" and section.tvl1.preset == "fast":
+        seconds *= _FAST_TVL1
     if view == "flow" and section.compute_short_side:
         seconds *= min(1, section.compute_short_side / _SHORT_SIDE) ** 2
     pixels = section.short_side**2 * _ASPECT
@@ -85,7 +89,8 @@ def view_cost(recipe: Recipe, view: str, device: str) -> ViewCost:
         flops = _DETECTRON2_HEAD_FLOPS + input_pixels * _DETECTRON2_FLOPS_PER_PIXEL
     if flops:
         return ViewCost(flops / (GPU_TFLOPS * 1e12 if on_gpu else _CORE_FLOPS), stored, on_gpu)
-    return ViewCost(max(seconds / _GPU_GAIN, _SECONDS["decode"]) if on_gpu else seconds, stored, on_gpu)
+    decoding = backend_named("rgb", "").cost.per_frame
+    return ViewCost(max(seconds / _GPU_GAIN, decoding) if on_gpu else seconds, stored, on_gpu)
 
 
 def signal_cost(numbers: float) -> ViewCost:
@@ -121,6 +126,13 @@ def _loading_seconds(recipe: Recipe, view: str) -> float:
 def probe_seconds(features: int, classes: int) -> float:
     """Return the seconds of a linear probe per video and iteration: two products with its weights."""
     return 4 * features * classes / _CORE_FLOPS
+
+
+def classifier_seconds(videos: int, width: int) -> float:
+    """Return the seconds of the ridge regressions on features of this width, or of a search if longer."""
+    fits = _FITS * 2 * videos * width * min(videos, width)
+    search = 2 * (videos / 4) * (3 * videos / 4) * width
+    return max(2 * fits, search) / _CORE_FLOPS  # double precision has half the speed
 
 
 def forward_flops(recipe: Recipe, view: str) -> float:

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Literal
 
+from cocon.registry.costs import LARGE_NETWORK, Cost
 from cocon.registry.parts import Part
 from cocon.registry.views import view_named
 
@@ -22,6 +23,7 @@ class Backend:
         name: the value of ``backend`` that chooses it in the settings.
         title: the method and its source.
         path: module:class of the extractor; imported only when used.
+        cost: its typical time and memory.
         gpu: when it uses a GPU. ``auto`` means whenever there is one, and ``cuda`` only with ``device:
             cuda``, because all cores of a machine are often as fast.
         network: backends of different views with the same network get all views from one pass, if their
@@ -40,6 +42,7 @@ class Backend:
     name: str
     title: str
     path: str
+    cost: Cost
     gpu: Literal["never", "cuda", "auto"] = "never"
     network: str = ""
     package: str = ""
@@ -67,15 +70,25 @@ _CONDA_ADVICE = (
 _movenet = partial(Backend, gpu="cuda", network="movenet", package="ai_edge_litert", assets=("movenet",))
 _blazepose = partial(
     Backend,
+    cost=Cost(0.015, memory_mb=200),
     network="blazepose",
     package="ai_edge_litert",
     assets=("blazepose_detector", "blazepose_landmarks"),
 )
-_torchvision = partial(Backend, gpu="auto", package="torchvision", environment="torchvision")
-_detectron2 = partial(
-    Backend, gpu="auto", package="detectron2", advice=_CONDA_ADVICE, environment="detectron2"
+_torchvision = partial(
+    Backend, cost=LARGE_NETWORK, gpu="auto", package="torchvision", environment="torchvision"
 )
-_mmpose = partial(Backend, gpu="auto", package="mmpose", advice=_CONDA_ADVICE, environment="mmpose")
+_detectron2 = partial(
+    Backend,
+    cost=LARGE_NETWORK,
+    gpu="auto",
+    package="detectron2",
+    advice=_CONDA_ADVICE,
+    environment="detectron2",
+)
+_mmpose = partial(
+    Backend, cost=LARGE_NETWORK, gpu="auto", package="mmpose", advice=_CONDA_ADVICE, environment="mmpose"
+)
 
 _BLAZEPOSE = "BlazePose (Bazarevsky et al. 2020)"
 _KEYPOINT_RCNN = "Keypoint R-CNN (He et al. 2017)"
@@ -88,11 +101,32 @@ FROM_FILES = "files"
 PRECOMPUTED = ("flow", "mask")
 
 _ALL = (
-    Backend("rgb", "decode", "decoded frames", "view_extractors.rgb.decode:Rgb"),
-    Backend("flow", "tvl1", "TV-L1, our own (Zach et al. 2007)", f"{_FLOW}.tvl1.extractor:Tvl1", gpu="auto"),
-    Backend("flow", "tvl1_opencv", "TV-L1 of OpenCV (Zach et al. 2007)", f"{_FLOW}.tvl1_opencv:Tvl1OpenCv"),
-    Backend("flow", "dis", "dense inverse search (Kroeger et al. 2016)", f"{_FLOW}.dis:Dis"),
-    Backend("flow", "farneback", "polynomial expansion (Farneback 2003)", f"{_FLOW}.farneback:Farneback"),
+    Backend(
+        "rgb", "decode", "decoded frames", "view_extractors.rgb.decode:Rgb", Cost(0.002, per_second=0.04)
+    ),
+    Backend(
+        "flow",
+        "tvl1",
+        "TV-L1, our own (Zach et al. 2007)",
+        f"{_FLOW}.tvl1.extractor:Tvl1",
+        Cost(0.094, memory_mb=100, per_second=0.15),
+        gpu="auto",
+    ),
+    Backend(
+        "flow",
+        "tvl1_opencv",
+        "TV-L1 of OpenCV (Zach et al. 2007)",
+        f"{_FLOW}.tvl1_opencv:Tvl1OpenCv",
+        Cost(1.2),
+    ),
+    Backend("flow", "dis", "dense inverse search (Kroeger et al. 2016)", f"{_FLOW}.dis:Dis", Cost(0.01)),
+    Backend(
+        "flow",
+        "farneback",
+        "polynomial expansion (Farneback 2003)",
+        f"{_FLOW}.farneback:Farneback",
+        Cost(0.02),
+    ),
     _torchvision(
         "flow", "raft", "RAFT (Teed and Deng 2020)", f"{_FLOW}.raft:Raft", weights=("raft_{model}",)
     ),
@@ -101,6 +135,7 @@ _ALL = (
         "selfie",
         "selfie segmentation (MediaPipe 2021)",
         f"{_MASK}.selfie:SelfieMask",
+        Cost(0.007, memory_mb=100, per_second=0.06),
         assets=("movenet", "selfie"),
     ),
     _blazepose("mask", "blazepose", _BLAZEPOSE, f"{_MASK}.blazepose:BlazePoseMask"),
@@ -118,8 +153,20 @@ _ALL = (
         f"{_MASK}.detectron2:Detectron2Mask",
         weights=("panoptic_fpn_R_101_3x",),
     ),
-    Backend("mask", "motion", "what differs from the still scene", f"{_MASK}.motion:MotionMask"),
-    _movenet("pose", "movenet", "MoveNet MultiPose Lightning (Google 2021)", f"{_POSE}.movenet:MoveNetPose"),
+    Backend(
+        "mask",
+        "motion",
+        "what differs from the still scene",
+        f"{_MASK}.motion:MotionMask",
+        Cost(0.002, per_second=0.04),
+    ),
+    _movenet(
+        "pose",
+        "movenet",
+        "MoveNet MultiPose Lightning (Google 2021)",
+        f"{_POSE}.movenet:MoveNetPose",
+        Cost(0.028, memory_mb=100, per_second=0.2),
+    ),
     _blazepose("pose", "blazepose", _BLAZEPOSE, f"{_POSE}.blazepose:BlazePosePose"),
     _torchvision(
         "pose",
@@ -142,8 +189,8 @@ _ALL = (
         f"{_POSE}.mmpose:MmposePose",
         weights=("{model}", "{detector}"),
     ),
-    Backend("flow", FROM_FILES, "your flow_x and flow_y images", f"{_FLOW}.files:FlowFiles"),
-    Backend("mask", FROM_FILES, "your mask images", f"{_MASK}.files:MaskFiles"),
+    Backend("flow", FROM_FILES, "your flow_x and flow_y images", f"{_FLOW}.files:FlowFiles", Cost(0.003)),
+    Backend("mask", FROM_FILES, "your mask images", f"{_MASK}.files:MaskFiles", Cost(0.003)),
 )
 
 BACKENDS: dict[str, dict[str, Backend]] = {

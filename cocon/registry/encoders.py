@@ -57,6 +57,8 @@ class EncoderEntry:
         depths: the depth that the literature appends to the title, by the value of ``layers``.
         least_features: the smallest D.
         published_features: D of the weights in :mod:`cocon.files.weights`; 0: there are none.
+        activations: the numbers that it keeps for the backward pass, per input pixel and per channel of
+            ``width``, with the default ``layers``. The default is that of a ResNet-18.
         part: the code and settings of a plugin's entry; None for ours.
     """
 
@@ -68,6 +70,7 @@ class EncoderEntry:
     depths: Mapping[tuple[int, ...], str] = field(default_factory=dict)
     least_features: int = 1
     published_features: int = 0
+    activations: float = 1.6
     part: Part | None = None
 
     def locations(self, pixels: int) -> int:
@@ -98,6 +101,7 @@ ENCODERS: dict[str, EncoderEntry] = {
         stride=16,
         reads=("width",),
         published_features=512,
+        activations=11.9,
     ),
     "s3d": EncoderEntry(
         "cocon.models.s3d:S3d",
@@ -107,29 +111,34 @@ ENCODERS: dict[str, EncoderEntry] = {
         reads=("width",),
         least_features=4,
         published_features=1024,
+        activations=3.3,
     ),
     KEYPOINT_MLP: EncoderEntry(
         "cocon.models.keypoint_mlp:KeypointMlp",
         "Keypoint MLP",
         "after Yang et al. 2019, arXiv 1907.09658",
         reads=("width",),
+        activations=0,
     ),
     "convnet": EncoderEntry(
         "cocon.models.convnet:ConvNet",
         "2D ConvNet",
         "projection head of Chen et al. 2020, arXiv 2002.05709",
         reads=("width",),
+        activations=1.3,
     ),
     "stacked_convnet": EncoderEntry(
         "cocon.models.stacked_convnet:StackedConvNet",
         "2D ConvNet on stacked frames",
         "frame differences of Wang et al. 2016, arXiv 1608.00859",
         reads=("width",),
+        activations=0.2,
     ),
     TCN: EncoderEntry(
         "cocon.models.tcn:Tcn",
         "Temporal ConvNet",
         "Pavllo et al. 2019, arXiv 1811.11742",
         reads=("width",),
+        activations=0,
     ),
 }

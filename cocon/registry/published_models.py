@@ -9,6 +9,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from cocon.registry.costs import UNKNOWN_MODEL, Cost
 from cocon.registry.views import ENSEMBLES, MOBILENET, SKELETON, VIEWS
 
 PUBLISHED = "published"
@@ -24,6 +25,7 @@ class PublishedModel:
         title: its name in tables and reports.
         licence: the licence of its weights.
         trained_on: a sentence on its training data.
+        cost: its typical time and memory.
         size: the size of the download in bytes, or 0 if it is not known.
         text: whether it is known to have a text encoder.
         video: whether it is known to be one of :data:`cocon.files.model_config.VIDEO_ENCODERS`.
@@ -36,6 +38,7 @@ class PublishedModel:
     title: str
     licence: str
     trained_on: str
+    cost: Cost
     size: int = 0
     text: bool = False
     video: bool = False
@@ -51,6 +54,7 @@ PINNED = {
         "MIT",
         "X-CLIP was trained on CLIP's image captions and then on the labels of Kinetics-400, whose classes "
         "overlap those of HMDB51 and UCF101.",
+        Cost(0.03, memory_mb=700, per_second=0.32),
         size=788_645_277,
         text=True,
         repository="microsoft/xclip-base-patch32",
@@ -69,6 +73,7 @@ PINNED = {
         "DINOv2 S/14",
         "Apache-2.0",
         "DINOv2 was trained on images without labels.",
+        Cost(0.012, memory_mb=500, per_second=0.17),
         size=88_250_943,
         repository="facebook/dinov2-small",
         revision="ed25f3a31f01632728cabb09d1542f84ab7b0056",
@@ -83,6 +88,7 @@ PINNED = {
         "V-JEPA 2 L/16",
         "MIT",
         "V-JEPA 2 was trained on videos without labels.",
+        Cost(0.28, memory_mb=2500, per_second=2.8),
         size=1_303_949_947,
         video=True,
         repository="facebook/vjepa2-vitl-fpc64-256",
@@ -100,6 +106,7 @@ PINNED = {
         "MobileNetV3",
         "Apache-2.0",
         "MobileNetV3 was trained on images with the labels of ImageNet.",
+        Cost(0.002, per_second=0.08),  # the extraction only stores its pictures
         size=22_058_905,
         repository="timm/mobilenetv3_large_100.ra_in1k",
         revision="96f46a1c52932f27492dff66c72378eb99b443a7",
@@ -140,6 +147,7 @@ def published_model(source: str) -> PublishedModel:
         name,
         "see its model card",
         f"{name} was trained elsewhere, perhaps with labels; see its model card.",
+        UNKNOWN_MODEL,
     )
 
 

@@ -88,3 +88,10 @@ def roughly(seconds: float) -> str:
         return f"{seconds / 3600:.2g} hours"
     days = float(f"{seconds / 86400:.2g}")
     return f"{days:,.0f} days"
+
+
+def size_in_words(size: float) -> str:
+    """Format an estimated number of bytes, as 80 MB, 2.1 GB or 380 GB."""
+    if size < 1e8:
+        return f"{size / 1e6:.0f} MB"
+    return f"{size / 1e9:,.{1 if size < 1e10 else 0}f} GB"

@@ -123,14 +123,18 @@ class Bindings:
         return [f"{view}={file}" for view, file in zip(views, input.views, strict=True)]
 
     def growing(self, **resources: int | RuleFunction) -> dict[str, RuleFunction]:
-        """Return resources that are doubled at a job's second attempt, and tripled at its third."""
+        """Return ``mem_mb`` or ``runtime``, doubled at a job's second attempt, and tripled at its third."""
         return {name: self._grow(name, amount) for name, amount in resources.items()}
 
     def _grow(self, name: str, amount: int | RuleFunction) -> RuleFunction:
-        def amount_at(wildcards: Any, attempt: int) -> int:
+        def amount_at(wildcards: Any, attempt: int, rulename: str) -> int:
             first: int = amount(wildcards) if callable(amount) else amount
             if name == "runtime":  # the limit of `jobs.features` also applies to rules without their own
-                return min(attempt * first, self._session.config.jobs.features.runtime_minutes)
+                job = self._session.config.jobs.features
+                limit = job.runtime_minutes if job.has_time_limit else max(job.runtime_minutes, first)
+                return min(attempt * first, limit)
+            requests = self._session.machine.largest_requests
+            requests[rulename] = max(first, requests.get(rulename, 0))
             return attempt * first
 
         return with_signature(amount_at)

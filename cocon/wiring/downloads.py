@@ -212,7 +212,7 @@ class Downloads:
         from cocon.planning.notice import Notice  # imports OpenCV, which other runs need not wait for
 
         cores = self._machine.cores()
-        gpus = self._machine.gpus.here if self._machine.gpus.of_job() else 0
+        gpus = min(self._machine.gpus.of_run, self._machine.gpus.here)
         conda_prefix = None
         if self._machine.uses_conda or any(uses_conda(self._config, name) for name in new_datasets):
             conda_prefix = Path(workflow.deployment_settings.conda_prefix or ".snakemake/conda")
@@ -222,6 +222,8 @@ class Downloads:
                 with suppress(CoConError):  # missing videos are reported after the notice
                     listings[name] = self._project.lists.listing(name)
         targets = sorted(map(str, workflow.dag_settings.targets))
-        notice = Notice(self._config, verb, dataset, cores, gpus, conda_prefix, listings, targets)
+        notice = Notice(
+            self._config, verb, dataset, cores, gpus, conda_prefix, listings, targets, self._machine.memory_mb
+        )
         self._room_checks.append(notice.check_room)
         logger.warning(printable("\n".join(notice.lines()), keep="\n"))

@@ -19,7 +19,9 @@ def lost_videos(session: Session, dataset: str) -> list[str]:
 @cache
 def _passes(session: Session, dataset: str) -> dict[str, one_pass.Pass]:
     """Return the passes over several views by shard. There are only any on one machine."""
-    if session.is_partial or session.workflow.dag_settings.allowed_rules or session.machine.is_cluster():
+    asked = session.workflow.dag_settings
+    is_asked_for = "extract_in_one_pass" in {session.own_name(str(name)) for name in asked.until}
+    if (session.is_partial and not is_asked_for) or asked.allowed_rules or session.machine.is_cluster():
         return {}
     cores = session.workflow.resource_settings.cores or 1
     views = _needed_views(session, dataset)
@@ -70,6 +72,11 @@ def one_pass_threads(session: Session, dataset: str) -> int:
     """Return enough threads for a pass that a data set with few shards keeps all cores busy."""
     cores: int = session.workflow.resource_settings.cores or 1
     return max(session.config.jobs.extract.threads_with(0), cores // session.config.shard_count(dataset))
+
+
+def one_pass_mb(session: Session, dataset: str, shard: str) -> int:
+    """Return the memory of the pass over all views of a shard."""
+    return session.machine.needs.pass_mb(dataset, _passes(session, dataset)[shard].views)
 
 
 def only_if_one_network(session: Session, dataset: str) -> list[str]:

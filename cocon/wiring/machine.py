@@ -1,4 +1,4 @@
-"""Where the jobs of a run are executed: on this machine or on a cluster, and with how many GPUs."""
+"""Where the jobs of a run are executed: on this machine or on a cluster, with which GPUs and memory."""
 
 import os
 from collections.abc import Callable
@@ -9,8 +9,12 @@ from snakemake.settings.types import DeploymentMethod
 
 from cocon.machine.gpu import Survey, find_gpus
 from cocon.machine.gpu_driver import CONDA_CUDA, within_reach
-from cocon.machine.host import available_cores, gpu_count
+from cocon.machine.host import allocated_nodes, available_cores, gpu_count
+from cocon.machine.memory import memory_mb
+from cocon.planning.memory import MAY_NOT_FIT
+from cocon.planning.needs import Needs
 from cocon.registry.rules import rule_named
+from cocon.text.terminal import size_in_words
 from cocon.wiring.patches.benchmarks import count_forked_jobs
 from cocon.wiring.patches.planning import enable_conda, plans_for_cluster
 from cocon.workflow.checks.gpu_start import GpuWork, prepare_gpus
@@ -30,7 +34,11 @@ class Machine:
     """The machine or cluster on which Snakemake's ``workflow`` runs the jobs of a ``project``.
 
     Attributes:
-        gpus: tells the rules how many GPUs, threads and megabytes their jobs request.
+        gpus: tells the rules how many GPUs and threads their jobs request. The dry run, the estimates and
+            the checks ask it too.
+        needs: tells them the memory and the time.
+        memory_mb: what all local jobs may fill together; 0 on a cluster, and until the planning begins.
+        largest_requests: by rule, the most MB that one of its jobs has asked for.
     """
 
     def __init__(self, workflow: Any, project: Project, own_name: Callable[[str], str]) -> None:
@@ -39,6 +47,10 @@ class Machine:
         self._project = project
         self._survey: Survey | None = None
         self.gpus = Gpus(project.config, gpu_count(), self.is_cluster)
+        self.needs = Needs(project, self.gpus)
+        self.memory_mb = 0
+        self.largest_requests: dict[str, int] = {}
+        self._warned_rules: set[str] = set()
         project.has_gpu = lambda: self.gpus.of_job() > 0
         count_forked_jobs()  # in every process, since a rule with `run:` measures itself
 
@@ -73,23 +85,68 @@ class Machine:
                 os.environ.setdefault(name, value)
 
     def count_gpus(self, *, ask_torch: bool) -> None:
-        """Let as many local jobs have a GPU at a time as there are GPUs, unless ``--resources`` is given.
+        """Decide how many GPUs a local run uses: those that work, but no more than ``--resources`` allows.
 
         Args:
-            ask_torch: count only the GPUs that torch can use, which takes seconds. Otherwise all visible
-                devices count, and torch is only asked where a GPU has no device file, as under WSL.
+            ask_torch: always count only the GPUs that torch can use, which takes seconds. Otherwise it is
+                only asked where a GPU has no device file, as under WSL, or where one of several may not work.
         """
         if self.is_cluster():
             return
         config = self._project.config
-        only_torch_can_count = within_reach() and not self.gpus.here
-        wants_survey = ask_torch or only_torch_can_count
-        if wants_survey and config.device != "cpu" and not config.container:  # a container has its own torch
-            self._ask_torch()
-        if "gpu" not in self._workflow.global_resources:
+        allowed = self._limit_of("gpu")
+        if allowed == 0 and config.device == "auto":
+            os.environ["CUDA_VISIBLE_DEVICES"] = ""  # a job would use one although it was given none
+        if config.device != "cpu" and not config.container:  # a container has its own torch
+            only_torch_can_count = within_reach() and not self.gpus.here
+            if ask_torch or only_torch_can_count or (self.gpus.here > 1 and find_gpus().cards):
+                self._ask_torch()
+        if allowed is None:
             self._workflow.register_resource("gpu", max(1, self.gpus.here))
-        if self.gpus.here:
-            self.gpus.cores_per_gpu = (self._workflow.resource_settings.cores or 0) // self.gpus.here
+        else:
+            self.gpus.here = min(self.gpus.here, allowed)
+        cores = self._workflow.resource_settings.cores
+        if self.gpus.here and cores:
+            self.gpus.cores_per_gpu = max(1, cores // self.gpus.here)
+
+    def limit_memory(self) -> None:
+        """Let local jobs run together only while they fit into the memory, or into that of ``--resources``.
+
+        Snakemake lowers a larger request to the limit, so that such a job runs alone.
+        """
+        if self.is_cluster():
+            return
+        allowed = self._limit_of("mem_mb")
+        if allowed is None:
+            allowed = memory_mb() * allocated_nodes()
+            self._workflow.register_resource("mem_mb", allowed)
+        self.memory_mb = allowed
+
+    def warn_of_large_jobs(self) -> None:
+        """Name the rules of the planned jobs that need more memory than there is."""
+        if not self.memory_mb:
+            return
+        jobs = self._workflow.dag.needrun_jobs()
+        rules = {job.rule.name for job in jobs if job.resources.get("mem_mb") == self.memory_mb}
+        phrases = []
+        for rule in sorted(rules - self._warned_rules):
+            if (request := self.largest_requests.get(rule, 0)) > self.memory_mb:
+                phrases.append(f"{rule} {size_in_words(1e6 * request)}")
+        self._warned_rules |= rules
+        if phrases:
+            limit = size_in_words(1e6 * self.memory_mb)
+            logger.warning(
+                f"some jobs need more than the {limit} of memory ({', '.join(phrases)}): {MAY_NOT_FIT}"
+            )
+
+    def _limit_of(self, resource: str) -> int | None:
+        """Return how much of a resource the command line or a profile allows, if they say."""
+        limits = self._workflow.global_resources
+        if resource not in limits:
+            return None
+        return int(
+            getattr(limits[resource], "value", limits[resource])
+        )  # newer versions of Snakemake wrap it
 
     def _ask_torch(self) -> None:
         survey = find_gpus()
@@ -99,7 +156,7 @@ class Machine:
             logger.warning(survey.warning)
             return
         self._survey = survey
-        self.gpus.here = len(survey.cards) * int(os.environ.get("SLURM_JOB_NUM_NODES", "1"))
+        self.gpus.here = len(survey.cards) * allocated_nodes()
 
     def check_gpus(self, *, required: bool) -> None:
         """Name the device of the run.

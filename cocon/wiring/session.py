@@ -44,6 +44,7 @@ from cocon.wiring.notes import Notes
 from cocon.wiring.patches import cluster, conda, internal, options, planning, rule_names, scheduler
 from cocon.wiring.reruns import Reruns
 from cocon.wiring.settings import given_settings, read_settings
+from cocon.wiring.sizes import announce_sizes
 from cocon.workflow.checks import plugins, prerequisites, trainings, trial
 from cocon.workflow.checks.locks import RunLocks
 from cocon.workflow.checks.used_encoders import describe_model_views, warnings_of_pretrain_on
@@ -179,6 +180,7 @@ class Session:
         if PARTS or debug:
             handle_breakpoints(debug=debug)
         self.machine.count_gpus(ask_torch=self._is_real_run)
+        self.machine.limit_memory()
         choose_backends(self.config, has_gpu=self.machine.gpus.of_job() > 0)
         self._report_settings()
         self._report_views()
@@ -205,6 +207,9 @@ class Session:
             form_jobs.warn_of_results(self.project, dataset)
         self.machine.prepare_conda()
         self._update_tables()
+        if internal(self.workflow, "executor_plugin") is not None and not self.workflow.touch:
+            announce_sizes(self.project, self.machine, self._planned_jobs())
+            self.machine.warn_of_large_jobs()
         if not self._is_real_run:
             return
         if any(self.workflow.dag.needrun_jobs()) or self.project.records.has_unsaved_notes:
@@ -294,6 +299,7 @@ class Session:
         """Check and prepare the jobs that could only be planned now."""
         self._check_plugins()
         self._check_trainings()
+        self.machine.warn_of_large_jobs()
         self._prepare_jobs()
 
     def _lock(self) -> None:
@@ -328,7 +334,8 @@ class Session:
             cluster.supervise(executor, self.config.jobs.features.runtime_minutes, logger.error)
         else:
             scheduler.remove_rate_limit(self.workflow)
-            scheduler.prefer_gpu_jobs(self.workflow)
+            scheduler.prefer_gpu_jobs(self.workflow, self.own_name)
+            scheduler.reserve_for_gpu_jobs(self.workflow)
             # A job of the fork server has no terminal for a debugger.
             if not self.config.container and not self.workflow.execution_settings.debug:
                 preload_jobs()

@@ -71,7 +71,7 @@ def estimate_options(session: Session, dataset: str) -> list[str]:
         target=f"{verb}_{dataset}",
         settings=trial.settings_for_estimate(session.config, dataset),
         cpus=session.machine.cores(),
-        gpus=session.machine.gpus.of_job(max(1, session.machine.gpus.here)),
+        gpus=session.machine.gpus.of_run,
     )
 
 

@@ -19,10 +19,11 @@ from tests.conftest import REPOSITORY
 Timed = Callable[[ModuleType, str, Callable[..., object]], dict[str, Any]]
 
 
-def smoke(name: str) -> dict[str, Any]:
+def smoke(name: str, *options: str) -> dict[str, Any]:
     """The last line of a benchmark."""
-    python = [sys.executable] if name in ("startup", "plan") else warm.python()  # these measure processes
-    command = [*python, "-m", f"benchmarks.{name}", "--smoke"]
+    measures_processes = name in ("startup", "plan", "scaling", "schedule")
+    python = [sys.executable] if measures_processes else warm.python()
+    command = [*python, "-m", f"benchmarks.{name}", *(options or ["--smoke"])]
     as_users_run_it = os.environ | {"COCON_PRELOAD": ""}
     done = subprocess.run(command, cwd=REPOSITORY, env=as_users_run_it, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
@@ -127,3 +128,15 @@ def test_published_times_the_search_for_ten_windows(timed: Timed) -> None:
 def test_unchanged_compares_skipping_with_every_frame(timed: Timed) -> None:
     found = timed(unchanged, "Timer.seconds", lambda *_, skip_unchanged=False: 0.1 if skip_unchanged else 0.4)
     assert (found["video"], found["times_real_time"], found["ratio"]) == pytest.approx((0.8, 8, 4))
+
+
+def test_the_schedule_has_the_work_that_its_estimate_counts() -> None:
+    run = smoke("schedule", "--gpus", "1", "--shards", "1", "--seconds", "0.1")["runs"]["1"]
+    assert run["chain"] < run["GPU work"] == pytest.approx(run["estimate"], rel=0.1)
+
+
+@pytest.mark.thorough
+def test_scaling_finds_no_rule_that_takes_more_memory_than_it_asks_for() -> None:
+    costs = smoke("scaling", "--clips", "24", "48", "--classes", "2", "--width", "300")["costs"]["48"]
+    for rule in ("extract_in_one_pass", "pretrain_stage2", "features", "ensemble", "audit", "model", "page"):
+        assert 0 < costs[rule]["peak_mb"] < costs[rule]["asked_mb"], rule

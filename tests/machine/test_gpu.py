@@ -259,19 +259,26 @@ def test_the_command_prints_every_verdict(
     assert said.err.startswith("cocon gpu: 3 checks failed")
 
 
-@pytest.mark.parametrize(("is_wsl", "count"), [(True, 2), (False, 0)])
-def test_a_dry_run_asks_torch_only_for_gpus_without_device_files(
-    machine: Path, monkeypatch: pytest.MonkeyPatch, is_wsl: bool, count: int
+@pytest.mark.parametrize(
+    ("is_wsl", "visible", "limits", "count"),
+    [(True, "", {}, 2), (False, "", {}, 0), (False, "0,1,2", {}, 2), (False, "0,1", {"gpu": 1}, 1)],
+    ids=["WSL", "no device", "a card that does not work", "the user's limit"],
+)
+def test_a_dry_run_counts_the_gpus_that_the_run_will_use(
+    machine: Path, monkeypatch: pytest.MonkeyPatch, is_wsl: bool, visible: str, limits: dict, count: int
 ) -> None:
     from cocon.wiring import machine as wiring
 
+    if visible:
+        monkeypatch.setenv("CUDA_VISIBLE_DEVICES", visible)
     if is_wsl:
         (machine / "_WSL").touch()
     cards = (gpu.Card(0, "RTX", 2**33, "8.6"), gpu.Card(1, "RTX", 2**33, "8.6"))
     monkeypatch.setattr(wiring, "find_gpus", lambda: gpu.Survey(cards))
     monkeypatch.setattr(wiring, "plans_for_cluster", lambda workflow: False)
-    workflow = Mock(global_resources={}, **{"resource_settings.cores": 8})
+    workflow = Mock(global_resources=limits, **{"resource_settings.cores": 8})
     workflow.deployment_settings.deployment_method = set()
     dry_run = wiring.Machine(workflow, Mock(config=Mock(device="auto", container=None)), str)
     dry_run.count_gpus(ask_torch=False)
-    assert dry_run.gpus.here == count
+    assert dry_run.gpus.of_run == count
+    assert dry_run.gpus.cores_per_gpu == (8 // count if count else 0)

@@ -117,3 +117,14 @@ def test_the_operations_are_about_those_that_torch_counts(config: Config, name: 
         x_BNCKHW = torch.empty(1, clip.blocks, 3, clip.frames_per_block, side, side)
         build_network("rgb", recipe.network).eval().encode(x_BNCKHW)
     assert forward_flops(recipe, "rgb") == pytest.approx(counter.get_total_flops(), rel=0.4)
+
+
+def test_a_job_that_may_not_fit_is_named_before_the_download(config: Config) -> None:
+    laptop, server = (
+        "\n".join(Notice(config, "eval", "hmdb51", 8, 0, memory_mb=mb).lines()) for mb in (8000, 64_000)
+    )
+    assert re.search(
+        r"memory: +up to \d\d GB for one job \(pretrain_stage2\), of 8.0 GB\n +warning: ", laptop
+    )
+    assert "of 64 GB" in server
+    assert "runs alone" not in server

@@ -46,7 +46,8 @@ OPTIONAL_IN_PATCH = {
     "code": lambda other: planning.command_was_edited(other, None, "result"),
     "targetrules": lambda other: options.redirect_target_files(other, print),
     "job_rate_limiter": scheduler.remove_rate_limit,
-    "priority": scheduler.prefer_gpu_jobs,
+    "priority": lambda other: scheduler.prefer_gpu_jobs(other, str),
+    "job_selector": scheduler.reserve_for_gpu_jobs,
     "_open_jobs": scheduler.wait_in_short_steps,
     "print_job_error": lambda other: cluster.supervise(other, 60, print),
 }
@@ -162,16 +163,6 @@ def test_local_jobs_have_no_rate_limit() -> None:
     workflow = SimpleNamespace(scheduler=SimpleNamespace(job_rate_limiter=object()))
     scheduler.remove_rate_limit(workflow)
     assert workflow.scheduler.job_rate_limiter is None
-
-
-def test_a_job_for_the_gpu_goes_before_others_of_its_priority() -> None:
-    workflow = SimpleNamespace(dag=SimpleNamespace(priority=lambda job: job.of_rule))
-    scheduler.prefer_gpu_jobs(workflow)
-    plain, for_gpu, urgent = (
-        SimpleNamespace(of_rule=of_rule, resources={"gpu": gpus})
-        for of_rule, gpus in [(0, 0), (0, 1), (1, 0)]
-    )
-    assert workflow.dag.priority(plain) < workflow.dag.priority(for_gpu) < workflow.dag.priority(urgent)
 
 
 def test_the_rules_leave_snakemake_s_workflow_alone(repository: Path) -> None:

@@ -13,7 +13,7 @@ rule relations:
     benchmark:
         f"{RUN}benchmarks/evaluation/relations_{{pretraining}}_split{{split}}.tsv"
     resources:
-        **growing(mem_mb=4000, runtime=10),
+        **resources_of_probe(),
     params:
         options=options_of(ablations.relations),
         features=BINDINGS.files_by_view,
@@ -39,7 +39,7 @@ rule neighbours:
     benchmark:
         f"{RUN}benchmarks/evaluation/neighbours_{{pretraining}}_split{{split}}.tsv"
     resources:
-        **growing(mem_mb=4000, runtime=10),
+        **resources_of_probe(),
     params:
         options=options_of(ablations.neighbours),
         features=BINDINGS.files_by_view,
@@ -65,7 +65,7 @@ rule frame_size:
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/evaluation/frame_size_split{{split}}.tsv"
     resources:
-        **growing(mem_mb=2000, runtime=10),
+        **growing(mem_mb=bind_wildcards(NEEDS.scores_mb), runtime=10),
         disk_mb=DISK_MB,
     params:
         options=options_of(ablations.frame_size),
@@ -102,7 +102,7 @@ rule compare:
     wildcard_constraints:
         dataset=values.datasets_of(CONFIG, CONFIG.ablations),
     resources:
-        **growing(mem_mb=4000, runtime=60),
+        **resources_of_probe(),
     params:
         options=options_of(ablations.compare),
         record=record_of(ablations.compare),

@@ -10,7 +10,6 @@
 #
 # Only the backends of views have conda environments. All other rules run the `cocon` beside Snakemake.
 
-from cocon.config.schema.jobs import GpuJob
 from cocon.machine.host import code_for_others
 from cocon.registry.forms import rule_files
 from cocon.registry.pretrainings import PRESETS, PRETRAININGS
@@ -28,7 +27,6 @@ from cocon.workflow.stages import form_jobs, observed, tables, teaching
 from cocon.workflow.stages import wildcards as values
 from cocon.workflow.stages.input_folders import common_folder
 from cocon.workflow.jobs import cli_options
-from cocon.workflow.stages.resources import scaled_by_videos
 
 SESSION = Session(workflow, config, rules, checkpoints, storage)
 CONFIG = SESSION.config
@@ -36,6 +34,7 @@ PROJECT = SESSION.project
 PATHS = PROJECT.paths
 JOBS = CONFIG.jobs
 GPUS = SESSION.machine.gpus
+NEEDS = SESSION.machine.needs
 
 BINDINGS = Bindings(SESSION)
 input_of = BINDINGS.input_of
@@ -60,8 +59,9 @@ DISK_MB = 1000
 CALLS_SRUN = ""
 
 
-def resources_of_training(job):
+def resources_of_training(stage):
     """Return the resources of a pretraining, whose time need not grow: it resumes from a checkpoint."""
+    job = getattr(JOBS, f"pretrain_{stage}")
     return dict(
         gpu=bind_wildcards(GPUS.of_job, count=job.processes),
         nodes=job.nodes,
@@ -70,14 +70,14 @@ def resources_of_training(job):
         mpi=CALLS_SRUN,
         sbatch_options=bind_wildcards(GPUS.slurm_options, nodes=job.nodes, per_node=job.gpus),
         disk_mb=DISK_MB,
-        **growing(mem_mb=bind_wildcards(GPUS.memory_mb, job=job, count=job.gpus)),
+        **growing(mem_mb=bind_wildcards(NEEDS.pretraining_mb, stage=stage)),
         runtime=job.runtime_minutes,
     )
 
 
 def resources_of_probe():
-    """Return the resources of a job that fits a classifier to the features of all videos."""
+    """Return the resources of a job that holds the features of all videos."""
     return growing(
-        mem_mb=bind_wildcards(scaled_by_videos, amount=4000),
-        runtime=bind_wildcards(scaled_by_videos, amount=60),
+        mem_mb=bind_wildcards(NEEDS.classifier_mb),
+        runtime=bind_wildcards(NEEDS.classifier_minutes),
     )

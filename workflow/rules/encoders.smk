@@ -43,7 +43,7 @@ rule pretrain_stage1:
         view=TRAINED_VIEWS,
     threads: bind_wildcards(GPUS.threads, job=JOBS.pretrain_stage1, count=JOBS.pretrain_stage1.gpus)
     resources:
-        **resources_of_training(JOBS.pretrain_stage1),
+        **resources_of_training("stage1"),
     params:
         options=options_of(encoders.pretrain_stage1),
         shards=shards_folder,
@@ -79,7 +79,7 @@ rule pretrain_stage2:
         pretraining=values.any_of(PRESETS),
     threads: bind_wildcards(GPUS.threads, job=JOBS.pretrain_stage2, count=JOBS.pretrain_stage2.gpus)
     resources:
-        **resources_of_training(JOBS.pretrain_stage2),
+        **resources_of_training("stage2"),
     params:
         options=options_of(encoders.pretrain_stage2),
         shards=shards_folder,
@@ -135,7 +135,7 @@ rule teach:
     benchmark:
         f"{RUN}benchmarks/pretrain/taught.tsv"
     resources:
-        **growing(mem_mb=2000, runtime=20),
+        **growing(mem_mb=bind_wildcards(NEEDS.teaching_mb), runtime=20),
         disk_mb=DISK_MB,
     params:
         options=options_of(teaching.teach),

@@ -15,8 +15,8 @@ rule features:
         f"{RUN}benchmarks/features/{{pretraining}}_{{view}}.tsv"
     threads: bind_wildcards(GPUS.threads_of_features)
     resources:
-        **growing(mem_mb=bind_wildcards(GPUS.memory_mb, job=JOBS.features)),
-        runtime=JOBS.features.runtime_minutes,
+        **growing(mem_mb=bind_wildcards(NEEDS.features_mb)),
+        runtime=bind_wildcards(NEEDS.minutes, rule="features"),
         gpu=bind_wildcards(GPUS.of_features),
         disk_mb=DISK_MB,
     params:
@@ -78,7 +78,7 @@ rule finetune:
         view=TRAINED_VIEWS,
     threads: bind_wildcards(GPUS.threads, job=JOBS.finetune)
     resources:
-        **growing(mem_mb=bind_wildcards(GPUS.memory_mb, job=JOBS.finetune)),
+        **growing(mem_mb=bind_wildcards(NEEDS.finetuning_mb)),
         gpu=bind_wildcards(GPUS.of_job),
         mpi=CALLS_SRUN,
         sbatch_options=bind_wildcards(GPUS.slurm_options, nodes=1, per_node=1),

@@ -63,7 +63,7 @@ rule index:
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/index{{suffix}}.tsv"
     resources:
-        **growing(mem_mb=2000, runtime=10),
+        **growing(mem_mb=bind_wildcards(NEEDS.tables_mb), runtime=10),
     params:
         options=options_of(extraction.index),
         record=record_of(extraction.index),
@@ -87,7 +87,7 @@ rule index_for_pretraining:
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/index_for_pretraining{{suffix}}.tsv"
     resources:
-        **growing(mem_mb=2000, runtime=10),
+        **growing(mem_mb=bind_wildcards(NEEDS.tables_mb), runtime=10),
     params:
         options=options_of(extraction.index_for_pretraining),
         record=record_of(extraction.index_for_pretraining),
@@ -111,7 +111,7 @@ rule download:
         view=values.any_of(values.published_views(CONFIG)),
     localrule: True
     resources:
-        mem_mb=4000,
+        **growing(mem_mb=bind_wildcards(NEEDS.download_mb)),
     params:
         options=options_of(extraction.download),
         source=bind_wildcards(extraction.source_of),
@@ -151,7 +151,7 @@ rule check_backend:
     conda:
         bind_view(extraction.environment)
     resources:
-        **growing(mem_mb=bind_view(GPUS.memory_mb_of_extraction), runtime=60),
+        **growing(mem_mb=bind_view(NEEDS.extraction_mb), runtime=60),
         gpu=bind_view(GPUS.of_extraction),
     params:
         listing=bind_wildcards(backend_check.listing),
@@ -179,7 +179,7 @@ rule extract_in_one_pass:
         f"{RESULTS}/{{dataset}}/benchmarks/extract/all_{{shard}}.tsv"
     threads: bind_wildcards(extra_inputs.one_pass_threads)
     resources:
-        **growing(mem_mb=JOBS.extract.memory_with(0)),
+        **growing(mem_mb=bind_wildcards(extra_inputs.one_pass_mb)),
         runtime=JOBS.extract.runtime_minutes,
         gpu=0,
     params:
@@ -213,8 +213,8 @@ rule extract:
         bind_view(extraction.environment)
     threads: bind_view(GPUS.threads_of_extraction)
     resources:
-        **growing(mem_mb=bind_view(GPUS.memory_mb_of_extraction)),
-        runtime=JOBS.extract.runtime_minutes,
+        **growing(mem_mb=bind_view(NEEDS.extraction_mb)),
+        runtime=bind_view(NEEDS.minutes, rule="extract"),
         gpu=bind_view(GPUS.of_extraction),
     params:
         options=options_of(extraction.extract),
@@ -256,8 +256,8 @@ rule extract_persons:
         bind_view(extraction.environment)
     threads: bind_view(GPUS.threads_of_extraction)
     resources:
-        **growing(mem_mb=bind_view(GPUS.memory_mb_of_extraction)),
-        runtime=JOBS.extract.runtime_minutes,
+        **growing(mem_mb=bind_view(NEEDS.extraction_mb)),
+        runtime=bind_view(NEEDS.minutes, rule="extract"),
         gpu=bind_view(GPUS.of_extraction),
     params:
         options=options_of(extraction.extract),

@@ -20,7 +20,7 @@ rule model:
         f"{RESULTS}/{{dataset}}/benchmarks/model.tsv"
     priority: 1  # it can be used while the report is computed
     resources:
-        **growing(mem_mb=bind_wildcards(GPUS.memory_mb, job=GpuJob()), runtime=60),
+        **growing(mem_mb=bind_wildcards(NEEDS.model_mb), runtime=bind_wildcards(NEEDS.classifier_minutes)),
         gpu=bind_wildcards(GPUS.of_job),
         disk_mb=DISK_MB,
     params:

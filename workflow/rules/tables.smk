@@ -14,7 +14,10 @@ rule audit:
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/audit.tsv"
     resources:
-        **growing(mem_mb=4000, runtime=120),
+        **growing(
+            mem_mb=bind_wildcards(NEEDS.report_mb),
+            runtime=bind_wildcards(NEEDS.classifier_minutes, basic=120),
+        ),
         disk_mb=DISK_MB,
     params:
         options=options_of(tables.audit),
@@ -46,7 +49,7 @@ rule summary:
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/summary.tsv"
     resources:
-        **growing(mem_mb=2000, runtime=10),
+        **growing(mem_mb=bind_wildcards(NEEDS.scores_mb), runtime=10),
     params:
         options=options_of(form_jobs.summary),
         record=record_of(form_jobs.summary),
@@ -125,7 +128,7 @@ rule page:
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/report.tsv"
     resources:
-        **growing(mem_mb=4000, runtime=60),
+        **growing(mem_mb=bind_wildcards(NEEDS.report_mb), runtime=bind_wildcards(NEEDS.classifier_minutes)),
         disk_mb=DISK_MB,
     params:
         options=options_of(form_jobs.page),

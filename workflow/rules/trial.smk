@@ -25,7 +25,7 @@ rule try_extract:
         bind_view(extraction.environment)
     threads: bind_view(GPUS.threads_of_extraction)
     resources:
-        **growing(mem_mb=bind_view(GPUS.memory_mb_of_extraction)),
+        **growing(mem_mb=bind_view(NEEDS.extraction_mb)),
         runtime=JOBS.extract.runtime_minutes,
         gpu=bind_view(GPUS.of_extraction),
     params:
@@ -61,7 +61,7 @@ for stage in ("pretrain_stage1", "pretrain_stage2"):
             f"{RESULTS}/{{dataset}}/benchmarks/trial/{stage}_{{training}}.tsv"
         threads: bind_wildcards(GPUS.threads, job=section, count=section.gpus)
         resources:
-            **(resources_of_training(section) | growing(runtime=TRIAL_MINUTES)),
+            **(resources_of_training(stage.removeprefix("pretrain_")) | growing(runtime=TRIAL_MINUTES)),
         params:
             options=options_of(trial.try_pretraining),
             patterns=bind_wildcards(trial.shard_patterns),
@@ -86,7 +86,7 @@ rule try_finetune:
         f"{RESULTS}/{{dataset}}/benchmarks/trial/finetune_{{training}}.tsv"
     threads: bind_wildcards(GPUS.threads, job=JOBS.finetune)
     resources:
-        **growing(mem_mb=bind_wildcards(GPUS.memory_mb, job=JOBS.finetune), runtime=TRIAL_MINUTES),
+        **growing(mem_mb=bind_wildcards(NEEDS.tried_finetuning_mb), runtime=TRIAL_MINUTES),
         gpu=bind_wildcards(GPUS.of_job),
         mpi=CALLS_SRUN,
     params:

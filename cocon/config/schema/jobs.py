@@ -12,7 +12,7 @@ RuntimeMinutes = Annotated[
     PositiveInt,
     Field(
         description="time limit of a job on a cluster, in minutes; rules without such a key never ask for "
-        "more than that of features"
+        "more than is set for features; the defaults of extract and features grow with the data"
     ),
 ]
 
@@ -20,15 +20,23 @@ _THREADS = "CPU cores of a job"
 _MEMORY = "memory of a job, MB, for a scheduler; doubled, then tripled on a retry"
 
 
-def _with_defaults(description: str, without: int, per_gpu: int) -> str:
-    """Append to a description the defaults without a GPU and per GPU."""
-    return f"{description}; null: {without}, or {per_gpu} for each of its GPUs"
+def _describe_threads(without_gpu: int, per_gpu: int) -> str:
+    return f"{_THREADS}; null: {without_gpu}, or a GPU's share of the cores ({per_gpu} on a cluster)"
+
+
+def _describe_memory(least: int) -> str:
+    return f"{_MEMORY}; null: estimated, on a cluster at least {least}, or {2 * least} per GPU"
 
 
 class Job(Section):
     """Resources for one job of a stage."""
 
     runtime_minutes: RuntimeMinutes = 240
+
+    @property
+    def has_time_limit(self) -> bool:
+        """Whether the user has set ``runtime_minutes``, which may be all that a partition allows."""
+        return "runtime_minutes" in self.model_fields_set
 
 
 class GpuJob(Job):
@@ -37,22 +45,22 @@ class GpuJob(Job):
     Attributes:
         without_gpu: the default number of threads without a GPU.
         per_gpu: the default number of threads per GPU, enough to keep it supplied with data.
-        memory: the default memory in MB. Each GPU needs twice that, for its driver and data loaders.
+        memory: the least memory on a cluster, in MB. Each GPU gets twice that, for its driver and loaders.
     """
 
     without_gpu: ClassVar[int] = 1
     per_gpu: ClassVar[int] = 4
     memory: ClassVar[int] = 4000
 
-    threads: PositiveInt | None = Field(None, description=_with_defaults(_THREADS, without_gpu, per_gpu))
-    memory_mb: PositiveInt | None = Field(None, description=_with_defaults(_MEMORY, memory, 2 * memory))
+    threads: PositiveInt | None = Field(None, description=_describe_threads(without_gpu, per_gpu))
+    memory_mb: PositiveInt | None = Field(None, description=_describe_memory(memory))
 
     def threads_with(self, gpus: int) -> int:
         """Return the number of threads for a job with this many GPUs on a node."""
         return self.threads or gpus * self.per_gpu or self.without_gpu
 
     def memory_with(self, gpus: int) -> int:
-        """Return the memory in MB for a job with this many GPUs on a node."""
+        """Return the least memory in MB that a job with this many GPUs on a node asks of a cluster."""
         return self.memory_mb or self.memory * max(1, 2 * gpus)
 
 
@@ -104,8 +112,8 @@ class TogetherJob(PretrainingJob):
     per_gpu: ClassVar[int] = 8
     memory: ClassVar[int] = 8000
 
-    threads: PositiveInt | None = Field(None, description=_with_defaults(_THREADS, without_gpu, per_gpu))
-    memory_mb: PositiveInt | None = Field(None, description=_with_defaults(_MEMORY, memory, 2 * memory))
+    threads: PositiveInt | None = Field(None, description=_describe_threads(without_gpu, per_gpu))
+    memory_mb: PositiveInt | None = Field(None, description=_describe_memory(memory))
 
 
 class RenderingJob(Job):

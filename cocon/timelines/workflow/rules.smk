@@ -31,9 +31,7 @@ rule instants:
             ]
         ),
     resources:
-        **growing(
-            mem_mb=bind_wildcards(GPUS.memory_mb, job=JOBS.features), runtime=JOBS.features.runtime_minutes
-        ),
+        **growing(mem_mb=bind_wildcards(NEEDS.features_mb), runtime=JOBS.features.runtime_minutes),
         gpu=bind_wildcards(GPUS.of_features),
         disk_mb=DISK_MB,
     params:
@@ -58,7 +56,7 @@ rule index_events:
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/index_events.tsv"
     resources:
-        **growing(mem_mb=2000, runtime=10),
+        **growing(mem_mb=bind_wildcards(NEEDS.tables_mb), runtime=10),
     params:
         options=options_of(event_jobs.index_events),
         record=record_of(event_jobs.index_events),
@@ -93,7 +91,7 @@ rule segmentation:
             ]
         ),
     resources:
-        **growing(mem_mb=4000, runtime=60),
+        **growing(mem_mb=bind_wildcards(NEEDS.classifier_mb), runtime=60),
     params:
         options=options_of(form_jobs.segmentation),
         record=record_of(form_jobs.segmentation),
@@ -118,7 +116,7 @@ rule events:
     priority: 1  # the longest job after a change of the table
     threads: event_jobs.THREADS
     resources:
-        **growing(mem_mb=4000, runtime=60),
+        **growing(mem_mb=bind_wildcards(NEEDS.classifier_mb), runtime=60),
         disk_mb=DISK_MB,
     params:
         options=options_of(event_jobs.events),
@@ -142,7 +140,7 @@ rule motifs:
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/motifs.tsv"
     resources:
-        **growing(mem_mb=4000, runtime=60),
+        **growing(mem_mb=bind_wildcards(NEEDS.classifier_mb), runtime=60),
         disk_mb=DISK_MB,
     params:
         options=options_of(motif_jobs.motifs),

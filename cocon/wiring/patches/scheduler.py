@@ -2,14 +2,18 @@
 
 import inspect
 import signal
+from collections.abc import Callable, Collection
 from contextlib import ExitStack
+from functools import cache
 from typing import Any
 
+from cocon.registry.rules import rule_named
 from cocon.wiring.patches import internal, optional, replace
 
 _STEP_SECONDS = 0.5
-#: less than the 1 by which a rule is usually put before others
+#: Together, these stay below the 1 by which a rule is usually put before others.
 _GPU_PREFERENCE = 0.5
+_PREFERENCE_PER_TRAINING = 0.1
 
 
 @optional()
@@ -56,15 +60,57 @@ def wait_in_short_steps(workflow: Any) -> None:
 
 
 @optional()
-def prefer_gpu_jobs(workflow: Any) -> None:
-    """Start the jobs that ask for a GPU before others of the same priority.
+def prefer_gpu_jobs(workflow: Any, own_name: Callable[[str], str]) -> None:
+    """Among jobs of the same priority, start those for a GPU first, and then those that trainings wait for.
 
     The scheduler would give each freed core to a job of one core, and the GPU would wait until none is left.
-    A rule's ``priority`` cannot depend on the job in all versions of Snakemake.
+    It would also use up the jobs that could keep a second GPU busy during stage 2. A rule's ``priority``
+    cannot depend on the job in all versions of Snakemake.
     """
     priority_of_rule = internal(workflow.dag, "priority")
+    successors = internal(workflow.dag, "depending")
+
+    @cache
+    def trainings_ahead(job: Any) -> int:
+        """Count the trainings on the longest chain of jobs that begins with this one."""
+        later = max(map(trainings_ahead, successors.get(job, ())), default=0)
+        return later + bool(rule_named(own_name(job.rule.name)).trains)
 
     def priority(job: Any) -> Any:
-        return priority_of_rule(job) + (_GPU_PREFERENCE if job.resources.get("gpu") else 0)
+        preference = _GPU_PREFERENCE if job.resources.get("gpu") else 0
+        return priority_of_rule(job) + preference + _PREFERENCE_PER_TRAINING * trainings_ahead(job)
 
     replace(workflow.dag, "priority", priority)
+
+
+@optional()
+def reserve_for_gpu_jobs(workflow: Any) -> None:
+    """Keep freed cores and memory for a job whose GPU is idle, until it has enough.
+
+    A priority only orders the jobs that fit, and a job of four cores never does while cores are freed singly.
+    """
+    scheduler = internal(workflow, "scheduler")
+    select = internal(scheduler, "job_selector")
+    free = internal(scheduler, "resources")
+    running = internal(scheduler, "running")
+
+    def fits_without_cpu_jobs(job: Any) -> bool:
+        held = [other.scheduler_resources for other in running if not other.resources.get("gpu")]
+        return all(
+            job.scheduler_resources.get(name, 0) <= amount + sum(other.get(name, 0) for other in held)
+            for name, amount in free.items()
+        )
+
+    def select_for_gpus_first(ready: Collection[Any]) -> list[Any]:
+        for_gpu = {job for job in ready if job.resources.get("gpu")}
+        if not for_gpu or not free.get("gpu"):
+            return list(select(ready))
+        lowest = min(job.priority for job in for_gpu)
+        urgent = {job for job in ready if job.priority >= lowest}
+        selected = list(select(urgent))
+        others = set(ready) - urgent
+        if others and not any(map(fits_without_cpu_jobs, for_gpu.difference(selected))):
+            selected += select(others)
+        return selected
+
+    replace(scheduler, "job_selector", select_for_gpus_first)

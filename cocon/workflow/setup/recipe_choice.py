@@ -9,6 +9,7 @@ from cocon.datasets.manifest import Video
 from cocon.datasets.own.subjects import short_side
 
 RECIPE = "small"
+OF_MANY_CLIPS = "large"
 OF_OBSERVED_VIEWS = "observed"
 PUBLISHED_MODELS = ("xclip", "mobilenet")
 #: Those of a project of 0.15.0 or before.

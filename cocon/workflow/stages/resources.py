@@ -1,37 +1,26 @@
-"""The resources that jobs request from a machine or a cluster."""
+"""The GPUs and threads that jobs request from a machine or a cluster."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
 
 from cocon.config.schema import Config
-from cocon.config.schema.jobs import GpuJob
+from cocon.config.schema.jobs import GpuJob, PretrainingJob
 from cocon.registry.backends import backend_named
 from cocon.registry.published_models import may_use_gpu
 from cocon.registry.views import view_named
-from cocon.workflow.project import Project
 from cocon.workflow.stages.extraction import backend_of
 
-#: up to this many videos, the classifiers of features get their basic memory and time
-_BASIC_VIDEOS = 50_000
 #: more threads than this load clips faster than a GPU trains on them
 _MOST_THREADS_PER_GPU = 16
 
 
-def scaled_by_videos(project: Project, dataset: str, amount: int) -> int:
-    """Scale the memory or time of a job that holds the features of all videos.
-
-    The job gets ``amount`` for up to 50,000 videos. Beyond that, it grows in proportion.
-    """
-    return max(amount, amount * len(project.lists.videos(dataset)) // _BASIC_VIDEOS)
-
-
 @dataclass
 class Gpus:
-    """Computes the GPUs, threads and memory that jobs request.
+    """Computes the GPUs and threads that jobs request.
 
     Attributes:
         config: the configuration.
-        here: the number of GPUs of this machine.
+        here: the number of this machine's GPUs that the run may use.
         cluster: tells whether jobs go to a cluster, which is unknown until the planning begins.
         cores_per_gpu: the cores of a run on this machine, divided by its GPUs; 0 on a cluster.
     """
@@ -40,6 +29,11 @@ class Gpus:
     here: int
     cluster: Callable[[], bool]
     cores_per_gpu: int = 0
+
+    @property
+    def of_run(self) -> int:
+        """The GPUs that jobs use at the same time; on a cluster, 1 if they get any."""
+        return self.of_job(1 if self.cluster() else max(1, self.here))
 
     def of_job(self, count: int = 1) -> int:
         """Return ``count`` if jobs may use GPUs, and otherwise 0. A cluster is assumed to have some."""
@@ -67,23 +61,25 @@ class Gpus:
     def threads(self, job: GpuJob, count: int = 1) -> int:
         """Return the threads of a job that uses ``count`` GPUs where there are any.
 
-        Unless its threads are set, it gets its GPUs' share of the cores, which load its clips.
+        Unless its threads are set, it gets its GPUs' share of the cores, which load its clips. With more, it
+        would leave another GPU without any. It gets at least half of its default, or its own GPU would wait.
         """
         gpus = self.of_job(count)
-        share = gpus * min(self.cores_per_gpu, _MOST_THREADS_PER_GPU)
-        return job.threads or max(job.threads_with(gpus), share)
+        if job.threads or not gpus or not self.cores_per_gpu:
+            return job.threads_with(gpus)
+        # Its threads count once, however many nodes it has.
+        share = self.cores_per_gpu * (job.nodes if isinstance(job, PretrainingJob) else 1)
+        return gpus * min(max(share, job.per_gpu // 2), _MOST_THREADS_PER_GPU)
 
-    def memory_mb(self, job: GpuJob, count: int = 1) -> int:
-        """Return the memory, in MB, of a job that uses ``count`` GPUs where there are any."""
-        return job.memory_with(self.of_job(count))
+    def loaders(self, job: GpuJob, count: int = 1) -> int | None:
+        """Return the processes that load clips for the ``count`` GPUs of a job; None if it gets no GPU."""
+        return max(0, self.threads(job, count) - count) if self.of_job() else None
 
     def threads_of_extraction(self, dataset: str, view: str = "pose") -> int:
-        """Return the threads for extracting a view."""
-        return self.config.jobs.extract.threads_with(self.of_extraction(dataset, view))
-
-    def memory_mb_of_extraction(self, dataset: str, view: str = "pose") -> int:
-        """Return the memory, in MB, for extracting a view."""
-        return self.config.jobs.extract.memory_with(self.of_extraction(dataset, view))
+        """Return the threads for extracting a view. A GPU's share of the cores may lower them."""
+        job = self.config.jobs.extract
+        gpus = self.of_extraction(dataset, view)
+        return min(job.threads_with(gpus), self.threads(job, gpus))
 
     def slurm_options(self, nodes: int, per_node: int) -> str:
         """Return a training's options for sbatch: its GPUs, and a signal 5 minutes before its time is up.

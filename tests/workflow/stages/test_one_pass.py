@@ -122,3 +122,9 @@ def test_videos_that_are_only_pretrained_on_get_a_pass_without_their_frozen_view
     shown = workflow.shown("model_mine")
     assert "Extracting all views of large in one pass" in shown
     assert "shards/dinov2" not in shown
+
+
+def test_a_run_can_stop_after_the_pass(workflow: Workflow) -> None:
+    write_videos(workflow.folder)
+    workflow.configure(document_with(RECIPE))
+    assert re.search(rf"{RULE} +1\ntotal +1\n", workflow.run("--dry-run", "extract_mine", "--until", RULE))

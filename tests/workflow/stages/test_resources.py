@@ -1,10 +1,8 @@
 """How many GPUs jobs ask for."""
 
-from types import SimpleNamespace
-
 import pytest
 
-from cocon.workflow.stages.resources import Gpus, scaled_by_videos
+from cocon.workflow.stages.resources import Gpus
 from tests.workflow.conftest import FEW_VIDEOS, Workflow, config_with, document_with, write_table
 
 
@@ -31,7 +29,7 @@ def test_gpus_of_a_job(device: str, here: int, cluster: bool, count: int) -> Non
     assert found.slurm_options(nodes=1, per_node=4) == "--signal=USR1@300"
 
 
-@pytest.mark.parametrize(("cores_per_gpu", "threads"), [(0, 4), (2, 4), (8, 8), (64, 16)])
+@pytest.mark.parametrize(("cores_per_gpu", "threads"), [(0, 4), (1, 2), (2, 2), (8, 8), (64, 16)])
 def test_a_training_gets_the_cores_of_its_gpu(cores_per_gpu: int, threads: int) -> None:
     machine = gpus("auto", 1, False)
     machine.cores_per_gpu = cores_per_gpu
@@ -52,28 +50,24 @@ def test_extraction_has_a_gpu_where_its_backend_uses_one(view: str, count: int) 
 
 
 @pytest.mark.parametrize(
-    ("device", "threads", "memory"),
-    [("cpu", (1, 1, 1, 4), (4000, 4000, 4000, 8000)), ("auto", (1, 4, 4, 32), (4000, 8000, 8000, 64000))],
-    ids=["cpu", "gpu"],
+    ("device", "cores_per_gpu", "threads"),
+    [
+        ("cpu", 8, (1, 1, 1, 4)),
+        ("auto", 0, (1, 4, 4, 8)),
+        ("auto", 8, (1, 4, 8, 8)),
+        ("auto", 4, (1, 4, 4, 4)),
+    ],
+    ids=["cpu", "cluster", "one GPU", "two GPUs"],
 )
-def test_jobs_on_a_gpu_have_threads_and_memory_that_keep_up_with_it(
-    device: str, threads: tuple[int, ...], memory: tuple[int, ...]
-) -> None:
-    """Of extracting rgb and flow, of features, and of a stage 2 on four GPUs."""
+def test_no_job_takes_the_cores_of_another_gpu(device: str, cores_per_gpu: int, threads: tuple) -> None:
     found = gpus(device, 1, False)
-    jobs = found.config.jobs
-    for wanted, of_extraction, of_job in (
-        (threads, found.threads_of_extraction, found.threads),
-        (memory, found.memory_mb_of_extraction, found.memory_mb),
-    ):
-        assert wanted == (
-            of_extraction("mine", "rgb"),
-            of_extraction("mine", "flow"),
-            of_job(jobs.features),
-            of_job(jobs.pretrain_stage2, count=4),
-        )
-    given = jobs.features.model_copy(update={"threads": 3, "memory_mb": 300})
-    assert (found.threads(given), found.memory_mb(given)) == (3, 300)
+    found.cores_per_gpu = cores_per_gpu
+    assert threads == (
+        found.threads_of_extraction("mine", "rgb"),
+        found.threads_of_extraction("mine", "flow"),
+        found.threads(found.config.jobs.features),
+        found.threads(found.config.jobs.pretrain_stage2),
+    )
 
 
 def test_whether_there_is_a_cluster_is_asked_when_jobs_are_planned() -> None:
@@ -93,9 +87,3 @@ def test_every_job_that_is_given_the_gpu_leases_one(workflow: Workflow) -> None:
     (without,) = (command for command in commands if " --gpus 1 " not in command)
     assert "made/shards/rgb/" in without, "decoding has no use for one"
     assert any("cocon model " in command for command in commands)
-
-
-@pytest.mark.parametrize(("videos", "minutes"), [(20, 60), (13_320, 60), (260_000, 312)])
-def test_probes_of_many_videos_get_more(videos: int, minutes: int) -> None:
-    project = SimpleNamespace(lists=SimpleNamespace(videos=lambda dataset: range(videos)))
-    assert scaled_by_videos(project, "mine", 60) == minutes

@@ -1,0 +1,80 @@
+"""The memory and the time that jobs declare."""
+
+from typing import Any
+
+import pytest
+
+from cocon.config.schema import Config, Recipe
+from cocon.datasets.listing import Listing
+from cocon.datasets.manifest import Video
+from cocon.planning import memory
+from cocon.planning.needs import Needs
+from cocon.training.memory import footprint_of
+from cocon.workflow.project import Project
+from cocon.workflow.stages.resources import Gpus
+from tests.workflow.conftest import MINE, shipped_with_few_shards, with_keys
+
+DEFAULT_PROJECT = MINE | {"recipe": "small", "published_models": ["xclip", "mobilenet"]}
+
+
+def needs_of(clips: int, keys: dict[str, Any] | None = None, *, cluster: bool = False) -> Needs:
+    """Those of the shipped data sets and of a new project `mine`, each with so many clips, without a GPU."""
+    changes = {"datasets.mine": DEFAULT_PROJECT, "device": "cpu", **(keys or {})}
+    project = Project(Config.model_validate(with_keys(shipped_with_few_shards(), changes)))
+    videos = [Video(str(n), "", str(n % 20), "", dict.fromkeys("123", "train")) for n in range(clips)]
+    project.lists.listing = lambda dataset: Listing(videos, videos, videos)
+    return Needs(project, Gpus(project.config, 0, lambda: cluster))
+
+
+@pytest.mark.parametrize(
+    "network",
+    [{}, {"layers": [3, 4, 6, 3]}, {"layers": [1, 1, 1, 1], "width": 16}]
+    + [{"encoder": name} for name in ("r2plus1d_18", "s3d", "convnet")],
+    ids=str,
+)
+def test_activations_are_those_that_torch_counts(network: dict[str, Any]) -> None:
+    recipe = Recipe.model_validate({"network": network})
+    counted = footprint_of("rgb", recipe.clip, recipe.network).per_clip
+    assert 1e6 * memory.activations(recipe, "rgb") == pytest.approx(counted, rel=0.1)
+
+
+def test_a_training_on_the_cpu_needs_what_its_batch_takes() -> None:
+    """A step of the paper was measured to take 0.5 GB, and 0.4 GB for each clip."""
+    usual = needs_of(100).pretraining_mb("ucf101", "stage1", "rgb")
+    halved = needs_of(100, {"recipes.r18_128.pretraining.stage1.batch_size": 8})
+    assert 7000 < usual < 10_000
+    assert usual - halved.pretraining_mb("ucf101", "stage1", "rgb") == pytest.approx(8 * 400, rel=0.2)
+    assert needs_of(100, {"device": "cuda"}).pretraining_mb("ucf101", "stage1", "rgb") < 7000
+
+
+def test_a_laptop_of_8_gb_runs_several_jobs_of_a_small_project_at_once() -> None:
+    needs = needs_of(300)
+    assert needs.pass_mb("mine", ["rgb", "flow", "mask", "pose", "xclip", "mobilenet"]) < 2000
+    assert needs.features_mb("mine", "rgb") < 1000
+    assert needs.pretraining_mb("mine", "stage2") < 3000
+
+
+def test_a_cluster_gets_generous_requests_unless_the_user_sets_them() -> None:
+    keys = {"device": "cuda", "jobs.pretrain_stage2.gpus": 4, "jobs.features.memory_mb": 300}
+    needs = needs_of(100, keys, cluster=True)
+    assert [needs.extraction_mb("ucf101", view) for view in ("rgb", "flow")] == [4000, 8000]
+    assert needs.pretraining_mb("ucf101", "stage2") == 64_000
+    assert needs.features_mb("ucf101", "rgb") == 300
+
+
+def test_the_classifier_of_many_clips_gets_more() -> None:
+    few = needs_of(1000)
+    many = needs_of(100_000)
+    features_mb = 100_000 * 16_976 * 4 / 1e6
+    assert few.model_mb("mine") < 4000
+    assert many.model_mb("mine") > 5 * features_mb > 5 * many.classifier_mb("mine", "xclip")
+    assert few.classifier_minutes("mine") == 60
+    assert many.classifier_minutes("mine") > 240
+
+
+def test_a_long_job_gets_its_time_unless_the_user_limits_it() -> None:
+    """The test's data set has a single shard, whose flow takes a core some days."""
+    assert needs_of(100, cluster=True).minutes("ucf101", "extract") == 240
+    assert needs_of(13_320, cluster=True).minutes("ucf101", "extract") > 3 * 24 * 60
+    limited = needs_of(13_320, {"jobs.extract.runtime_minutes": 240}, cluster=True)
+    assert limited.minutes("ucf101", "extract") == 240
