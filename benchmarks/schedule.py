@@ -1,6 +1,6 @@
 """How well a workstation's run of the paper keeps its GPUs busy, and whether its estimate holds.
 
-    python -m benchmarks.schedule [--gpus 1 2] [--cores 8] [--light-backends] [--seconds 300]
+    python -m benchmarks.schedule [--gpus 1 2] [--cores 8] [--light-backends] [--seconds 600]
 
 Snakemake runs the whole graph of `eval_hmdb51` with its real scheduler, on a simulated machine. Each job
 sleeps for a fraction of the time that the planner expects at the datasets' full size, and leaves empty files.
@@ -193,7 +193,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser.add_argument("--gpus", type=int, nargs="+", default=[1, 2], help="a run for each number")
     parser.add_argument("--cores", type=int, default=8, help="of the simulated machine")
     parser.add_argument("--light-backends", action="store_true", help="extract masks and poses on the CPU")
-    parser.add_argument("--seconds", type=float, default=300, help="the estimated time of a simulated run")
+    parser.add_argument("--seconds", type=float, default=600, help="the estimated time of a simulated run")
     parser.add_argument("--shards", type=int, help="of each dataset; default: as in the settings")
     args = parser.parse_args(arguments)
     runs = {}

@@ -76,10 +76,15 @@ class Gpus:
         return max(0, self.threads(job, count) - count) if self.of_job() else None
 
     def threads_of_extraction(self, dataset: str, view: str = "pose") -> int:
-        """Return the threads for extracting a view. A GPU's share of the cores may lower them."""
+        """Return the threads for extracting a view.
+
+        A job leaves one of its GPU's cores to the views of the CPU, which the trainings need too.
+        """
         job = self.config.jobs.extract
         gpus = self.of_extraction(dataset, view)
-        return min(job.threads_with(gpus), self.threads(job, gpus))
+        if job.threads or not gpus or not self.cores_per_gpu:
+            return job.threads_with(gpus)
+        return max(1, min(job.per_gpu, self.cores_per_gpu - 1))
 
     def slurm_options(self, nodes: int, per_node: int) -> str:
         """Return a training's options for sbatch: its GPUs, and a signal 5 minutes before its time is up.

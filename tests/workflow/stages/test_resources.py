@@ -55,7 +55,7 @@ def test_extraction_has_a_gpu_where_its_backend_uses_one(view: str, count: int) 
         ("cpu", 8, (1, 1, 1, 4)),
         ("auto", 0, (1, 4, 4, 8)),
         ("auto", 8, (1, 4, 8, 8)),
-        ("auto", 4, (1, 4, 4, 4)),
+        ("auto", 4, (1, 3, 4, 4)),
     ],
     ids=["cpu", "cluster", "one GPU", "two GPUs"],
 )
