@@ -86,7 +86,7 @@ def refit_head(
     features = Features.of_vectors(clips.video_ids, x_ND, clips.view, "fine-tuned", "temporal")
     switches = ClassifierSwitches(legacy_classifier=not balanced)
     training = TrainingSet({clips.view: features}, clips.labels, groups, switches=switches)
-    _, scaler, weight_DC, bias_C = training.classifier(classifier.linear.out_features).probes[clips.view]
+    _, scaler, weight_DC, bias_C, _ = training.classifier(classifier.linear.out_features).probes[clips.view]
     # The regression reads rows of length 1. A linear layer can only divide all by their mean length.
     mean_length = np.linalg.norm(scaler.standard(x_ND), axis=1).mean() or 1.0
     variance_D = x_ND.var(0)

@@ -9,6 +9,7 @@ from typing import NamedTuple, Self
 
 import numpy as np
 
+from cocon.classifiers.clips.calibration import sharpened
 from cocon.classifiers.clips.logistic import softmax
 from cocon.classifiers.clips.scaling import Scaler, lacks_view
 
@@ -16,12 +17,16 @@ ByView = Mapping[str, np.ndarray]
 
 
 class Probe(NamedTuple):
-    """One view's part of a classifier: its weight in the ensemble, its scaler and its linear layer."""
+    """One view's part of a classifier: its weight in the ensemble, its scaler and its linear layer.
+
+    ``factors_C`` calibrates each predicted label. The views of one regression have the same, or all None.
+    """
 
     share: float
     scaler: Scaler
     weight_DC: np.ndarray
     bias_C: np.ndarray
+    factors_C: np.ndarray | None = None
 
 
 @dataclass(frozen=True)
@@ -61,8 +66,9 @@ class LinearEnsemble:
     def _apply(self, probes: Mapping[str, Probe], x: ByView) -> tuple[np.ndarray, np.ndarray]:
         """Return the probabilities by these layers, (N, C), and which videos lack a view, (N,)."""
         parts = []
+        factors = []
         lacking_N1 = np.zeros((len(next(iter(x.values()))), 1))
-        for view, (share, scaler, weight_DC, bias_C) in probes.items():
+        for view, (share, scaler, weight_DC, bias_C, factors_C) in probes.items():
             if view not in x:
                 lacking_N1 += share
                 continue
@@ -74,7 +80,12 @@ class LinearEnsemble:
             part_NC[lacks_N] = 0
             lacking_N1[lacks_N] += share
             parts.append(part_NC)
-        total_NC = np.sum(parts, axis=0) / (1 - lacking_N1).clip(1e-6)
+            if factors_C is not None:
+                factors.append(np.outer(share * ~lacks_N, factors_C))
+        present_N1 = (1 - lacking_N1).clip(1e-6)
+        total_NC = np.sum(parts, axis=0) / present_N1
+        if factors:
+            total_NC = sharpened(total_NC, sum(factors) / present_N1)
         p_NC = np.asarray(softmax(total_NC) if self.joint else total_NC, np.float32)
         return p_NC, lacking_N1[:, 0] > 0
 
@@ -84,23 +95,24 @@ class LinearEnsemble:
         for view, probe in self.probes.items():
             arrays |= _scaler_arrays(view, probe.share, probe.scaler)
             arrays |= {f"{view}.weight": np.ascontiguousarray(probe.weight_DC), f"{view}.bias": probe.bias_C}
+            if probe.factors_C is not None:
+                arrays[f"{view}.factors"] = probe.factors_C
         for view, probe in self.separate.items():
             arrays[f"{view}.separate_weight"] = np.ascontiguousarray(probe.weight_DC)
             arrays[f"{view}.separate_bias"] = probe.bias_C
+            if probe.factors_C is not None:
+                arrays[f"{view}.separate_factors"] = probe.factors_C
         return arrays
 
     @classmethod
     def from_arrays(cls, arrays: Mapping[str, np.ndarray]) -> Self:
         """Restore a classifier from the result of :meth:`arrays`. Raise KeyError if one is missing."""
-        probes = {
-            view: Probe(share, scaler, arrays[f"{view}.weight"], arrays[f"{view}.bias"])
-            for view, (share, scaler) in _scalers_in(arrays).items()
-        }
-        separate = {
-            view: Probe(share, scaler, arrays[f"{view}.separate_weight"], arrays[f"{view}.separate_bias"])
-            for view, (share, scaler) in _scalers_in(arrays).items()
-            if f"{view}.separate_weight" in arrays
-        }
+        probes = {}
+        separate = {}
+        for view, (share, scaler) in _scalers_in(arrays).items():
+            probes[view] = Probe(share, scaler, *_layer_in(arrays, f"{view}."))
+            if f"{view}.separate_weight" in arrays:
+                separate[view] = Probe(share, scaler, *_layer_in(arrays, f"{view}.separate_"))
         return cls(probes, bool(arrays["joint"][0]), separate=separate)
 
 
@@ -135,6 +147,12 @@ class Similarity:
     def from_arrays(cls, arrays: Mapping[str, np.ndarray]) -> Self:
         """Restore a similarity from the result of :meth:`arrays`. Raise KeyError if one is missing."""
         return cls(_scalers_in(arrays))
+
+
+def _layer_in(
+    arrays: Mapping[str, np.ndarray], prefix: str
+) -> tuple[np.ndarray, np.ndarray, np.ndarray | None]:
+    return arrays[f"{prefix}weight"], arrays[f"{prefix}bias"], arrays.get(f"{prefix}factors")
 
 
 def _scaler_arrays(view: str, share: float, scaler: Scaler) -> dict[str, np.ndarray]:

@@ -1,7 +1,7 @@
 """Selects the training videos of a saved model, fits its clip classifiers, and chooses their thresholds."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Self
 
@@ -31,11 +31,13 @@ class Examples:
             split, each file once. Empty if they have fewer than two classes.
         gallery: the training videos of one split, on which the similarity is fitted and views are chosen.
         unlabelled: the ids of the videos for self-training.
+        unlabelled_groups: the group of each of these, by id.
     """
 
     labelled: Sequence[Video]
     gallery: Sequence[Video]
     unlabelled: Sequence[str] = ()
+    unlabelled_groups: Mapping[str, str] = field(default_factory=dict)
 
     @classmethod
     def of(cls, videos: Sequence[Video], split: str | None, sample: int, self_training: bool) -> Self:
@@ -58,7 +60,8 @@ class Examples:
         labelled = [video for video in labelled if video.id in kept]
         gallery = [video for video in labelled if video.splits.get(split) == TRAIN] or labelled
         unlabelled = sample_of(unlabelled_ids(videos, split), len(gallery)) if self_training else ()
-        return cls(labelled, gallery, unlabelled)
+        groups = {video.id: video.group for video in videos}
+        return cls(labelled, gallery, unlabelled, {video: groups[video] for video in unlabelled})
 
     @cached_property
     def classes(self) -> tuple[str, ...]:
@@ -108,11 +111,10 @@ def fit_weighted(
         switches: say whether views may be left out.
         teachers: the features of further views, which help to give the pseudo-labels.
     """
+    groups = {**examples.groups, **examples.unlabelled_groups}
 
     def training_set(labels: Mapping[str, int]) -> TrainingSet:
-        return TrainingSet(
-            features, labels, examples.groups, examples.unlabelled, switches, teachers=teachers
-        )
+        return TrainingSet(features, labels, groups, examples.unlabelled, switches, teachers=teachers)
 
     training = training_set(examples.labels)
     gallery_labels = examples.gallery_labels

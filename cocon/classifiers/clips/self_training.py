@@ -86,33 +86,50 @@ class SelfTrainedFold(NamedTuple):
 
 
 def self_trained_folds(
-    kernel_NN: np.ndarray, labels_L: np.ndarray, groups_L: np.ndarray
+    kernel_NN: np.ndarray, labels_L: np.ndarray, groups_N: np.ndarray
 ) -> Iterator[SelfTrainedFold]:
     """Yield folds of the labelled videos, for each of which the self-training is repeated.
 
     Holding a video out of the last fit is not enough, since its label lives on in its neighbours'. The scores
-    of a weak view would be 30 points too high. Every fold leaves each class a group to learn from.
+    of a weak view would be 30 points too high. A fold holds out whole groups, with their unlabelled videos,
+    and leaves each class a group to learn from.
 
     Args:
         kernel_NN: as for :func:`pseudo_labels`.
         labels_L: class numbers, of two classes or more.
-        groups_L: the group index of each labelled video.
+        groups_N: the group index of each video.
     """
     classes_K, labels_L = np.unique(labels_L, return_inverse=True)
-    ranks_L = np.zeros(len(labels_L), int)
-    group_counts_K = np.zeros(len(classes_K), int)
-    for label in range(len(classes_K)):
-        groups_G, ranks_L[labels_L == label] = np.unique(groups_L[labels_L == label], return_inverse=True)
-        group_counts_K[label] = len(groups_G)
-    folds = int(np.clip(np.median(group_counts_K), 2, _MOST_FOLDS))
-    for fold in range(folds):
-        held_out = np.flatnonzero((ranks_L % folds == fold) & (group_counts_K[labels_L] > 1))
-        if len(held_out):
-            fitted = np.delete(np.arange(len(kernel_NN)), held_out)
-            labels = np.delete(labels_L, held_out)
-            soft_UK = pseudo_labels(kernel_NN[np.ix_(fitted, fitted)], labels)
-            targets_RK = balanced_targets(np.r_[np.eye(len(classes_K))[labels], soft_UK])
-            yield SelfTrainedFold(held_out, fitted, targets_RK)
+    for groups in _folds_of_groups(labels_L, groups_N[: len(labels_L)]):
+        is_held_out_N = np.isin(groups_N, groups)
+        held_out = np.flatnonzero(is_held_out_N[: len(labels_L)])
+        fitted = np.flatnonzero(~is_held_out_N)
+        labels = np.delete(labels_L, held_out)
+        labels_RK = np.eye(len(classes_K))[labels]
+        if len(fitted) > len(labels):
+            labels_RK = np.r_[labels_RK, pseudo_labels(kernel_NN[np.ix_(fitted, fitted)], labels)]
+        yield SelfTrainedFold(held_out, fitted, balanced_targets(labels_RK))
+
+
+def _folds_of_groups(labels_L: np.ndarray, groups_L: np.ndarray) -> list[list[int]]:
+    """Deal the groups out to F folds, so that each takes about equally many groups from every class."""
+    groups_G, numbers_L = np.unique(groups_L, return_inverse=True)
+    has_class_GK = np.zeros((len(groups_G), labels_L.max() + 1), bool)
+    has_class_GK[numbers_L, labels_L] = True
+    group_counts_K = has_class_GK.sum(0)
+    usual_count = int(np.clip(np.median(group_counts_K), 2, _MOST_FOLDS))
+    # The spare folds are for groups that would take the last videos of a class from each usual one.
+    is_spare_F = np.arange(2 * _MOST_FOLDS) >= usual_count
+    folds: list[list[int]] = [[] for _ in is_spare_F]
+    taken_FK = np.zeros((len(folds), len(group_counts_K)), int)
+    for group, has_class_K in zip(groups_G.tolist(), has_class_GK, strict=True):
+        removes_class_F = (taken_FK + has_class_K == group_counts_K).any(1)
+        crowding_F = taken_FK @ (has_class_K / group_counts_K)
+        fold = np.lexsort((crowding_F, is_spare_F, removes_class_F))[0]
+        if not removes_class_F[fold]:
+            folds[fold].append(group)
+            taken_FK[fold] += has_class_K
+    return [groups for groups in folds if groups]
 
 
 def _frequencies_of_labels(counts_K: np.ndarray) -> np.ndarray:

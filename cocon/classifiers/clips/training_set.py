@@ -11,12 +11,17 @@ from typing import Self
 
 import numpy as np
 
-from cocon.classifiers.clips.balance import balanced_targets
-from cocon.classifiers.clips.calibration import inverse_temperature, legacy_inverse_temperature
+from cocon.classifiers.clips.balance import at_full_size, balanced_targets
+from cocon.classifiers.clips.calibration import (
+    inverse_temperature,
+    label_factors,
+    legacy_inverse_temperature,
+    sharpened,
+)
 from cocon.classifiers.clips.fitted import LinearEnsemble, Probe
 from cocon.classifiers.clips.logistic import IMPOSSIBLE, softmax
 from cocon.classifiers.clips.pruning import without_negligible, without_weak
-from cocon.classifiers.clips.ridge import fit_ridge, kernel_scores
+from cocon.classifiers.clips.ridge import Ridge, fit_ridge, kernel_scores
 from cocon.classifiers.clips.scaling import Scaler, concatenate_weighted, with_heads
 from cocon.classifiers.clips.self_training import (
     SelfTrainedFold,
@@ -92,8 +97,15 @@ class TrainingSet:
         self._scalers = scalers
         self._z = {view: self._scalers[view].unit(x_ND) for view, x_ND in x.items()}
         self._labels_L = np.array([labels[video] for video in self.ids])
-        groups_L = np.unique([groups.get(video) or video for video in self.ids], return_inverse=True)[1]
+        names = [groups.get(video) or video for video in self.ids]
+        groups_L = np.unique(names, return_inverse=True)[1]
         self._groups_L = usable_groups(self._labels_L, groups_L, balanced=self._balanced)
+        # Unlabelled videos are held out with the labelled ones of their group. All others form one more.
+        numbers = dict(zip(names, groups_L, strict=True)) if self._balanced else {}
+        rest = self._groups_L.max() + 1
+        self._groups_U = np.array(
+            [numbers.get(groups.get(video, ""), rest) for video in self.unlabelled], int
+        )
         labelled_z = {view: z_ND[: len(self.ids)] for view, z_ND in self._z.items()}
         has_few_labels = len(self.unlabelled) > len(self.ids)
         spreads = {view: spread_of(z_ND) for view, z_ND in self._z.items()} if has_few_labels else None
@@ -145,7 +157,8 @@ class TrainingSet:
         """The folds to calibrate on, if there are enough pseudo-labels to give a held-out label away."""
         if not self._balanced or 2 * len(self.unlabelled) < len(self.ids):
             return []
-        return list(self_trained_folds(self._teaching_kernel, self._labels_L, self._groups_L))
+        groups_N = np.r_[self._groups_L, self._groups_U]
+        return list(self_trained_folds(self._teaching_kernel, self._labels_L, groups_N))
 
     def classifier(self, classes: int, shares: Mapping[str, float] | None = None) -> LinearEnsemble:
         """Fit a ridge regression on labels and pseudo-labels, and calibrate it on held-out groups.
@@ -168,8 +181,8 @@ class TrainingSet:
         for views in origins.values():
             total = sum(shares[view] for view in views)
             probes, _ = self._fit(classes, {view: shares[view] / total for view in views})
-            for view, (_, scaler, weight_DC, bias_C) in probes.items():
-                separate[view] = Probe(shares[view], scaler, total * weight_DC, total * bias_C)
+            for view, (_, scaler, weight_DC, bias_C, factors_C) in probes.items():
+                separate[view] = Probe(shares[view], scaler, total * weight_DC, total * bias_C, factors_C)
         return separate
 
     def _fit(self, classes: int, shares: Mapping[str, float]) -> tuple[dict[str, Probe], np.ndarray]:
@@ -182,27 +195,48 @@ class TrainingSet:
             targets_NC[labelled_count:, np.unique(labels_L)] = self._pseudo_labels
         if self._balanced:
             targets_NC = balanced_targets(targets_NC)
-        groups_N = np.r_[self._groups_L, np.full(len(self.unlabelled), self._groups_L.max() + 1)]
         x_ND = concatenate_weighted(self._z, shares)
-        ridge = fit_ridge(x_ND, targets_NC, classes, groups_N)
+        ridge = self._ridge(x_ND, targets_NC)
 
         absent_C = np.where(np.bincount(labels_L, minlength=classes), 0, IMPOSSIBLE)
-        scores_LC = ridge.held_out_NC[:labelled_count] + absent_C
-        for held_out, fitted, targets_RK in self._self_trained_folds:
-            scores_NK = kernel_scores(x_ND @ x_ND.T, fitted, targets_RK, targets_RK.shape[1])
-            scores_LC[np.ix_(held_out, np.unique(labels_L))] = scores_NK[held_out]
+        scores_LC = ridge.held_out_NC + absent_C
         calibrate = inverse_temperature if self._balanced else legacy_inverse_temperature
         scale = calibrate(scores_LC, labels_L)
+        logits_LC = scale * scores_LC
+        factors_C = None
+        if self._balanced:
+            factors_C = label_factors(logits_LC, labels_L)
+            logits_LC = sharpened(logits_LC, factors_C[None])
 
         # Split the regression into one linear layer per view.
         ends = np.cumsum([self._z[view].shape[1] for view in shares])
         weights = np.split(ridge.weight_DC, ends[:-1])
         bias_C = scale * (ridge.bias_C + absent_C)
         probes = {
-            view: Probe(share, self._scalers[view], scale * share**0.5 * weight_DC, share * bias_C)
+            view: Probe(share, self._scalers[view], scale * share**0.5 * weight_DC, share * bias_C, factors_C)
             for (view, share), weight_DC in zip(shares.items(), weights, strict=True)
         }
-        return probes, softmax(scale * scores_LC).astype(np.float32)
+        return probes, softmax(logits_LC).astype(np.float32)
+
+    def _ridge(self, x_ND: np.ndarray, targets_NC: np.ndarray) -> Ridge:
+        """Fit the regression, with held-out scores of the labelled videos alone."""
+        classes = targets_NC.shape[1]
+        labelled_count = len(self.ids)
+        groups_N = np.r_[self._groups_L, self._groups_U]
+        if not self._balanced:
+            ridge = fit_ridge(x_ND, targets_NC, classes, groups_N)
+            return ridge._replace(held_out_NC=ridge.held_out_NC[:labelled_count])
+        # The regression centres its targets. The score of an added class without videos tells by how much.
+        ridge = fit_ridge(x_ND, np.pad(targets_NC, [(0, 0), (0, 1)]), classes + 1, groups_N)
+        scores_LC = ridge.held_out_NC[:labelled_count, :-1] - ridge.held_out_NC[:labelled_count, -1:]
+        if self._self_trained_folds:
+            kernel_NN = x_ND @ x_ND.T
+            for held_out, fitted, targets_RK in self._self_trained_folds:
+                scores_NK = kernel_scores(kernel_NN, fitted, targets_RK, targets_RK.shape[1])
+                scores_LC[np.ix_(held_out, np.unique(self._labels_L))] = scores_NK[held_out]
+        else:
+            scores_LC = at_full_size(scores_LC, self._labels_L, self._groups_L)
+        return Ridge(ridge.weight_DC[:, :-1], ridge.bias_C[:-1], scores_LC)
 
 
 def training_weights(

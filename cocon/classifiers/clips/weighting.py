@@ -144,15 +144,14 @@ def _normalised(weights: Mapping[str, float]) -> Shares:
 def usable_groups(labels_N: np.ndarray, groups_N: np.ndarray, *, balanced: bool = False) -> np.ndarray:
     """Return the groups to cross-validate by, (N,).
 
-    They are the given ones, unless most videos have a class that lies in a single group. Holding that group
-    out would remove the class, so each video then becomes its own group. If classes are ``balanced``, the
-    videos of such a class always do, since it would otherwise count as a whole class that no view finds.
+    Holding out the only group of a class would remove the class, so each of its videos becomes its own group.
+    Unless classes are ``balanced``, that is done for all videos or for none, as most of them need it.
     """
     class_has_one_group_N = ~has_other_groups(labels_N, groups_N)
-    if class_has_one_group_N.mean() > 0.5:
-        return np.arange(len(labels_N))
     if balanced:
         return np.where(class_has_one_group_N, groups_N.max() + 1 + np.arange(len(labels_N)), groups_N)
+    if class_has_one_group_N.mean() > 0.5:
+        return np.arange(len(labels_N))
     return groups_N
 
 

@@ -145,9 +145,10 @@ def version_of(
     is_finetuned: bool = False,
     has_student: bool = False,
     has_encoders: bool = True,
+    calibrates_labels: bool = False,
 ) -> int:
     """Return the format version of a model with these ``views``, so that no earlier release misreads it."""
-    if has_student or not has_encoders:
+    if has_student or calibrates_labels or not has_encoders:
         return 9
     if is_finetuned:
         return 8

@@ -202,6 +202,7 @@ def write_model(
                 is_finetuned=bool(tuned),
                 has_student=bool(ingredients.student),
                 has_encoders=bool(ingredients.infos),
+                calibrates_labels=balanced and bool(classifiers),
             ),
             dataset=dataset_name(manifest),
             pretraining=ingredients.pretraining,

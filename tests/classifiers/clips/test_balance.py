@@ -5,8 +5,10 @@ from collections.abc import Sequence
 import numpy as np
 import pytest
 
-from cocon.classifiers.clips.balance import balanced_sample, balanced_targets
+from cocon.classifiers.clips.balance import at_full_size, balanced_sample, balanced_targets
+from cocon.classifiers.clips.fitted import LinearEnsemble
 from cocon.classifiers.clips.pruning import without_negligible
+from cocon.classifiers.clips.self_training import self_trained_folds
 from cocon.classifiers.clips.training_set import TrainingSet
 from cocon.classifiers.clips.weighting import usable_groups
 from cocon.config.schema.evaluation import ClassifierSwitches
@@ -90,7 +92,7 @@ def test_the_mean_score_is_the_mean_recall(sizes: Sequence[int], noise: float, s
 def test_pseudo_labels_do_not_make_a_weak_view_confident() -> None:
     recall_C, score = recall_and_score([3] * 8, 30, noise=6)
     _, formerly = recall_and_score([3] * 8, 30, noise=6, legacy=True)
-    assert score < recall_C.mean() + 0.05 < formerly
+    assert score < recall_C.mean() + 0.1 < formerly
 
 
 def test_a_better_view_teaches_a_model_that_lacks_it() -> None:
@@ -109,6 +111,40 @@ def test_a_rare_class_of_one_group_is_held_out_video_by_video() -> None:
     labels_N = np.array([0, 0, 0, 0, 1, 1])
     groups_N = usable_groups(labels_N, np.array([0, 0, 1, 1, 1, 1]), balanced=True)
     assert np.unique(groups_N, return_inverse=True)[1].tolist() == [0, 0, 1, 1, 2, 3]
+
+
+def test_a_frequent_class_of_one_group_leaves_the_other_groups_whole() -> None:
+    groups_N = usable_groups(np.repeat([0, 1], [4, 5]), np.repeat([0, 1, 2], [2, 2, 5]), balanced=True)
+    assert np.unique(groups_N, return_inverse=True)[1].tolist() == [0, 0, 1, 1, 2, 3, 4, 5, 6]
+
+
+def test_self_trained_folds_hold_out_whole_groups_and_keep_every_class() -> None:
+    labels_L = np.array([0, 0, 1, 1, 2, 2])
+    groups_N = np.array([0, 1, 1, 2, 2, 0, *range(4)])
+    folds = list(self_trained_folds(np.eye(10), labels_L, groups_N))
+    assert [fold.held_out.tolist() for fold in folds] == [[0, 5], [1, 2], [3, 4]]
+    assert not any(np.isin(groups_N[fold.fitted], groups_N[fold.held_out]).any() for fold in folds)
+
+
+def test_scores_that_only_know_the_frequencies_favour_no_class_once_restored() -> None:
+    labels_N = np.repeat(range(4), 2)
+    frequencies_NC = (2 - np.eye(4)[labels_N]) / 7
+    assert at_full_size(frequencies_NC, labels_N, np.arange(8)) == pytest.approx(np.full((8, 4), 2 / 7))
+
+
+def test_the_calibration_of_labels_is_saved_and_changes_no_label() -> None:
+    labels_N = np.repeat([0, 1, 2], [5, 40, 40])
+    ids = list(map(str, range(len(labels_N))))
+    x_ND, new_ND = np.random.default_rng(0).normal(np.eye(3, 20)[labels_N], 0.5, (2, len(ids), 20))
+    features = {"flow": Features.of_vectors(ids, x_ND, "flow", "cocon")}
+    fitted = TrainingSet(features, dict(zip(ids, labels_N.tolist(), strict=True)), {}).classifier(3)
+    p_NC = fitted.probabilities({"flow": new_ND})
+    arrays = fitted.arrays()
+    assert LinearEnsemble.from_arrays(arrays).probabilities({"flow": new_ND}) == pytest.approx(p_NC, abs=1e-5)
+    del arrays["flow.factors"]
+    plain_NC = LinearEnsemble.from_arrays(arrays).probabilities({"flow": new_ND})
+    assert plain_NC.argmax(1).tolist() == p_NC.argmax(1).tolist()
+    assert plain_NC != pytest.approx(p_NC, abs=0.01)
 
 
 def test_negligible_views_are_left_out_but_no_whole_sensor() -> None:

@@ -8,3 +8,7 @@ def test_releases_that_would_ignore_a_decoders_delay_refuse_new_models_of_record
 
 def test_releases_without_finetuned_models_refuse_them() -> None:
     assert version_of(["rgb"], of_recordings=False, is_finetuned=True) == 8
+
+
+def test_earlier_releases_refuse_a_model_whose_calibration_they_would_ignore() -> None:
+    assert version_of(["rgb"], of_recordings=False, calibrates_labels=True) == 9
