@@ -75,8 +75,9 @@ class Audit:
         learning_curve: accuracy against the number of labels, for the first split.
         training_videos: how many training videos the last two used, and how many there are; zeros without
             features.
-        held_out: the answer for each of these training videos, by a fit without its group. A class that lies
-            in a single group has none.
+        held_out: the answer for each of these training videos, by a fit without its group. It is left out if
+            that fit is unlike the model.
+        more_labels_help: what the end of the learning curve shows; None if it is not clear.
     """
 
     duplicates: dict[str, Duplicates]
@@ -84,6 +85,7 @@ class Audit:
     learning_curve: list[CurvePoint] = field(default_factory=list)
     training_videos: tuple[int, int] = (0, 0)
     held_out: dict[str, Answer] = field(default_factory=dict)
+    more_labels_help: bool | None = None
 
 
 def write_audit(audit: Audit, path: Path) -> None:

@@ -6,18 +6,22 @@ of a classifier that was fitted without its group.
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
 from cocon.datasets.own.class_counts import are_unequal
 from cocon.evaluation.audit import Answer
-from cocon.evaluation.intervals import Interval, Sample, accuracy_interval
+from cocon.evaluation.intervals import Interval, Sample, class_mean_interval
 from cocon.evaluation.scores import ClassScores
+from cocon.text.terminal import printable
+from cocon.text.words import listed
 
 #: With fewer test clips, a single one moves the recall of a class by more than ten points.
 FEWEST_TEST_CLIPS = 10
 _ENOUGH_FOR_THRESHOLDS = 100
+#: A precision depends on the mix of classes, so it needs answers for this share of the labelled clips.
+_COMPLETE = 0.9
 _THRESHOLDS = (0.0, 0.3, 0.5, 0.7, 0.9)
 #: The likelier of two classes always has a score of 0.5.
 _THRESHOLDS_OF_TWO = (0.0, 0.6, 0.7, 0.8, 0.9)
@@ -31,14 +35,14 @@ class ClassCounts:
         name: the class.
         clips: the number of its clips that were judged; 0 if none could be held out.
         found: how many of these got its label.
-        false_alarms: how many clips of other classes got its label.
+        false_alarms: how many clips of other classes got its label; None if too many of them lack an answer.
         with_training: whether held-out training clips were judged beside the test clips.
     """
 
     name: str
     clips: int
     found: int
-    false_alarms: int
+    false_alarms: int | None
     with_training: bool
 
     @property
@@ -49,6 +53,8 @@ class ClassCounts:
     @property
     def precision(self) -> float | None:
         """The share of right ones among the clips that got its label; None if that says nothing."""
+        if self.false_alarms is None:
+            return None
         predicted = self.found + self.false_alarms
         return self.found / predicted if self.clips and predicted else None
 
@@ -62,7 +68,8 @@ class ThresholdCounts:
         clips: the number of all clips.
         refused: how many of them get no label.
         right: how many get the right one.
-        events: of two classes, the counts of the rarer one, or of both if they are about equal.
+        events: the counts of the rarest of unequal classes, or of both of two equal ones.
+        mean_recall: of more than two classes, the mean share of their clips that get the right label.
     """
 
     threshold: float
@@ -70,15 +77,26 @@ class ThresholdCounts:
     refused: int
     right: int
     events: list[ClassCounts]
+    mean_recall: float | None = None
 
 
 @dataclass(frozen=True)
 class ClassMean:
-    """The mean accuracy per class on the test clips, its 95 % interval, and what any guess reaches."""
+    """The mean accuracy per class on the test clips, its 95 % interval, and what any guess reaches.
+
+    It lacks the ``untested`` classes, which have no test clip.
+    """
 
     value: float
     interval: Interval
     chance: float
+    untested: tuple[str, ...] = ()
+
+    @property
+    def title(self) -> str:
+        """The name of the figure, with the classes that it lacks."""
+        lacking = f", without {printable(listed(self.untested, 3))}" if self.untested else ""
+        return f"Mean accuracy per class{lacking}"
 
 
 @dataclass(frozen=True)
@@ -87,8 +105,8 @@ class ByClass:
 
     Attributes:
         classes: the counts of each class, the lowest recall first.
-        thresholds: the counts at a few thresholds, of which the first refuses nothing.
-        mean: the mean over the classes, if these are unequal and there are test clips.
+        thresholds: the counts at a few thresholds, of which the first refuses nothing. May be empty.
+        mean: the mean over the classes, if there are test clips, and classes are unequal or untested.
         with_training: whether the thresholds count held-out training clips too.
     """
 
@@ -118,20 +136,25 @@ def judge_classes(
         return None
     on_test = _count(tested.values(), sizes, with_training=False)
     on_all = _count(with_training.values(), sizes, with_training=True)
+    is_complete = len(with_training) >= _COMPLETE * sum(sizes.values())
+    if not is_complete:
+        on_all = [replace(counts, false_alarms=None) for counts in on_all]
     classes = []
     for of_test, of_all in zip(on_test, on_all, strict=True):
         needs_training = of_test.clips < min(FEWEST_TEST_CLIPS, of_all.clips)
         classes.append(of_all if needs_training else of_test)
     classes.sort(key=lambda counts: (counts.recall or 0, counts.precision or 0, counts.name))
 
-    # Of two classes, the thresholds count the clips of each; otherwise only all together.
+    # Test clips are preferred, since the scores of the training clips were calibrated on these very clips.
     has_enough_tested = len(sizes) > 2 and len(tested) >= _ENOUGH_FOR_THRESHOLDS
-    uses_training = any(counts.with_training for counts in classes) and not has_enough_tested
+    uses_training = is_complete and not has_enough_tested and any(counts.with_training for counts in classes)
     answers = (with_training if uses_training else tested).values()
-    thresholds = list(_at_thresholds(answers, sizes, uses_training))
+    thresholds = list(_at_thresholds(answers, sizes, uses_training)) if answers else []
     tested_sizes = [counts.clips for counts in on_test if counts.clips]
-    has_mean = tests and (are_unequal(sizes.values()) or are_unequal(tested_sizes))
-    return ByClass(classes, thresholds, _class_mean(tests, groups) if has_mean else None, uses_training)
+    untested = tuple(sorted(counts.name for counts in on_test if not counts.clips))
+    has_mean = tests and (untested or are_unequal(sizes.values()) or are_unequal(tested_sizes))
+    class_mean = _class_mean(tests, groups, untested) if has_mean else None
+    return ByClass(classes, thresholds, class_mean, uses_training)
 
 
 def answer_of(probabilities_C: np.ndarray, label: int, classes: Sequence[str]) -> Answer:
@@ -158,21 +181,27 @@ def _count(
 def _at_thresholds(
     answers: Collection[Answer], sizes: Mapping[str, int], with_training: bool
 ) -> Iterator[ThresholdCounts]:
-    events = []
-    if len(sizes) == 2:
-        events = [min(sizes, key=sizes.__getitem__)] if are_unequal(sizes.values()) else sorted(sizes)
-    for threshold in _THRESHOLDS_OF_TWO if events else _THRESHOLDS:
+    judged = sorted({answer.label for answer in answers} & sizes.keys())
+    events = judged if len(sizes) == 2 else []
+    if are_unequal(sizes.values()):
+        events = sorted(judged, key=sizes.__getitem__)[:1]
+    for threshold in _THRESHOLDS_OF_TWO if len(sizes) == 2 else _THRESHOLDS:
+        classes = _count(answers, judged, with_training, threshold)
+        recalls = [counts.found / counts.clips for counts in classes]
         hits = [answer.predicted == answer.label for answer in answers if answer.score >= threshold]
         yield ThresholdCounts(
             threshold=threshold,
             clips=len(answers),
             refused=len(answers) - len(hits),
             right=sum(hits),
-            events=_count(answers, events, with_training, threshold),
+            events=[counts for counts in classes if counts.name in events],
+            mean_recall=float(np.mean(recalls)) if len(recalls) == len(sizes) > 2 else None,
         )
 
 
-def _class_mean(tests: Sequence[ClassScores], groups: Mapping[str, str]) -> ClassMean:
+def _class_mean(
+    tests: Sequence[ClassScores], groups: Mapping[str, str], untested: tuple[str, ...]
+) -> ClassMean:
     """Return the mean accuracy per class, over the test clips of all splits together."""
     hits: dict[str, dict[str, list[bool]]] = {}
     for scores in tests:
@@ -184,5 +213,5 @@ def _class_mean(tests: Sequence[ClassScores], groups: Mapping[str, str]) -> Clas
         name: {clip: np.mean(repeated, keepdims=True) for clip, repeated in of_class.items()}
         for name, of_class in hits.items()
     }
-    sample = Sample.of(means, groups)
-    return ClassMean(sample.mean, accuracy_interval(sample), chance=1 / len(hits))
+    value = Sample.of(means, groups).mean
+    return ClassMean(value, class_mean_interval(means, groups), 1 / len(hits), untested)

@@ -2,12 +2,15 @@
 
 from collections.abc import Iterator
 
-from cocon.evaluation.by_class import FEWEST_TEST_CLIPS, ByClass
+from cocon.evaluation.by_class import FEWEST_TEST_CLIPS, ByClass, ClassCounts
+from cocon.evaluation.intervals import wilson_interval
 from cocon.text.terminal import printable
 from cocon.text.words import listed
 
 #: A class is seldom found if its recall is at most this.
 _SELDOM = 0.5
+#: Its clips must also rule out this recall, which a single miss does not.
+_OFTEN = 0.75
 #: A warning names this many classes.
 _NAMED = 5
 _MARK = "*"
@@ -43,7 +46,7 @@ def class_warnings(result: ByClass) -> Iterator[str]:
     seldom = [
         f"'{counts.name}' ({counts.found:,} of {counts.clips:,})"
         for counts in result.classes
-        if counts.recall is not None and counts.recall <= _SELDOM
+        if is_seldom_found(counts)
     ]
     if seldom:
         verb = "is" if len(seldom) == 1 else "are"
@@ -53,14 +56,24 @@ def class_warnings(result: ByClass) -> Iterator[str]:
         )
     if unjudged := [counts.name for counts in result.classes if not counts.clips]:
         yield printable(
-            f"Nothing tells how often the model finds {listed(unjudged, _NAMED)}, since no clip could be "
-            "held out. Add such clips from another person or place."
+            f"Nothing tells how often the model finds {listed(unjudged, _NAMED)}, for lack of test clips. "
+            "Add such clips from another person or place."
         )
 
 
+def is_seldom_found(counts: ClassCounts) -> bool:
+    """Return whether a class misses half of its clips or more, and chance does not explain that."""
+    if counts.recall is None or counts.recall > _SELDOM:
+        return False
+    _, highest = wilson_interval(counts.found, counts.clips)
+    return highest < _OFTEN
+
+
 def threshold_table(result: ByClass) -> list[list[str]]:
-    """Return the headings, and a row for each threshold."""
+    """Return the headings, and a row for each threshold. There must be thresholds."""
     headings = ["threshold", "refused", "top-1 of the rest %"]
+    if result.thresholds[0].mean_recall is not None:
+        headings.append("mean recall %")
     for event in result.thresholds[0].events:
         name = printable(event.name)
         headings += [f"{name}: found", f"{name}: false alarms"]
@@ -69,6 +82,8 @@ def threshold_table(result: ByClass) -> list[list[str]]:
         rest = counts.clips - counts.refused
         accuracy = counts.right / rest if rest else None
         row = [str(counts.threshold or "none"), f"{counts.refused:,} of {counts.clips:,}", _percent(accuracy)]
+        if counts.mean_recall is not None:
+            row.append(_percent(counts.mean_recall))
         for event in counts.events:
             row.append(f"{event.found:,} of {event.clips:,}")
             row.append(f"{event.false_alarms:,} of {counts.clips - event.clips:,}")

@@ -11,7 +11,7 @@ Axes: N videos, G groups, S seeds.
 import math
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from statistics import NormalDist
 from typing import Self
@@ -29,6 +29,10 @@ _Z = NormalDist().inv_cdf((1 + LEVEL) / 2)
 #: Few errors cannot show whether errors come by whole groups. The assumption that they do weighs as much as
 #: this many errors. Without it, 4 groups that differ widely around 90 % would be covered too rarely.
 _PRIOR_ERRORS = 0.25
+#: Up to three errors are very few. Effective numbers need not be whole.
+_VERY_FEW = 3.5
+#: Among more videos than this, very few errors are a Poisson count.
+_MANY = 50.5
 
 #: For each split and test video, whether it was classified correctly with each seed, (seeds,).
 Hits = Mapping[str, Mapping[str, np.ndarray]]
@@ -133,11 +137,45 @@ class Sample:
 def accuracy_interval(hits: Sample) -> Interval:
     """Return the interval of an accuracy: Wilson's, at the effective size.
 
-    For one split and seed of videos without groups, that size is their number.
+    For one split and seed of videos without groups, that size is their number. Wilson's interval holds
+    in only 84 % of the cases if a single error is unlikely. So an end that rests on very few errors, or hits,
+    among many videos is the one-sided bound of a Poisson count.
     """
+    from scipy.special import gammaincinv
+
     accuracy = hits.mean
     size = hits.effective_size(accuracy * (1 - accuracy))
-    return Interval(*wilson_interval(accuracy * size, size), hits.groups)
+    right = accuracy * size
+    wrong = size - right
+    low, high = wilson_interval(right, size)
+    if size > _MANY and 0 < right < _VERY_FEW:
+        low = min(low, float(gammaincinv(right, 1 - LEVEL)) / size)
+    if size > _MANY and 0 < wrong < _VERY_FEW:
+        high = max(high, 1 - float(gammaincinv(wrong, 1 - LEVEL)) / size)
+    return Interval(low, high, hits.groups)
+
+
+def class_mean_interval(hits: Hits, groups: Mapping[str, str]) -> Interval:
+    """Return the interval of the mean accuracy per class, given hits that have classes in place of splits.
+
+    A rare class whose few videos are all right shows no variance, so each class gets an interval of its own,
+    and their margins add up in squares. That overlooks groups which move several classes at once. The
+    interval of all videos together covers these, and the wider end of the two counts.
+    """
+    together = Sample.of(hits, groups)
+    margins_below = []
+    margins_above = []
+    for name, of_class in hits.items():
+        sample = Sample.of({name: of_class}, groups)
+        if sample.groups == 1 < together.groups:  # the takes of one person are a single trial
+            sample = replace(sample, units_N=np.zeros_like(sample.units_N))
+        interval = accuracy_interval(sample)
+        margins_below.append(sample.mean - interval.low)
+        margins_above.append(interval.high - sample.mean)
+    low = together.mean - math.hypot(*margins_below) / len(hits)
+    high = together.mean + math.hypot(*margins_above) / len(hits)
+    pooled = accuracy_interval(together)
+    return Interval(max(min(low, pooled.low), 0.0), min(max(high, pooled.high), 1.0), together.groups)
 
 
 def interval_of(hits_N: np.ndarray, ids: Sequence[str], groups: Mapping[str, str]) -> Interval:

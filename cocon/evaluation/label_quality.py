@@ -1,24 +1,22 @@
-"""Finds likely label errors and computes a learning curve, both from held-out predictions."""
+"""Audits the labels by held-out predictions: likely errors, and answers that stand in for the model's."""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import compress
-from statistics import mean
 from typing import cast
 
 import numpy as np
 
-from cocon.classifiers.clips.balance import balanced_sample, balanced_targets, has_other_groups
+from cocon.classifiers.clips.balance import balanced_sample, share_of_own_group
 from cocon.classifiers.clips.fitted import LinearEnsemble
-from cocon.classifiers.clips.folds import folds_of
-from cocon.classifiers.clips.ridge import kernel_scores
+from cocon.classifiers.clips.weighting import usable_groups
 from cocon.config.schema import Linear
-from cocon.data.training_videos import sorted_by_hash
 from cocon.datasets.labelled_split import Split
-from cocon.evaluation.audit import Audit, CurvePoint, LabelIssue
+from cocon.evaluation.audit import Audit, LabelIssue
 from cocon.evaluation.by_class import answer_of
 from cocon.evaluation.fusion import fit_classifier
+from cocon.evaluation.learning_curve import learning_curve
 from cocon.evaluation.settings import EnsembleSettings
 from cocon.features.clips.table import Features, in_all
 
@@ -30,14 +28,12 @@ _CONFIDENT = 0.7
 _DOUBTED = 0.2
 #: Fewer training videos do not show a class's variety, so one of twice its size cannot dispute its labels.
 _FEWEST_TO_DISPUTE = 10
-#: The numbers of labelled videos per class at which the curve is measured.
-_PER_CLASS = (1, 2, 5, 10, 20, 50, 100, 200)
-#: Random draws of the labelled videos for each fold and point.
-_DRAWS = 4
-#: A curve without folds is fitted on at most this many videos, and measured on as many.
-_CURVE_VIDEOS = 1000
-#: On fewer videos than this, the steps of a curve are noise.
-_ENOUGH = 50
+#: A classifier stands in for the model only if it is fitted on this share of the model's training videos.
+_NEARLY_ALL = 0.8
+#: An answer stands in for the model's only if its fit lacks at most this share of the video's class.
+_MOST_LOST = 0.5
+#: It must also keep this many videos of that class.
+_FEWEST_KEPT = 2
 
 
 def check_labels(
@@ -49,12 +45,15 @@ def check_labels(
 ) -> Audit:
     """Return an audit of the labels alone: likely errors, the learning curve and the held-out answers.
 
+    The last two are left out if the model learns from many more videos, labelled or not. They would describe
+    a weaker classifier, and labels that were chosen among many videos are no random sample either.
+
     Args:
         split: the labelled videos.
         groups: the group of each video id.
         features: the features of each view.
         settings: how the views are combined.
-        unlabelled: the ids of the split's other training videos, see :func:`learning_curve`.
+        unlabelled: the ids of the split's other training videos.
 
     Raises:
         DatasetError: Too few videos or classes are in all views, or features are not finite.
@@ -69,21 +68,32 @@ def check_labels(
         test={video: split.test[video] for video in test},
     )
     probabilities, classifier = held_out_probabilities(split, groups, features, settings)
-    unlabelled = [video for video in unlabelled if video in known_ids]
-    curve = learning_curve(split, groups, features, classifier, unlabelled)
+    audit = Audit({}, label_issues(split, probabilities), training_videos=(len(classifier.held_out), listed))
+    learned = len(train) + len(known_ids.intersection(unlabelled))
+    if len(classifier.held_out) < _NEARLY_ALL * learned:
+        return audit
+    balanced = not settings.legacy_classifier
     answers = {
         video: answer_of(probabilities[video], split.train[video], split.classes)
-        for video in _truly_held_out(split, groups)
+        for video in _fairly_held_out(split, groups, balanced=balanced)
         if video in probabilities
     }
-    return Audit({}, label_issues(split, probabilities), curve, (len(classifier.held_out), listed), answers)
+    audit = replace(audit, held_out=answers)
+    if not classifier.joint:  # the curve is that of a ridge regression
+        return audit
+    curve = learning_curve(split, groups, features, classifier, balanced=balanced)
+    return replace(audit, learning_curve=curve.points, more_labels_help=curve.is_rising)
 
 
-def _truly_held_out(split: Split, groups: Mapping[str, str]) -> list[str]:
-    """Return the training videos whose class can be learned without their group."""
+def _fairly_held_out(split: Split, groups: Mapping[str, str], *, balanced: bool) -> list[str]:
+    """Return the training videos whose fit lacks their whole group, but has enough of their class."""
     labels_N = np.array(list(split.train.values()))
     groups_N = np.unique([groups.get(video) or video for video in split.train], return_inverse=True)[1]
-    return list(compress(split.train, has_other_groups(labels_N, groups_N)))
+    lost_N = share_of_own_group(labels_N, groups_N)
+    kept_N = np.rint((1 - lost_N) * np.bincount(labels_N)[labels_N])
+    used_N = usable_groups(labels_N, groups_N, balanced=balanced)
+    is_whole_N = np.bincount(used_N)[used_N] == np.bincount(groups_N)[groups_N]
+    return list(compress(split.train, is_whole_N & (lost_N <= _MOST_LOST) & (kept_N >= _FEWEST_KEPT)))
 
 
 def held_out_probabilities(
@@ -133,77 +143,3 @@ def label_issues(split: Split, probabilities: Mapping[str, np.ndarray]) -> list[
                 LabelIssue(video, split.classes[label], given[video], predicted, float(row_C.max()))
             )
     return sorted(issues, key=lambda issue: issue.given_score - issue.predicted_score)
-
-
-def learning_curve(
-    split: Split,
-    groups: Mapping[str, str],
-    features: Mapping[str, Features],
-    classifier: LinearEnsemble,
-    unlabelled: Sequence[str] = (),
-) -> list[CurvePoint]:
-    """Return the mean accuracy per class with 1, 2, 5, ... labelled videos per class, up to all.
-
-    Each point is ridge regression on the views as ``classifier`` weights them, on folds of the training
-    videos; without folds there is no curve. Beside many ``unlabelled`` videos the labelled ones may have been
-    chosen, and their folds estimate nothing. The curve is then measured on the test videos. With too few of
-    these it is the agreement, on unlabelled videos, with the fit on all labels.
-
-    Args:
-        split: the labelled videos, which must have all views.
-        groups: the group of each video id.
-        features: the features of each view.
-        classifier: supplies the weights and scalers of the views.
-        unlabelled: the ids of the split's other training videos.
-    """
-    if len(unlabelled) < max(_ENOUGH, len(split.train) / 4):
-        measured_on = "folds"
-        folds = list(folds_of(split, groups, features))
-    else:
-        measured_on = "test" if len(split.test) >= _ENOUGH else "unlabelled"
-        judged = split.test if measured_on == "test" else dict.fromkeys(unlabelled, 0)
-        folds = [Split(split.name, split.classes, _curve_sample(split.train), _curve_sample(judged))]
-    if not folds:
-        return []
-    labels = {**folds[0].train, **folds[0].test}
-    ids = list(labels)
-    labels_N = np.array(list(labels.values()))
-    row_by_id = {video: row for row, video in enumerate(ids)}
-    kernel_NN = np.zeros((len(ids), len(ids)))
-    for view, probe in classifier.probes.items():
-        x_ND = probe.scaler.unit(features[view].vectors(ids))
-        kernel_NN += probe.share * (x_ND @ x_ND.T)
-
-    def predicted(train_N: np.ndarray) -> np.ndarray:
-        """Fit on these rows, and return the predicted class of every video."""
-        classes_K, numbers_N = np.unique(labels_N[train_N], return_inverse=True)
-        targets_NK = balanced_targets(np.eye(len(classes_K))[numbers_N])
-        return np.asarray(classes_K[kernel_scores(kernel_NN, train_N, targets_NK, len(classes_K)).argmax(1)])
-
-    if measured_on == "unlabelled":
-        count = len(folds[0].train)
-        labels_N[count:] = predicted(np.arange(count))[count:]
-    largest = max(count for fold in folds for count in Counter(fold.train.values()).values())
-    rng = np.random.default_rng(0)
-    points = []
-    for per_class in (*(count for count in _PER_CLASS if 1.2 * count < largest), largest):
-        sizes = []
-        tested = []
-        hits = []
-        for fold in folds * (_DRAWS if per_class < largest else 1):
-            train_N = np.array([row_by_id[video] for video in fold.train])
-            test_N = np.array([row_by_id[video] for video in fold.test])
-            classes_K = np.unique(labels_N[train_N])
-            drawn = [rng.permutation(train_N[labels_N[train_N] == label])[:per_class] for label in classes_K]
-            train_N = np.concatenate(drawn)
-            sizes.append(len(train_N))
-            tested += labels_N[test_N].tolist()
-            hits += (predicted(train_N) == labels_N)[test_N].tolist()
-        accuracy = mean(np.bincount(tested, hits)[label] / count for label, count in Counter(tested).items())
-        points.append(CurvePoint(per_class, round(mean(sizes)), float(accuracy), measured_on))
-    return points
-
-
-def _curve_sample(labels: Mapping[str, int]) -> dict[str, int]:
-    """Return a reproducible sample of the labelled videos."""
-    return {video: labels[video] for video in sorted_by_hash(labels, "curve")[:_CURVE_VIDEOS]}

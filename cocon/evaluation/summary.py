@@ -419,10 +419,8 @@ def _result_lines(summary: Summary, brief: bool) -> list[str]:
     lines = [f"{headline.title}: {100 * result.value:.1f} % ({interval})"]
     if leading := headline.class_mean:
         interval = f"95 % interval {100 * leading.interval.low:.1f} to {100 * leading.interval.high:.1f}"
-        lines.insert(
-            0, f"Mean accuracy per class: {100 * leading.value:.1f} % on the test clips ({interval})"
-        )
-    elif result.mean_class is not None:
+        lines.insert(0, f"{leading.title}: {100 * leading.value:.1f} % on the test clips ({interval})")
+    elif result.mean_class is not None and not summary.own:
         lines.append(f"Mean accuracy per class: {100 * result.mean_class:.1f} %")
     if brief:
         lines.append(f"Baseline of top-1: {headline.table.baseline} {100 * result.chance:.1f} %")

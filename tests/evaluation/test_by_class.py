@@ -45,6 +45,43 @@ def test_only_a_class_with_few_test_clips_is_also_judged_by_its_training_clips()
     assert result.mean.interval.low < 0.5, "two falls prove little"
 
 
+def test_two_falls_that_are_both_found_prove_little_too() -> None:
+    labels_N = np.repeat([0, 1], [2, 100])
+    lows = []
+    for errors in (0, 3):
+        probabilities_NC = np.eye(2)[np.repeat([0, 1], [2 + errors, 100 - errors])]
+        scores = replace(
+            TESTED, ids=list(map(str, range(102))), labels=labels_N, probabilities=probabilities_NC
+        )
+        lows.append(judge_classes([scores], {}, SIZES, {}).mean.interval.low)
+    assert lows[1] < lows[0] < 0.7
+
+
+def test_the_mean_names_a_class_that_it_lacks() -> None:
+    result = judge_classes([TESTED], {}, SIZES | {"trip": 3}, {})
+    assert result.mean.title == "Mean accuracy per class, without 'trip'"
+
+
+def test_training_clips_of_only_some_classes_give_no_precision_and_no_thresholds() -> None:
+    falls = {clip: answer for clip, answer in HELD_OUT.items() if answer.label == "fall"}
+    result = judge_classes([TESTED], falls, SIZES, {})
+    assert class_table(result)[1] == ["fall *", "8", "37.5", "-"]
+    assert threshold_table(result)[1][1] == "0 of 20"
+    assert not judge_classes([], falls, SIZES, {}).thresholds
+
+
+def test_thresholds_show_the_loss_of_the_rarest_of_three_classes() -> None:
+    answers = HELD_OUT | {f"sit{number}": Answer("sit", "sit", 0.95) for number in range(30)}
+    table = threshold_table(judge_classes([], answers, {"fall": 6, "normal": 30, "sit": 30}, {}))
+    assert table[0][3:5] == ["mean recall %", "fall: found"]
+    assert table[1][3:5] == ["77.8", "2 of 6"]
+    assert table[-1][3:5] == ["33.3", "0 of 6"]
+
+
+def test_one_miss_does_not_make_a_class_seldom_found() -> None:
+    assert not list(class_warnings(judge_classes([TESTED], {}, SIZES, {})))
+
+
 def test_thresholds_count_refusals_events_and_false_alarms() -> None:
     assert threshold_table(judge_classes([TESTED], HELD_OUT, SIZES, {})) == [
         ["threshold", "refused", "top-1 of the rest %", "fall: found", "fall: false alarms"],
@@ -102,7 +139,9 @@ def test_a_users_unequal_classes_lead_with_their_mean_and_name_the_rare_one(tmp_
     assert "always predicting" not in text
     assert len(text.splitlines()) < 16
     inputs = Inputs(tmp_path)
-    assert '<p class="big">72.2' in render_section(accuracy, inputs)
+    head = render_section(accuracy, inputs).partition("<h3>")[0]
+    assert '<p class="big">72.2' in head
+    assert "90.0" not in head, "top-1 comes later"
     assert "no guarantee" in render_section(classes, inputs)
 
 

@@ -98,6 +98,11 @@ def test_videos_without_groups_get_wilsons_interval(right: int, n: int) -> None:
     assert (found.low, found.high, found.groups) == pytest.approx((*wilson_interval(right, n), n))
 
 
+def test_one_error_among_many_videos_does_not_rule_out_an_accuracy_at_which_it_is_common() -> None:
+    interval = interval_of(np.arange(100) > 0, list(map(str, range(100))), {})
+    assert 1 - interval.high**100 == pytest.approx(0.05, abs=0.001)
+
+
 def test_persons_who_are_all_right_or_all_wrong_count_once() -> None:
     found = of_groups((30, 30), (30, 30), (0, 30))
     assert (found.low, found.high, found.groups) == pytest.approx((*wilson_interval(2, 3), 3))

@@ -1,54 +1,74 @@
-"""The curve over the number of labels claims no accuracy from labels that may have been chosen."""
+"""The audit's curve, advice and answers are those of a classifier like the model, or are left out."""
 
-from dataclasses import replace
 from pathlib import Path
 
-import numpy as np
 import pytest
 
-from cocon.classifiers.clips.self_training import unlabelled_ids
-from cocon.datasets.labelled_split import labelled_split
-from cocon.evaluation.audit import write_audit
-from cocon.evaluation.label_quality import check_labels
+from benchmarks.simulated_clips import VIEW, Case, World
+from cocon.datasets.labelled_split import Split
+from cocon.evaluation import label_quality
+from cocon.evaluation.audit import Audit, write_audit
 from cocon.evaluation.settings import EnsembleSettings
+from cocon.features.clips.table import Features
 from cocon.report.inputs import Inputs
 from cocon.report.sections import labels
-from tests.evaluation.conftest import make_features, make_videos
-from tests.report.page import Node, shown
+from tests.report.page import shown
 
 
-def report_of(folder: Path, tested: int, noise: float) -> Node:
-    """Of 30 labelled videos with little noise, 120 unlabelled ones, and test videos."""
-    videos = make_videos(50, tested // 3)
-    easy = np.array([video.id.partition("train")[2] in tuple("0123456789") for video in videos[:-1]])
-    features = make_features(videos, np.tile(np.eye(3), 7), noise)
-    calm = make_features(videos, np.tile(np.eye(3), 7), noise / 3)
-    for name in features.arrays:
-        getattr(features, name)[easy] = getattr(calm, name)[easy]
-    videos = [
-        replace(video, group="", label=video.label * bool(chosen or "test" in video.id))
-        for video, chosen in zip(videos, easy, strict=False)
-    ]
-    split, settings = (
-        labelled_split(videos, "1", need_test=False),
+def audit_of(sizes: list[int], separation: float = 1, groups: str = "", labelled_one_in: int = 1) -> Audit:
+    """Audit made-up clips, whose ids are their numbers. ``groups`` has a letter for each."""
+    clips = World(Case(sizes, sizes, separation), seed=0).clips(sizes)
+    ids = list(map(str, range(sum(sizes))))
+    pairs = list(zip(ids, clips.labels_N.tolist(), strict=True))
+    split = Split("1", tuple(map(str, range(len(sizes)))), dict(pairs[::labelled_one_in]), {})
+    return label_quality.check_labels(
+        split,
+        dict(zip(ids, groups, strict=False)),
+        {VIEW: Features.of_vectors(ids, clips.x_ND, VIEW, "cocon")},
         EnsembleSettings(ensemble_views="weighted"),
+        [clip for clip in ids if clip not in split.train],
     )
-    audit = check_labels(split, {}, {"rgb": features}, settings, unlabelled_ids(videos, "1"))
-    write_audit(audit, folder / "audit.json")
-    return shown(labels, Inputs(folder))
 
 
-def test_with_test_videos_the_curve_is_measured_on_them(tmp_path: Path) -> None:
-    page = report_of(tmp_path, 90, noise=3)
-    assert page.rows()[-1][:2] == ["all", "30"]
-    assert 50 < float(page.rows()[-1][2]) < 85, "folds of the easy videos would say nearly 100"
-    assert "measured on the test videos" in page.texts(".note")[0]
-
-
-@pytest.mark.parametrize(("noise", "advice"), [(4, "have not settled"), (0.1, "have settled")])
-def test_without_them_it_says_whether_the_predictions_have_settled(
-    tmp_path: Path, noise: float, advice: str
-) -> None:
-    page = report_of(tmp_path, 0, noise)
+@pytest.mark.parametrize(
+    ("sizes", "separation", "advice"),
+    [
+        ([10] * 20, 0.35, "still rising"),
+        ([60] * 3, 1, "levelled off"),
+        ([10] * 2, 1, "do not tell"),
+        ([4, *[20] * 10], 2, "do not tell"),
+    ],
+)
+def test_advice_needs_a_clear_curve(tmp_path: Path, sizes: list[int], separation: float, advice: str) -> None:
+    write_audit(audit_of(sizes, separation), tmp_path / "audit.json")
+    page = shown(labels, Inputs(tmp_path))
     assert advice in page.texts(".advice")[0]
-    assert "accuracy" not in " ".join(page.texts(".advice") + page.texts("th"))
+    assert int(page.rows()[3][0]) == round(0.8 * sum(sizes))
+
+
+def test_a_model_that_learns_from_unlabelled_clips_is_not_judged_without_them() -> None:
+    audit = audit_of([20, 20], labelled_one_in=2)
+    assert not audit.learning_curve
+    assert not audit.held_out
+
+
+def test_nor_is_a_model_judged_by_a_sample_of_its_clips(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(label_quality, "_MOST_VIDEOS", 20)
+    audit = audit_of([20, 20])
+    assert not audit.learning_curve
+    assert not audit.held_out
+
+
+@pytest.mark.parametrize(
+    ("sizes", "groups", "answered"),
+    [
+        pytest.param([3, 2], "abcde", "012", id="one clip would be left"),
+        pytest.param([4, 5], "aabbccccc", "0123", id="a class of one group"),
+        pytest.param([4, 5], "aabbbbbbb", "01", id="that group is shared"),
+        pytest.param([3, 6], "abcddddee", "01278", id="a group has most of its class"),
+    ],
+)
+def test_an_answer_lacks_its_whole_group_but_not_its_class(
+    sizes: list[int], groups: str, answered: str
+) -> None:
+    assert "".join(audit_of(sizes, groups=groups).held_out) == answered

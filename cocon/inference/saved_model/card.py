@@ -191,14 +191,9 @@ def _is_headline(config: ModelConfig, summary: Summary) -> bool:
 
 def _by_class(result: ByClass) -> str:
     """Return the sections on each class and on thresholds."""
-    paragraphs = [
-        "## By class",
-        _table(class_table(result)),
-        _text(class_note(result)),
-        "## None of the classes",
-        threshold_note(result),
-        _table(threshold_table(result)),
-    ]
+    paragraphs = ["## By class", _table(class_table(result)), _text(class_note(result))]
+    if result.thresholds:
+        paragraphs += ["## None of the classes", threshold_note(result), _table(threshold_table(result))]
     return "".join(f"\n\n{paragraph}" for paragraph in paragraphs if paragraph)
 
 

@@ -14,6 +14,7 @@ from cocon.evaluation.accuracy_table import (
     what_is_tested,
 )
 from cocon.evaluation.authors_code import ON_PURPOSE
+from cocon.evaluation.headline import Headline
 from cocon.evaluation.metrics import TRADEOFFS, ranks_of
 from cocon.evaluation.paper import SOURCES, published
 from cocon.registry.pretrainings import PRETRAININGS
@@ -41,6 +42,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     tradeoffs = headline.accuracy.tradeoffs
     return {
         "headline": headline,
+        "figure_title": _figure_title(inputs, headline),
         "tested": what_is_tested(headline.table.protocol).replace("video", inputs.noun),
         "gain": inputs.summary.gain_of(headline),
         "warnings": inputs.summary.warnings_on(headline),
@@ -59,6 +61,15 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         "on_purpose": ON_PURPOSE,
         "ranks": ranks_of(rows),
     }
+
+
+def _figure_title(inputs: Inputs, headline: Headline) -> str:
+    """Return the name of the leading figure: a plain one for a user's model, and otherwise its protocol."""
+    if headline.class_mean:
+        return headline.class_mean.title
+    summary = inputs.summary
+    is_of_model = summary.own and summary.by_class and summary.is_main(inputs.pretraining)
+    return "Accuracy" if is_of_model else headline.title
 
 
 def _standardised(inputs: Inputs, protocol: str) -> bool:

@@ -13,6 +13,6 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         "warnings": [] if summary.results else summary.warnings,  # otherwise they stand beside the result
         "classes": class_table(summary.by_class),
         "class_note": class_note(summary.by_class),
-        "thresholds": threshold_table(summary.by_class),
+        "thresholds": threshold_table(summary.by_class) if summary.by_class.thresholds else [],
         "threshold_note": threshold_note(summary.by_class),
     }
