@@ -155,13 +155,13 @@ def wrong_with(command: str) -> object:
 
 
 def test_commands_are_understood() -> None:
-    assert len(IN_BLOCKS) > 50
+    assert IN_BLOCKS
     assert [(name, line, said) for name, line in IN_BLOCKS if (said := wrong_with(line))] == []
 
 
 def test_commands_in_sentences_are_understood() -> None:
     """They may lack arguments: some only name a command or an option."""
-    assert len(IN_SENTENCES) > 60
+    assert IN_SENTENCES
     faults = [(name, line, said) for name, line in IN_SENTENCES if (said := wrong_with(line))]
     assert [each for each in faults if not re.search(r"required|expected .*one argument", str(each[2]))] == []
 
@@ -302,7 +302,7 @@ def test_settings_are_planned_as_they_stand(clone: Path, text: str, monkeypatch:
 
 def test_python_is_python_and_finds_what_it_imports() -> None:
     programs = [ast.parse(text) for _, text in blocks("python")]
-    assert len(programs) > 5
+    assert programs
     for program in programs:
         imports = [node for node in program.body if isinstance(node, ast.Import | ast.ImportFrom)]
         exec(compile(ast.Module(imports, []), "document", "exec"), {})

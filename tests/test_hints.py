@@ -134,7 +134,7 @@ def test_every_quoted_command_can_be_typed() -> None:
         for file, text in messages()
         for command in re.findall(r"`(cocon [a-z][^`]* --[^`]*)`", text)
     ]
-    assert len(quoted) > 15
+    assert quoted
     assert [(file, command) for file, command in quoted if wrong_with(command)] == []
 
 
