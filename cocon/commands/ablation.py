@@ -24,8 +24,8 @@ from cocon.evaluation.ablation import (
     warnings_of_groups,
     write_ablation,
 )
-from cocon.evaluation.summary import notes_of_training
 from cocon.evaluation.sweep import VariantFiles, gather_sweep
+from cocon.evaluation.training_notes import notes_of_training
 from cocon.files.checked import parse_object
 from cocon.text.brace_paths import expanded
 from cocon.text.terminal import say

@@ -28,15 +28,14 @@ from cocon.evaluation.pretraining_gain import pretraining_gains
 from cocon.evaluation.scores import ClassScores, read_scores
 from cocon.evaluation.summary import (
     Summary,
-    format_cells,
-    format_summary,
-    notes_on,
     read_results,
     read_summary,
     reviewed,
     with_intervals,
     write_summary,
 )
+from cocon.evaluation.summary_text import format_cells, format_summary
+from cocon.evaluation.training_notes import notes_on
 from cocon.files import write_csv, write_json
 from cocon.registry.forms import code_or, form_named
 from cocon.text.terminal import say

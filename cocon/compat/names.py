@@ -22,13 +22,20 @@ OPTIONS = {("finetune", "--preset"): "--protocol"}
 NAMES = {
     "cocon.timelines.classifier.classifier": {"InstantClassifier": "StepClassifier"},
     "cocon.timelines.features.components": {"Instants": "StepFeatures"},
+    "cocon.evaluation.summary": {
+        "format_cells": "cocon.evaluation.summary_text.format_cells",
+        "format_summary": "cocon.evaluation.summary_text.format_summary",
+        "notes_of_training": "cocon.evaluation.training_notes.notes_of_training",
+        "notes_on": "cocon.evaluation.training_notes.notes_on",
+        "read_lines": "cocon.evaluation.training_notes.read_lines",
+    },
     "cocon.losses.clip_vectors": {"Clips": "ClipVectors"},
     "cocon.models.encoder": {"Encoder": "EncoderNetwork"},
     "cocon.registry.pretrainings": {"Pretraining": "PretrainingMethod"},
     "cocon.video": {"Video": "VideoReader"},
     "view_extractors.base": {"Network": "SharedNetwork"},
 }
-"""Renamed classes and functions by module, as former name and current name."""
+"""Renamed classes and functions by module, as former name and current name; a moved one's is in full."""
 
 MODULES = {
     "cocon.assets": "cocon.files.assets",
@@ -268,7 +275,8 @@ def in_module(module: str) -> Callable[[str], Any]:
     def find(name: str) -> Any:
         if name not in NAMES[module]:
             raise AttributeError(f"module '{module}' has no attribute '{name}'")
-        current_name = f"{module}.{NAMES[module][name]}"
+        successor = NAMES[module][name]
+        current_name = successor if "." in successor else f"{module}.{successor}"
         warnings.warn(f"{module}.{name} is the former name of {current_name}", FutureWarning, stacklevel=2)
         return resolve_name(current_name)
 

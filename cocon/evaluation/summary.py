@@ -1,46 +1,38 @@
-"""Gathers rows of metrics into one summary, as JSON, CSV and a table to read in a terminal."""
+"""Gathers rows of metrics into one summary, and stores it as JSON and CSV."""
 
-import json
-import textwrap
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from statistics import mean
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from cocon.compat.names import in_module
 from cocon.datasets.manifest import in_order
-from cocon.datasets.registry import source
 from cocon.errors import DatasetError
-from cocon.evaluation import authors_code
+from cocon.evaluation.accuracy_table import format_tables as format_tables
 from cocon.evaluation.accuracy_table import (
-    COLUMNS,
-    aligned,
     grouped,
     is_published,
     listed_splits,
     ordered,
     position,
 )
-from cocon.evaluation.accuracy_table import format_tables as format_tables
 from cocon.evaluation.audit import Duplicates
 from cocon.evaluation.by_class import ByClass
-from cocon.evaluation.class_tables import class_note, class_table, class_warnings
+from cocon.evaluation.class_tables import class_warnings
 from cocon.evaluation.headline import Headline
 from cocon.evaluation.intervals import Sample, accuracy_interval
 from cocon.evaluation.metrics import OPTIONAL, Result, Task, deviation, mean_class_accuracy, ranks_of
-from cocon.evaluation.paper import OURS, SOURCES, PaperCell, Setting, cells_beside
+from cocon.evaluation.paper import PaperCell, Setting, cells_beside
 from cocon.evaluation.pretraining_gain import Gains, gain_sentence
 from cocon.evaluation.scores import groups_of, hits_in, read_scores
 from cocon.files import write_csv, write_json
-from cocon.files.checked import as_type, parse_object, read_object, reading
+from cocon.files.checked import as_type, read_object, reading
 from cocon.registry.encoders import ENCODERS
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.published_models import published_model
-from cocon.registry.views import PHOTOGRAPH
-from cocon.text.words import counted
 
 _HINT_IF_MISSING = "run the evaluation first"
 _HINT_IF_DAMAGED = "pass a .json file that CoCon wrote; if it is one, delete it and run the evaluation again"
@@ -48,8 +40,9 @@ _IDENTITY = ["dataset", "pretraining", "view", "protocol", "split"]
 _FIGURES = ["top1", "ci95_low", "ci95_high", "coverage", "n", "chance", "seed"]
 #: Stored notes with this text are not shown, because the tables have the weights of the views.
 _VIEWS_OF_ENSEMBLE = ": the ensemble is of "
-#: The terminal shows this many classes.
-_MOST_CLASSES = 10
+
+if not TYPE_CHECKING:
+    __getattr__ = in_module(__name__)
 
 
 @dataclass(frozen=True)
@@ -326,157 +319,3 @@ def seen_sentence(seen: Mapping[str, Sequence[int]]) -> str:
         if count < total:
             parts.append(f"{count:,} of {total:,} of split {split}")
     return f"Pretraining included test videos, without their labels (transductive): {', '.join(parts)}."
-
-
-def notes_on(results: Sequence[Result], encoders: Path | None = None) -> list[str]:
-    """Return notes on trainings that failed, and on encoders that started from supervised weights.
-
-    Args:
-        results: The rows.
-        encoders: Folder with one folder per pretraining; those of other splits lie in ``split<N>`` beside it.
-    """
-    if encoders is None:
-        return []
-    notes: list[str] = []
-    for name in dict.fromkeys(result.task.pretraining for result in results):
-        for folder in [encoders, *encoders.parent.glob("split*/pretrain")]:
-            notes += notes_of_training(folder / name / "log.jsonl", name)
-    return list(dict.fromkeys(notes))
-
-
-def notes_of_training(log: Path, name: str) -> list[str]:
-    """Return the warnings at the end of a training's log, each after a ``name``, and one of initial weights.
-
-    The log may be missing, as that of untrained encoders is.
-    """
-    entries = list(read_lines(log)) if log.is_file() else []
-    last = entries[-1] if entries else {}
-    notes = [f"{name}: {finding}" for finding in last.get("findings", [])]
-    if weights := _initial_weights(log.with_name(f"{PHOTOGRAPH}.safetensors")):
-        notes.append(
-            f"The {PHOTOGRAPH} encoder starts from published weights, trained with the labels of "
-            f"{source(weights).title}: its figures and its ensembles' are not self-supervised."
-        )
-    return notes
-
-
-def _initial_weights(checkpoint: Path) -> str:
-    """Return the data set whose weights an encoder started from, or "" if none or unknown."""
-    with suppress(OSError, ValueError, KeyError, MemoryError, OverflowError), checkpoint.open("rb") as file:
-        # The header of a safetensors file: a summary needs neither that package nor torch.
-        header_length = int.from_bytes(file.read(8), "little")
-        header = parse_object(file.read(header_length))
-        weights = str(parse_object(header["__metadata__"]["cocon"])["network"]["weights"])
-        return "" if weights == "random" else weights
-    return ""
-
-
-def read_lines(path: Path) -> Iterator[dict[str, Any]]:
-    """Yield the objects of a JSON lines file, skipping a line that a killed run left unfinished."""
-    for line in path.read_text(encoding="utf-8", errors="replace").splitlines():
-        try:
-            value = json.loads(line)
-        except (ValueError, RecursionError):
-            continue
-        if isinstance(value, dict):
-            yield value
-
-
-def format_summary(summary: Summary, *, brief: bool = False) -> str:
-    """Format a summary for the terminal. The result and its warnings come last, where people look.
-
-    A ``brief`` one leaves out the tables and the figures of single views.
-    """
-    paragraphs = []
-    if not summary.results:
-        lines = [summary.no_accuracy]
-    elif brief:
-        lines = _result_lines(summary, brief)
-        lines += [summary.trunk_note, summary.seen_note]
-    else:
-        paragraphs.append(format_tables(summary.reported))
-        paragraphs.append(format_cells(summary.published))
-        paragraphs.append(_wrapped(summary.training_data))
-        lines = _result_lines(summary, brief)
-    if summary.own and summary.by_class:
-        table = aligned(class_table(summary.by_class, _MOST_CLASSES))
-        note = _wrapped([class_note(summary.by_class, _MOST_CLASSES)])
-        paragraphs += [_wrapped(lines), f"{table}\n{note}".rstrip()]
-        lines = []
-    lines += [f"Warning: {warning}" for warning in summary.warnings]
-    if count := summary.label_issues:
-        lines.append(f"The report shows {counted(count, 'label')} that the classifier disputes.")
-    return "\n\n".join(filter(None, [*paragraphs, _wrapped(lines)]))
-
-
-def _result_lines(summary: Summary, brief: bool) -> list[str]:
-    """Return the result, what to compare it with, and what pretraining has gained."""
-    headline = summary.headline()
-    result = headline.accuracy
-    interval = f"95 % interval {100 * result.low:.1f} to {100 * result.high:.1f}"
-    if result.basis:
-        interval += f", from {result.basis}"
-    lines = [f"{headline.title}: {100 * result.value:.1f} % ({interval})"]
-    if leading := headline.class_mean:
-        interval = f"95 % interval {100 * leading.interval.low:.1f} to {100 * leading.interval.high:.1f}"
-        lines.insert(0, f"{leading.title}: {100 * leading.value:.1f} % on the test clips ({interval})")
-    elif result.mean_class is not None and not summary.own:
-        lines.append(f"Mean accuracy per class: {100 * result.mean_class:.1f} %")
-    if brief:
-        lines.append(f"Baseline of top-1: {headline.table.baseline} {100 * result.chance:.1f} %")
-    else:
-        lines += _comparisons(headline)
-    lines.append(summary.gain_of(headline))
-    lines.append(headline.beside_all_views)
-    if brief and result.coverage < 1:
-        lines.append(f"{100 * result.coverage:.1f} % of the listed test videos could be evaluated.")
-    return lines
-
-
-def _comparisons(headline: Headline) -> Iterator[str]:
-    """Yield a line for each kind of figure that stands beside a result."""
-    comparisons = {
-        "Beside the paper": headline.paper,
-        "By origin": headline.parts,
-        "Baselines": headline.baselines,
-    }
-    for name, figures in comparisons.items():
-        if figures:
-            yield f"{name}: " + ", ".join(f"{what} {100 * x:.1f}" for what, x in figures.items())
-    gains = [
-        f"{view} {100 * untrained:.1f} → {100 * pretrained:.1f}"
-        for view, (untrained, pretrained) in headline.gains.items()
-    ]
-    if gains:
-        yield f"Untrained → pretrained: {', '.join(gains)}"
-
-
-def _wrapped(sentences: Iterable[str]) -> str:
-    return "\n".join(textwrap.fill(text, COLUMNS, subsequent_indent="  ") for text in sentences if text)
-
-
-def format_cells(cells: Sequence[PaperCell]) -> str:
-    """Format published figures beside ours, in per cent and with their sources, or "" without any."""
-    if not cells:
-        return ""
-    table = [["test", "model", "sees", "network", "views", "pretrained on", "published", "ours", "coverage"]]
-    for cell in cells:
-        figure = cell.published
-        name = figure.model + (f" ({figure.note})" if figure.note else "")
-        setting = [figure.judged, figure.network, str(figure.views), figure.pretrained_on or "-"]
-        cover = "" if cell.coverage is None else f"{100 * cell.coverage:.0f} %"
-        figures = [f"{100 * figure.accuracy:.1f}", _ours_text(cell), cover]
-        table.append([source(figure.dataset).title, name, *setting, *figures])
-    sources = "; ".join(SOURCES[key] for key in dict.fromkeys(cell.published.source for cell in cells))
-    lines = ["Fine-tuning and published figures, top-1, %", aligned(table), f"published: {sources}"]
-    if differences := dict.fromkeys(line for cell in cells for line in cell.differences):
-        lines += ["differences from the paper:", *(f"  {line}" for line in differences)]
-    lines += authors_code.in_brief()
-    return "\n".join(lines)
-
-
-def _ours_text(cell: PaperCell) -> str:
-    if cell.ours is None:
-        return "-" if cell.published.model in OURS else "another method"
-    spread = "" if cell.sd is None else f" ± {100 * cell.sd:.1f}"
-    return f"{100 * cell.ours:.1f}{spread} (split {', '.join(cell.splits)})"

@@ -16,7 +16,7 @@ from markupsafe import Markup
 
 from cocon.errors import ConfigError, DatasetError
 from cocon.evaluation.accuracy_table import ordered, rank
-from cocon.evaluation.summary import read_lines
+from cocon.evaluation.training_notes import read_lines
 from cocon.files import write_text
 from cocon.files.checked import number, reading
 from cocon.registry.pretrainings import PRESETS, STAGE1, start_of

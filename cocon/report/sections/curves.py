@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from cocon.evaluation.accuracy_table import ordered
-from cocon.evaluation.summary import read_lines
+from cocon.evaluation.training_notes import read_lines
 from cocon.registry.pretrainings import PAIRS, RANDOM, STAGE1, TERMS, WITHOUT_STAGE1
 from cocon.registry.views import MOBILENET
 from cocon.report.charts import HUGE, Scale, Series, line_chart

@@ -1,0 +1,120 @@
+"""Formats a summary for the terminal."""
+
+import textwrap
+from collections.abc import Iterable, Iterator, Sequence
+
+from cocon.datasets.registry import source
+from cocon.evaluation import authors_code
+from cocon.evaluation.accuracy_table import (
+    COLUMNS,
+    aligned,
+    format_tables,
+)
+from cocon.evaluation.class_tables import class_note, class_table
+from cocon.evaluation.headline import Headline
+from cocon.evaluation.paper import OURS, SOURCES, PaperCell
+from cocon.evaluation.summary import Summary
+from cocon.text.words import counted
+
+#: The terminal shows this many classes.
+_MOST_CLASSES = 10
+
+
+def format_summary(summary: Summary, *, brief: bool = False) -> str:
+    """Format a summary for the terminal. The result and its warnings come last, where people look.
+
+    A ``brief`` one leaves out the tables and the figures of single views.
+    """
+    paragraphs = []
+    if not summary.results:
+        lines = [summary.no_accuracy]
+    elif brief:
+        lines = _result_lines(summary, brief)
+        lines += [summary.trunk_note, summary.seen_note]
+    else:
+        paragraphs.append(format_tables(summary.reported))
+        paragraphs.append(format_cells(summary.published))
+        paragraphs.append(_wrapped(summary.training_data))
+        lines = _result_lines(summary, brief)
+    if summary.own and summary.by_class:
+        table = aligned(class_table(summary.by_class, _MOST_CLASSES))
+        note = _wrapped([class_note(summary.by_class, _MOST_CLASSES)])
+        paragraphs += [_wrapped(lines), f"{table}\n{note}".rstrip()]
+        lines = []
+    lines += [f"Warning: {warning}" for warning in summary.warnings]
+    if count := summary.label_issues:
+        lines.append(f"The report shows {counted(count, 'label')} that the classifier disputes.")
+    return "\n\n".join(filter(None, [*paragraphs, _wrapped(lines)]))
+
+
+def _result_lines(summary: Summary, brief: bool) -> list[str]:
+    """Return the result, what to compare it with, and what pretraining has gained."""
+    headline = summary.headline()
+    result = headline.accuracy
+    interval = f"95 % interval {100 * result.low:.1f} to {100 * result.high:.1f}"
+    if result.basis:
+        interval += f", from {result.basis}"
+    lines = [f"{headline.title}: {100 * result.value:.1f} % ({interval})"]
+    if leading := headline.class_mean:
+        interval = f"95 % interval {100 * leading.interval.low:.1f} to {100 * leading.interval.high:.1f}"
+        lines.insert(0, f"{leading.title}: {100 * leading.value:.1f} % on the test clips ({interval})")
+    elif result.mean_class is not None and not summary.own:
+        lines.append(f"Mean accuracy per class: {100 * result.mean_class:.1f} %")
+    if brief:
+        lines.append(f"Baseline of top-1: {headline.table.baseline} {100 * result.chance:.1f} %")
+    else:
+        lines += _comparisons(headline)
+    lines.append(summary.gain_of(headline))
+    lines.append(headline.beside_all_views)
+    if brief and result.coverage < 1:
+        lines.append(f"{100 * result.coverage:.1f} % of the listed test videos could be evaluated.")
+    return lines
+
+
+def _comparisons(headline: Headline) -> Iterator[str]:
+    """Yield a line for each kind of figure that stands beside a result."""
+    comparisons = {
+        "Beside the paper": headline.paper,
+        "By origin": headline.parts,
+        "Baselines": headline.baselines,
+    }
+    for name, figures in comparisons.items():
+        if figures:
+            yield f"{name}: " + ", ".join(f"{what} {100 * x:.1f}" for what, x in figures.items())
+    gains = [
+        f"{view} {100 * untrained:.1f} → {100 * pretrained:.1f}"
+        for view, (untrained, pretrained) in headline.gains.items()
+    ]
+    if gains:
+        yield f"Untrained → pretrained: {', '.join(gains)}"
+
+
+def _wrapped(sentences: Iterable[str]) -> str:
+    return "\n".join(textwrap.fill(text, COLUMNS, subsequent_indent="  ") for text in sentences if text)
+
+
+def format_cells(cells: Sequence[PaperCell]) -> str:
+    """Format published figures beside ours, in per cent and with their sources, or "" without any."""
+    if not cells:
+        return ""
+    table = [["test", "model", "sees", "network", "views", "pretrained on", "published", "ours", "coverage"]]
+    for cell in cells:
+        figure = cell.published
+        name = figure.model + (f" ({figure.note})" if figure.note else "")
+        setting = [figure.judged, figure.network, str(figure.views), figure.pretrained_on or "-"]
+        cover = "" if cell.coverage is None else f"{100 * cell.coverage:.0f} %"
+        figures = [f"{100 * figure.accuracy:.1f}", _ours_text(cell), cover]
+        table.append([source(figure.dataset).title, name, *setting, *figures])
+    sources = "; ".join(SOURCES[key] for key in dict.fromkeys(cell.published.source for cell in cells))
+    lines = ["Fine-tuning and published figures, top-1, %", aligned(table), f"published: {sources}"]
+    if differences := dict.fromkeys(line for cell in cells for line in cell.differences):
+        lines += ["differences from the paper:", *(f"  {line}" for line in differences)]
+    lines += authors_code.in_brief()
+    return "\n".join(lines)
+
+
+def _ours_text(cell: PaperCell) -> str:
+    if cell.ours is None:
+        return "-" if cell.published.model in OURS else "another method"
+    spread = "" if cell.sd is None else f" ± {100 * cell.sd:.1f}"
+    return f"{100 * cell.ours:.1f}{spread} (split {', '.join(cell.splits)})"

@@ -1,0 +1,66 @@
+"""Reads what a result must say about its trainings: that one has failed, or began with labels."""
+
+import json
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from cocon.datasets.registry import source
+from cocon.evaluation.metrics import Result
+from cocon.files.checked import parse_object
+from cocon.registry.views import PHOTOGRAPH
+
+
+def notes_on(results: Sequence[Result], encoders: Path | None = None) -> list[str]:
+    """Return notes on trainings that failed, and on encoders that started from supervised weights.
+
+    Args:
+        results: The rows.
+        encoders: Folder with one folder per pretraining; those of other splits lie in ``split<N>`` beside it.
+    """
+    if encoders is None:
+        return []
+    notes: list[str] = []
+    for name in dict.fromkeys(result.task.pretraining for result in results):
+        for folder in [encoders, *encoders.parent.glob("split*/pretrain")]:
+            notes += notes_of_training(folder / name / "log.jsonl", name)
+    return list(dict.fromkeys(notes))
+
+
+def notes_of_training(log: Path, name: str) -> list[str]:
+    """Return the warnings at the end of a training's log, each after a ``name``, and one of initial weights.
+
+    The log may be missing, as that of untrained encoders is.
+    """
+    entries = list(read_lines(log)) if log.is_file() else []
+    last = entries[-1] if entries else {}
+    notes = [f"{name}: {finding}" for finding in last.get("findings", [])]
+    if weights := _initial_weights(log.with_name(f"{PHOTOGRAPH}.safetensors")):
+        notes.append(
+            f"The {PHOTOGRAPH} encoder starts from published weights, trained with the labels of "
+            f"{source(weights).title}: its figures and its ensembles' are not self-supervised."
+        )
+    return notes
+
+
+def _initial_weights(checkpoint: Path) -> str:
+    """Return the data set whose weights an encoder started from, or "" if none or unknown."""
+    with suppress(OSError, ValueError, KeyError, MemoryError, OverflowError), checkpoint.open("rb") as file:
+        # The header of a safetensors file: a summary needs neither that package nor torch.
+        header_length = int.from_bytes(file.read(8), "little")
+        header = parse_object(file.read(header_length))
+        weights = str(parse_object(header["__metadata__"]["cocon"])["network"]["weights"])
+        return "" if weights == "random" else weights
+    return ""
+
+
+def read_lines(path: Path) -> Iterator[dict[str, Any]]:
+    """Yield the objects of a JSON lines file, skipping a line that a killed run left unfinished."""
+    for line in path.read_text(encoding="utf-8", errors="replace").splitlines():
+        try:
+            value = json.loads(line)
+        except (ValueError, RecursionError):
+            continue
+        if isinstance(value, dict):
+            yield value
