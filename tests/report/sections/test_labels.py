@@ -1,3 +1,4 @@
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -9,21 +10,14 @@ from tests.report.page import shown
 
 
 @pytest.mark.parametrize(
-    ("videos", "gain", "advice"),
-    [
-        (20, 0.1, "It is still rising"),
-        (20, 0.0, "too few videos to tell"),
-        (200, 0.1, "It is still rising"),
-        (200, 0.0, "It has levelled off"),
-    ],
+    ("measured_on", "protocol", "is_shown"),
+    [("folds", "", True), ("folds", "finetune_probe", False), ("unlabelled", "", False), ("test", "", False)],
 )
-def test_only_a_flat_curve_of_many_videos_has_levelled_off(
-    inputs: Inputs, tmp_path: Path, videos: int, gain: float, advice: str
+def test_only_a_curve_of_the_models_classifier_is_shown(
+    inputs: Inputs, tmp_path: Path, measured_on: str, protocol: str, is_shown: bool
 ) -> None:
-    half = CurvePoint(per_class=videos // 4, videos=videos // 2, accuracy=0.6)
-    whole = CurvePoint(per_class=videos // 2, videos=videos, accuracy=0.6 + gain)
-    audit = Audit({}, learning_curve=[half, whole], training_videos=(videos, videos))
-    write_audit(audit, tmp_path / "audit.json")
+    curve = [CurvePoint(50, 100, 0.6, measured_on), CurvePoint(100, 200, 0.7, measured_on)]
+    write_audit(Audit({}, learning_curve=curve, training_videos=(250, 250)), tmp_path / "audit.json")
+    inputs.summary = replace(inputs.summary, protocol=protocol)
     inputs.results = tmp_path
-    (text,) = shown(labels, inputs).texts(".advice")
-    assert advice in text
+    assert bool(shown(labels, inputs).texts(".advice")) == is_shown
