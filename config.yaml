@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=workflow/schemas/config.schema.json
-# What a run does. Every key with its default and meaning: docs/configuration.md; the same as a file:
+# What a run does. Current keys, their defaults and meanings: docs/configuration.md; the same as a file:
 # config/config.default.yaml. An unknown key is an error with its line.
 #
 # Your own settings belong in another file, on top of this: `cocon run videos/` writes it for a folder of
