@@ -39,9 +39,11 @@ _HEAD_BYTES = 200
 _WIDTHS = {SKELETON: 2072, MOBILENET: 5904, PARTS: 5568, MOVEMENT: 360, "xclip": 512, "dinov2": 768}
 _OTHER_WIDTH = 2048
 #: A classifier holds the features as stored, mirrored, standardised, joined and in double precision.
-_COPIES_OF_FEATURES = 9
+_COPIES_OF_FEATURES = 7
 #: It also holds targets, scores and probabilities of all videos.
 _COPIES_OF_SCORES = 8
+#: A job of features holds them with and without mirroring: as computed, for its cache, and as a file.
+_COPIES_WHEN_WRITTEN = 9
 #: The features of the time steps of a stored chunk, in all views.
 _CHUNK_MB = 3
 
@@ -112,7 +114,7 @@ def of_features(config: Config, dataset: str, view: str, videos: int, loaders: i
     """Return the memory for computing the features of a view; see :func:`of_pretraining`."""
     recipe = _with_evaluated_network(config, dataset)
     features = videos * width_of(config, dataset, [view]) * _FLOAT_BYTES / _MB
-    total = of_tables(videos) + _COPIES_OF_FEATURES * features
+    total = of_tables(videos) + _COPIES_WHEN_WRITTEN * features
     if not view_named(view).is_encoded:
         return total
     batch_size = config.jobs.features.batch_size

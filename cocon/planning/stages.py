@@ -273,7 +273,8 @@ class Plan:
             window_seconds = typical.STUDENT_WINDOW_SECONDS if shards_of(view) == MOBILENET else 0.0
             if runs := len({(c.run, c.pretraining) for c in self.cells if c.view == view}):
                 seconds = videos * self.windows * window_seconds
-                stored = runs * videos * memory.width_of(self.config, self.dataset, [view]) * _FLOAT_BYTES
+                # The file has a twin, from which a changed table takes the known videos.
+                stored = 2 * runs * videos * memory.width_of(self.config, self.dataset, [view]) * _FLOAT_BYTES
                 yield PlannedJobs(f"features {view}", "features", runs, seconds, 1, 0, stored)
 
     def _protocols(self) -> Iterator[PlannedJobs]:

@@ -43,6 +43,7 @@ BARS = {
     "random": ("untrained", "#b4bac2"),
     "cpc": ("CPC", "#8cc5e8"),
     "cocon": ("the paper's loss", "#e69f00"),
+    "cmc": ("contrast alone", "#009e73"),
     "cmc_sync": ("our default", "#0072b2"),
 }
 INK = "#1c2430"
@@ -50,11 +51,11 @@ FAINT = "#66707c"
 
 # Sizes in px
 WIDTH = 900
-HEIGHT = 384
+HEIGHT = 432
 LEFT = 140
 TOP = 86
 PANEL_WIDTH = 252
-PANEL_HEIGHT = 140
+PANEL_HEIGHT = 164
 ROW_HEIGHT = 24
 PER_CENT = 1.85
 

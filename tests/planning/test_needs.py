@@ -65,11 +65,18 @@ def test_a_cluster_gets_generous_requests_unless_the_user_sets_them() -> None:
 def test_the_classifier_of_many_clips_gets_more() -> None:
     few = needs_of(1000)
     many = needs_of(100_000)
-    features_mb = 100_000 * 16_976 * 4 / 1e6
-    assert few.model_mb("mine") < 4000
-    assert many.model_mb("mine") > 5 * features_mb > 5 * many.classifier_mb("mine", "xclip")
+    assert many.model_mb("mine") > 49_034, "as the benchmark extrapolates it"
+    assert many.classifier_mb("mine", "xclip") < 4000
     assert few.classifier_minutes("mine") == 60
     assert many.classifier_minutes("mine") > 240
+
+
+@pytest.mark.parametrize(("clips", "model", "features"), [(1000, 1111, 710), (10_000, 5468, 2342)])
+def test_requests_lie_above_the_peaks_of_the_benchmark(clips: int, model: int, features: int) -> None:
+    """The peaks are those of `benchmarks.scaling`, whose views are each about as wide as mobilenet."""
+    needs = needs_of(clips)
+    assert model < needs.model_mb("mine") < 2 * model
+    assert features < needs.features_mb("mine", "mobilenet") < 2 * features
 
 
 def test_a_long_job_gets_its_time_unless_the_user_limits_it() -> None:
