@@ -45,7 +45,7 @@ _COPIES_OF_SCORES = 8
 #: A job of features holds them with and without mirroring: as computed, for its cache, and as a file.
 _COPIES_WHEN_WRITTEN = 9
 #: The features of the time steps of a stored chunk, in all views.
-_CHUNK_MB = 3
+CHUNK_MB = 3
 
 
 def of_tables(videos: int) -> float:
@@ -62,6 +62,13 @@ def of_extraction(recipe: Recipe, views: Iterable[str], *, on_gpu: bool) -> floa
         else:
             total += backend_named(view, backend_of(recipe, view)).cost.memory_mb
     return total
+
+
+def of_networks(config: Config, dataset: str) -> float:
+    """Return the memory of a job that holds the encoders of all views of a data set."""
+    recipe = _with_evaluated_network(config, dataset)
+    views = config.encoded_views_of(dataset, in_training=True)
+    return _PROCESS_MB + sum(_weights(recipe, view) for view in views)
 
 
 def of_pretraining(
@@ -133,7 +140,7 @@ def of_classifier(videos: int, width: int, classes: int) -> float:
 
 def of_time_steps(chunks: int) -> float:
     """Return the memory of a job that holds the features of all time steps in so many stored chunks."""
-    return 2 * _PROCESS_MB + chunks * _CHUNK_MB
+    return 2 * _PROCESS_MB + chunks * CHUNK_MB
 
 
 def width_of(config: Config, dataset: str, views: Iterable[str]) -> int:

@@ -24,6 +24,8 @@ _OTHERS_MB = 4000
 _COPIES_OF_MODEL = 3
 #: What the model's export and the report's pictures add to their features.
 _DELIVERY_MB = 500
+#: The maps that the student is taught on.
+_TEACHING_MB = 600
 #: Up to this many videos, a job that reads them all gets its basic time.
 _BASIC_VIDEOS = 50_000
 #: A job asks for at least this many times its typical duration.
@@ -49,6 +51,10 @@ class Needs:
         return self._declared(
             memory.of_classifier(self._videos(dataset), 0, self._classes(dataset)), _TABLES_MB
         )
+
+    def networks_mb(self, dataset: str) -> int:
+        """Return the memory of a job that exports the encoders."""
+        return self._declared(memory.of_networks(self._config, dataset), _OTHERS_MB)
 
     def download_mb(self, view: str) -> int:
         """Return the memory for downloading and converting a pretrained model."""
@@ -87,7 +93,7 @@ class Needs:
 
     def teaching_mb(self, dataset: str) -> int:
         """Return the memory for teaching the student, whose sample of frames has a fixed size."""
-        return self._declared(memory.of_tables(self._videos(dataset)) + typical.TEACHING_MB, _TABLES_MB)
+        return self._declared(memory.of_tables(self._videos(dataset)) + _TEACHING_MB, _TABLES_MB)
 
     def features_mb(self, dataset: str, view: str) -> int:
         """Return the memory for computing the features of a view, of clips or of time steps."""
@@ -98,7 +104,7 @@ class Needs:
             estimate = memory.of_features(self._config, dataset, view, self._videos(dataset), loaders)
         else:
             estimate = memory.of_features(self._config, dataset, shards_of(view), 0, loaders)
-            estimate += memory.of_time_steps(self._videos(dataset)) - memory.of_time_steps(0)
+            estimate += self._videos(dataset) * memory.CHUNK_MB
         return self._unless_set(job, self._gpus.of_job(), estimate)
 
     def classifier_mb(self, dataset: str, view: str = "") -> int:

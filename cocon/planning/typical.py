@@ -51,8 +51,6 @@ DECODING_SECONDS = 4e-9
 #: What a plan leaves out: the jobs of tables, model and report, and the files of these and of small encoders.
 SMALL_JOBS_SECONDS = 60.0
 SMALL_FILES_BYTES = 150e6
-#: The memory of the maps that the student is taught on.
-TEACHING_MB = 1200
 #: An ensemble or a model fits up to this many classifiers.
 _FITS = 3
 

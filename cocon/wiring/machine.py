@@ -144,9 +144,8 @@ class Machine:
         limits = self._workflow.global_resources
         if resource not in limits:
             return None
-        return int(
-            getattr(limits[resource], "value", limits[resource])
-        )  # newer versions of Snakemake wrap it
+        limit = limits[resource]
+        return int(getattr(limit, "value", limit))  # newer versions of Snakemake wrap it
 
     def _ask_torch(self) -> None:
         survey = find_gpus()

@@ -164,7 +164,7 @@ rule export:
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/export_{{pretraining}}.tsv"
     resources:
-        **growing(mem_mb=4000, runtime=10),
+        **growing(mem_mb=bind_wildcards(NEEDS.networks_mb), runtime=10),
     params:
         options=options_of(export.export),
         more=lambda wildcards, input: cli_options(
