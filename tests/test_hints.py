@@ -44,6 +44,7 @@ SHOWN_BY = {
     "cocon/machine/gpu_errors.py": "predict embed search",
     "cocon/planning/": "plan",
     "cocon/planning/notice.py": "run",
+    "cocon/planning/size.py": "run",
     "cocon/report/contact_sheet.py": "shards",
     "cocon/signals/": "run predict",
     "cocon/timelines/marking/": "suggest",
