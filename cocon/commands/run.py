@@ -402,11 +402,14 @@ def new_defaults(config: Config, targets: Sequence[str], *, keep: bool) -> Itera
 def _parsed(arguments: Sequence[str]) -> tuple[Any, Any, argparse.Namespace]:
     """Return Snakemake's module ``cli``, its parser, and the options of command line and profiles."""
     from snakemake import cli
+    from snakemake_interface_common.exceptions import WorkflowError
 
     stderr = io.StringIO()
     try:
         with contextlib.redirect_stderr(stderr):
             parser, options = cli.parse_args(["--snakefile", str(PROGRAM / "Snakefile"), *arguments])
+    except (WorkflowError, cli.CliException) as error:
+        raise ConfigError(str(error), _OPTIONS) from None
     except SystemExit as end:
         if not end.code:  # --version
             raise

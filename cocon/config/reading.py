@@ -114,7 +114,7 @@ def _composed(text: str) -> yaml.Node | None:
 def _check_size(size: int, name: str) -> None:
     if size > MAX_BYTES:
         raise ConfigError(
-            f"{name} has {size / 1e6:,.0f} MB; a configuration has at most {MAX_BYTES / 1e6:.0f}",
+            f"{name} has {size:,} bytes; a configuration has at most {MAX_BYTES:,}",
             "is it the right file?",
         )
 
@@ -141,7 +141,11 @@ class _DocumentBuilder:
         if node in above:
             raise self._error(node, "the value of an anchor (&) contains itself", "write it out")
         if self._count > MAX_VALUES:
-            raise self._error(node, f"aliases (*) make more than {MAX_VALUES:,} values", "use fewer")
+            raise self._error(
+                node,
+                f"there are more than {MAX_VALUES:,} values",
+                "use fewer; an alias (*) counts with all of its own",
+            )
         if node.tag not in _KNOWN_TAGS:
             raise self._error(node, f"the tag '{node.tag}' has no meaning here", "write a plain value")
         if isinstance(node, yaml.MappingNode):

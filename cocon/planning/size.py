@@ -108,7 +108,7 @@ class Size:
         return (
             f"{self.dataset} has {counted(len(long_clips), 'clip')} far longer than the usual {usual:.1f} s, "
             f"with {math.floor(100 * share)} % of all frames: {names}. A clip is one example however long it "
-            "is, so cut it into clips or take it out."
+            "is, so cut it into clips or move it out of the folder."
         )
 
     def plan(self, gpus: int) -> Plan:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
@@ -12,7 +13,7 @@ import numpy as np
 from cocon.video.float_pictures import depth_frame
 from cocon.video.reading import current_reading
 from cocon.video.series import clock_times, count_strays, numbered_pictures
-from cocon.video.whole import USUAL_FPS, error_text, prepare
+from cocon.video.whole import MAX_PIXELS, USUAL_FPS, error_text, prepare
 
 #: The codec by the first two bytes of a file, since the suffix is often wrong.
 _CODECS = {
@@ -95,6 +96,8 @@ class PictureFrames:
             except (av.FFmpegError, OSError) as error:
                 frames = []
                 fault = error_text(error)
+                if isinstance(error, av.FFmpegError) and error.errno == errno.EINVAL:  # damage has another
+                    fault = f"too large for the limit of {MAX_PIXELS:,} px, or without a valid size"
             if frames:
                 yield frames[0], self._times[number]
             else:

@@ -134,7 +134,7 @@ class Bindings:
                 limit = job.runtime_minutes if job.has_time_limit else max(job.runtime_minutes, first)
                 return min(attempt * first, limit)
             requests = self._session.machine.largest_requests
-            requests[rulename] = max(first, requests.get(rulename, 0))
+            requests[rulename] = max(first, requests[rulename])
             return attempt * first
 
         return with_signature(amount_at)

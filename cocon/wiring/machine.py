@@ -1,12 +1,14 @@
 """Where the jobs of a run are executed: on this machine or on a cluster, with which GPUs and memory."""
 
 import os
+from collections import Counter
 from collections.abc import Callable
 from typing import Any
 
 from snakemake.logging import logger
 from snakemake.settings.types import DeploymentMethod
 
+from cocon.datasets.findings import named
 from cocon.machine.gpu import Survey, find_gpus
 from cocon.machine.gpu_driver import CONDA_CUDA, within_reach
 from cocon.machine.host import allocated_nodes, available_cores, gpu_count
@@ -49,7 +51,7 @@ class Machine:
         self.gpus = Gpus(project.config, gpu_count(), self.is_cluster)
         self.needs = Needs(project, self.gpus)
         self.memory_mb = 0
-        self.largest_requests: dict[str, int] = {}
+        self.largest_requests: Counter[str] = Counter()
         self._warned_rules: set[str] = set()
         project.has_gpu = lambda: self.gpus.of_job() > 0
         count_forked_jobs()  # in every process, since a rule with `run:` measures itself
@@ -129,14 +131,14 @@ class Machine:
         jobs = self._workflow.dag.needrun_jobs()
         rules = {job.rule.name for job in jobs if job.resources.get("mem_mb") == self.memory_mb}
         phrases = []
-        for rule in sorted(rules - self._warned_rules):
-            if (request := self.largest_requests.get(rule, 0)) > self.memory_mb:
+        for rule in sorted(rules - self._warned_rules, key=lambda rule: -self.largest_requests[rule]):
+            if (request := self.largest_requests[rule]) > self.memory_mb:
                 phrases.append(f"{rule} {size_in_words(1e6 * request)}")
         self._warned_rules |= rules
         if phrases:
             limit = size_in_words(1e6 * self.memory_mb)
             logger.warning(
-                f"some jobs need more than the {limit} of memory ({', '.join(phrases)}): {MAY_NOT_FIT}"
+                f"some jobs need more than the {limit} of memory ({named(phrases)}): {MAY_NOT_FIT}"
             )
 
     def _limit_of(self, resource: str) -> int | None:

@@ -320,7 +320,11 @@ def test_a_relative_working_folder_is_made_and_entered_once(clips: Path) -> None
 
 @pytest.mark.parametrize(
     ("options", "fault"),
-    [(["--config", "foo"], "--config takes KEY=VALUE"), (["--report-after-run"], "requires the --report")],
+    [
+        (["--config", "foo"], "--config takes KEY=VALUE"),
+        (["--report-after-run"], "requires the --report"),
+        (["--resources", "mem_mb=8G"], "not an integer"),
+    ],
 )
 def test_wrong_options_of_snakemake_are_no_bugs(clips: Path, options: list[str], fault: str) -> None:
     output = cocon_run("eval_demo", *options, status=2)

@@ -36,7 +36,7 @@ from tests.config.written import VALID, load, problem
         ("<<: my", "line 9: << is not followed by the name of a section"),
         ("? [a]\n: 1", "line 9: a key is a list or a mapping"),
         pytest.param("a: " + "[" * 3000, "is nested too deeply", id="deep"),
-        pytest.param("#" * 2_000_000, "0.yaml has 2 MB; a configuration has at most 1", id="large"),
+        pytest.param("#" * 2_000_000, " bytes; a configuration has at most 1,000,000", id="large"),
     ],
 )
 def test_the_cause_of_what_is_refused(typed: str, expected: str) -> None:
@@ -45,7 +45,7 @@ def test_the_cause_of_what_is_refused(typed: str, expected: str) -> None:
 
 def test_aliases_cannot_make_a_document_immense() -> None:
     levels = "".join(f"a{n + 1}: &a{n + 1} [{f'*a{n}, ' * 9}]\n" for n in range(8))
-    assert "aliases (*) make more than 100,000 values" in problem(f"a0: &a0 [1]\n{levels}{VALID}")
+    assert "there are more than 100,000 values" in problem(f"a0: &a0 [1]\n{levels}{VALID}")
 
 
 @pytest.mark.parametrize("indent", [None, "\t"])

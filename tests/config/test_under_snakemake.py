@@ -54,7 +54,7 @@ def test_a_snakefile_can_take_keys_out(file: Path) -> None:
         (b"results: 2020-13-45\n", "Snakemake cannot read mine.yaml: month must be in 1..12"),
         (b"results: r\xe9sultats\n", "mine.yaml, line 1: a character is not in UTF-8"),
         (b"results:\n\tseed: 1\n", "mine.yaml is not valid YAML: line 2 has a tab"),
-        (b"seed: " + b"1" * 2_000_000, "mine.yaml has 2 MB; a configuration has at most 1"),
+        (b"seed: " + b"1" * 2_000_000, "mine.yaml has 2,000,006 bytes; a configuration has at most 1"),
         (b"", "mine.yaml has no keys"),
     ],
 )

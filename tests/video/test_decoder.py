@@ -7,6 +7,7 @@ import tracemalloc
 from fractions import Fraction
 
 import av
+import cv2
 import numpy as np
 import pytest
 
@@ -320,3 +321,12 @@ def test_a_frame_beyond_the_limit_is_called_too_large(tmp_path, monkeypatch):
     monkeypatch.setattr("cocon.video.opening.MAX_PIXELS", 100)
     with pytest.raises(VideoError, match=f"is too large: its frames have {width}x{height} px"):
         list(decode(path))
+
+
+@pytest.mark.parametrize("suffix", ["png", "jpg", "tif"])
+def test_images_beyond_the_limit_are_called_too_large(tmp_path, monkeypatch, suffix):
+    for number, frame in enumerate(moving(3)):
+        cv2.imwrite(str(tmp_path / f"{number}.{suffix}"), frame)
+    monkeypatch.setattr("cocon.video.whole.MAX_PIXELS", 100)
+    with pytest.raises(VideoError, match="too large for the limit"):
+        list(decode(tmp_path))

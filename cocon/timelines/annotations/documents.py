@@ -1,6 +1,7 @@
 """Reads XML and JSON within limits of size and nesting, and writes XML."""
 
 import json
+import math
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -47,7 +48,7 @@ def check_size(path: Path) -> None:
     """Refuse a file that is too large to be read at once."""
     if (size := path.stat().st_size) > MAX_BYTES:
         raise DatasetError(
-            f"{path} has {size / 1e6:,.0f} MB; at most {MAX_BYTES / 1e6:,.0f} MB are read",
+            f"{path} has {math.ceil(size / 1e6):,} MB; at most {MAX_BYTES / 1e6:,.0f} MB are read",
             "export it in several parts, and give their folder",
         )
 

@@ -8,7 +8,6 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-from cocon.classifiers.costs import cost_of, followed
 from cocon.commands.run_guide import Choices, Guide
 from cocon.config import flat
 from cocon.config.editing import set_value
@@ -20,10 +19,7 @@ from cocon.datasets.own.layout import layout_to_train
 from cocon.datasets.own.observed import with_own_files
 from cocon.datasets.preview import preview
 from cocon.errors import ConfigError
-from cocon.machine.host import available_cores
-from cocon.registry.protocols import STEP
 from cocon.text.terminal import aligned, duration, printable, say
-from cocon.text.words import counted
 from cocon.timelines.marking.saved_marks import warn_of_unused_marks
 from cocon.timelines.motifs.names import read_motif_names
 from cocon.timelines.motifs.result import MOTIFS, former_motifs
@@ -36,9 +32,6 @@ from cocon.timelines.workflow.chooser import check_motifs_possible
 from cocon.timelines.workflow.time_step import finer_step_keys, frame_of, needed_step, step_of_timelines
 
 log = logging.getLogger(__name__)
-
-#: :func:`cost_of` assumes two frames for each time step of the usual length, so this many seconds per frame.
-_USUAL_FRAME_SECONDS = STEP / 2
 
 
 class RecordingsGuide(Guide):
@@ -117,8 +110,9 @@ class RecordingsGuide(Guide):
                 say(printable(description))
             for doubt in doubts_about_view(view, section, listing):
                 log.warning("%s", printable(doubt))
-        if not (self.results / "shards").exists() and self.config.views_of(self.name):
-            say(_forecast(self.config, self.name, listing))
+        recorded_seconds, stored_seconds = listing.seconds
+        if stored_seconds < recorded_seconds - 1 and not (self.results / "shards").exists():
+            say(f"Extracting {duration(stored_seconds)} of {duration(recorded_seconds)} (max_hours)")
 
     def lacks_labels(self, section: FolderDataset, listing: Listing) -> bool:
         """Count motifs as no labels, though they have a report."""
@@ -185,29 +179,3 @@ def _time_step(config: Config, name: str, section: FolderDataset, listed: Untrim
         f"The same command in a new folder takes that step: it extracts {duration(listed.seconds[1])} "
         "of video again, with more frames, and pretrains again"
     )
-
-
-def _forecast(config: Config, name: str, listed: Untrimmed) -> str:
-    """Return how much video is extracted, and about how long that takes on this machine."""
-    recorded_seconds, stored_seconds = listed.seconds
-    amount = duration(stored_seconds)
-    if stored_seconds < recorded_seconds - 1:
-        amount += f" of {duration(recorded_seconds)} (max_hours)"
-    cores = available_cores()
-    minutes = math.ceil(stored_seconds * _extraction_cost(config, name) / cores / 60)
-    needed = duration(60 * minutes) if minutes > 59 else f"{minutes} min"
-    return (
-        f"Extracting {amount} of video takes about {needed} "
-        f"on {counted(cores, 'core')} without a GPU; `cocon plan` measures it"
-    )
-
-
-def _extraction_cost(config: Config, name: str) -> float:
-    """Return the CPU seconds that all views of a data set take for one second of video."""
-    recipe = config.recipe_of(name)
-    views = [*config.views_of(name), *config.published_views_of(name)]
-    views += map(config.datasets[name].stored_view, config.datasets[name].second_cameras)
-    usual_cost = cost_of(views, **followed(recipe.clip.framing))
-    # Each time step needs a frame, so very short steps mean more frames than usual.
-    frame_seconds = min(_USUAL_FRAME_SECONDS, recipe.evaluation.time_step)
-    return usual_cost * _USUAL_FRAME_SECONDS / frame_seconds
