@@ -129,7 +129,7 @@ test-snakemake: .venv/dev
 			$(BIN)/python -m pytest tests/workflow/test_snakemake.py -k another_version; \
 	done
 
-test-thorough: .venv/dev
+test-thorough: .venv/slurm
 	$(PARALLEL) -m 'thorough and not slurm'
 
 test-oldest: .venv/dev .venv/oldest.txt
