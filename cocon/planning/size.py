@@ -92,11 +92,13 @@ class Size:
 
     def warning_of_long_clips(self) -> str:
         """Return a sentence that names the clips which are far longer than the others, or ""."""
+        if self.project.config.datasets[self.dataset].form != CLIPS:
+            return ""
         lengths = []
         for sample in self._measured:
             if sample.seconds:
                 lengths += [sample.seconds] * round(sample.weight)
-        if self.project.config.datasets[self.dataset].form != CLIPS or not lengths:
+        if not lengths:
             return ""
         usual = statistics.median_low(lengths)
         limit = max(_LONG_FACTOR * usual, _LONG_SECONDS)
@@ -165,7 +167,7 @@ class Size:
 
     def _usual_rate_and_pixels(self) -> tuple[float, int]:
         """Return the frames per second and the pixels per frame of a median video."""
-        found = []
+        rates_and_pixels = []
         has_videos = not self.project.config.datasets[self.dataset].in_place_of_videos
         for video in _evenly(self._listing.stored, _DECODED) if has_videos else ():
             with (
@@ -174,8 +176,11 @@ class Size:
                 open_video(video.path) as reader,
             ):
                 height, width, _ = next(iter(reader)).shape
-                found.append((reader.rate or USUAL_FPS, height * width))
-        return sorted(found, key=math.prod)[len(found) // 2] if found else (USUAL_FPS, 0)
+                rates_and_pixels.append((reader.rate or USUAL_FPS, height * width))
+        if not rates_and_pixels:
+            return USUAL_FPS, 0
+        rates_and_pixels.sort(key=math.prod)
+        return rates_and_pixels[len(rates_and_pixels) // 2]
 
     def _reading(self) -> contextlib.AbstractContextManager[object]:
         return reading_of(self.project.config.datasets[self.dataset]).applied()

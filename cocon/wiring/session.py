@@ -229,7 +229,7 @@ class Session:
             atexit.register(self._notes.after_jobs)
 
     def _guard_processes(self) -> None:
-        """From now on, let SIGTERM stop the run as Ctrl-C does, and let no local job outlive it."""
+        """Let SIGTERM stop the run as Ctrl-C does, and let no local job outlive it."""
         self._while_jobs_run.enter_context(guarded_processes())
         scheduler.keep_handler_of_sigterm(self.workflow, until=self._while_jobs_run)
         atexit.register(self._while_jobs_run.close)  # Snakemake may call none of the hooks
