@@ -9,19 +9,14 @@ clips and run again: the table follows the folders, and only what has changed is
 import argparse
 import contextlib
 import io
-import json
 import logging
 import os
-import shlex
 import sys
-from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from pathlib import Path
-from pkgutil import resolve_name
 from typing import Any
 
 from cocon.commands.arguments import (
-    CONFIG,
     add_columns,
     add_views,
     columns_of,
@@ -30,37 +25,24 @@ from cocon.commands.arguments import (
     view_names,
     views_of,
 )
-from cocon.commands.plugin_option import plugin_options
-from cocon.commands.run_account import account_for_files
-from cocon.commands.run_comparison import compare_accuracy, note_first_accuracy
-from cocon.commands.run_folder import chosen_keys, describe_folder, names_folder, stored_settings
+from cocon.commands.run_comparison import note_first_accuracy
 from cocon.commands.run_guide import Choices, guide_for
+from cocon.commands.run_outcome import say_outcome
 from cocon.commands.run_progress import Progress, errors_held_back, register, single_jobs_held_back
-from cocon.commands.summary import say_results
+from cocon.commands.run_settings import data_sets_of, new_defaults, with_settings_of_targets
 from cocon.config import PROGRAM
-from cocon.config.compat.releases import FILE, keep_release
-from cocon.config.load import first_file, load_settings
-from cocon.config.schema import Config
 from cocon.config.schema.datasets import USUAL_MOTIFS
 from cocon.config.under_snakemake import with_joined_options
-from cocon.datasets.own.unlabelled import takes_any_table
 from cocon.errors import CoConError, ConfigError
-from cocon.evaluation.summary import read_summary
-from cocon.files import read_json
 from cocon.files.read_once import read_once
 from cocon.installation import require_training
 from cocon.machine.exit_status import stops_raised_again
 from cocon.machine.preloader import preload_jobs
 from cocon.machine.storage import keep_cache_in_reach
-from cocon.registry.forms import CLIPS, form_named
-from cocon.system import end_with_parent, ignore_unsupported
+from cocon.system import end_with_parent
 from cocon.text.messages import level
-from cocon.text.terminal import say
-from cocon.text.words import counted
 from cocon.workflow.setup.fit import CALLED_BY_FIT
 from cocon.workflow.setup.recipe_choice import PUBLISHED_MODELS
-
-log = logging.getLogger(__name__)
 
 _EPILOG = """targets, for a dataset NAME of the settings:
   eval_NAME          accuracies and the report
@@ -86,17 +68,6 @@ examples:
   cocon run recordings/ --table actions.xlsx        with labels and times from a table
   cocon run tracks/ --table events.csv --rate 30    keypoint tracks or a sensor, without videos
   cocon run eval_hmdb51 --cores 8"""
-#: the options that set keys of other names
-_FLAGS = {
-    "follow_folders": "--follow-folders",
-    "model_views": "--model-views",
-    "published_teachers": "--published-models",
-    "columns": "--column",
-    "observed": "--view",
-    "precomputed": "--view",
-    "frame_rate": "--rate",
-    "motif_names": "--motif-names",
-}
 _OPTIONS = "`cocon run --help` and `snakemake --help` list the options"
 #: options with which Snakemake runs no job and prints something else
 _RUNS_NOTHING = (
@@ -225,15 +196,15 @@ def run(args: argparse.Namespace) -> None:
     )
     is_read_by_programs = not runs_jobs and not options.dryrun  # as the graph of --dag is
     with contextlib.redirect_stdout(sys.stderr if is_read_by_programs else sys.stdout):
-        config = _with_settings_of_targets(snakemake, options, choices)
+        config = with_settings_of_targets(snakemake, options, choices)
     if options.cores is None and options.jobs is None and options.executor in (None, "local"):
         options.cores = snakemake.parse_cores("1" if options.debug else "all")
-    guides = [guide_for(config, name) for name in _data_sets_of(config, options.targets)]
+    guides = [guide_for(config, name) for name in data_sets_of(config, options.targets)]
     preloaded = [command for guide in guides for command in guide.preloaded]
     runs_here = runs_jobs and options.executor in (None, "local") and not config.container
     if preloaded and runs_here and not options.debug:
         preload_jobs(preloaded)
-    for name in _data_sets_of(config, options.targets) if runs_jobs else ():
+    for name in data_sets_of(config, options.targets) if runs_jobs else ():
         note_first_accuracy(config, name)
     progress = Progress()
     with stops_raised_again(progress.stop), contextlib.ExitStack() as running:
@@ -257,16 +228,7 @@ def run(args: argparse.Namespace) -> None:
         raise CoConError(fault, "fix the cause; the same command resumes the run")
     if not done:
         raise _error("\n".join(progress.errors or progress.said), options.targets)
-    for name in _data_sets_of(config, options.targets):
-        _say_unused_files(config, name)
-    if options.until or options.omit_from or options.touch:  # the targets may be missing, or out of date
-        say("done")
-    elif not progress.total and (reported := _own_reports(config, options.targets)):
-        say("\nNothing to be done: all results are up to date.")
-        for name in reported:
-            _say_where_results_are(config, name, options.targets)
-    else:
-        _say_outcome(config, options.targets, progress)
+    say_outcome(config, options, progress)
 
 
 def _run_snakemake(snakemake: Any, options: argparse.Namespace, parser: Any) -> bool:
@@ -277,126 +239,6 @@ def _run_snakemake(snakemake: Any, options: argparse.Namespace, parser: Any) -> 
         return bool(snakemake.args_to_api(options, parser))
     except (snakemake.CliException, InvalidPluginException, WorkflowError) as error:
         raise ConfigError(str(error), _OPTIONS) from None
-
-
-def _say_unused_files(config: Config, name: str) -> None:
-    try:
-        if account := account_for_files(config, name):
-            say(f"\n{account}")
-    except (CoConError, OSError) as error:  # the files may have changed meanwhile, and the results are there
-        log.warning("the unused files of %s cannot be listed: %s", name, error)
-
-
-def _own_reports(config: Config, targets: Sequence[str]) -> list[str]:
-    """Return the data sets of some targets if each is a user's folder with a report, and otherwise none."""
-    names = _data_sets_of(config, targets)
-    are_own = all(takes_any_table(config.datasets[name]) and f"eval_{name}" in targets for name in names)
-    has_ablation = any(target.startswith("ablation_") for target in targets)
-    return names if are_own and not has_ablation else []
-
-
-def _say_where_results_are(config: Config, name: str, targets: Sequence[str]) -> None:
-    """Print the main figure of a finished data set, and the paths of its report and its model."""
-    folder = config.results / name
-    if of_form := form_named(config.datasets[name].form).headline:
-        with contextlib.suppress(CoConError, OSError):  # motifs have no accuracy
-            say(resolve_name(of_form)(folder))
-    elif (summary := read_summary(folder / "summary.json")).results:
-        headline = summary.headline()
-        warnings = f"; the report has {counted(len(summary.warnings), 'warning')}" if summary.warnings else ""
-        if headline.class_mean:
-            say(f"Mean accuracy per class: {100 * headline.class_mean.value:.1f} %")
-        say(f"{headline.title}: {100 * headline.accuracy.value:.1f} %{warnings}")
-    say(f"report: {(folder / 'report.html').absolute()}")
-    if f"model_{name}" in targets:
-        say(f"model: {(folder / 'model').absolute()}")
-
-
-def _say_outcome(config: Config, targets: Sequence[str], progress: Progress) -> None:
-    """Print the accuracies, the views that are empty, and how to use the model."""
-    evaluated = say_results(config, targets)
-    modelled = [name for name in config.datasets if f"model_{name}" in targets]
-    if not evaluated and not modelled:
-        made = os.path.commonpath(progress.made or targets) or ", ".join(targets)
-        say(f"done: {made}" if progress.total else "\n".join(progress.said))
-    for name in _data_sets_of(config, targets):
-        _warn_of_empty_views(config, name)
-    for name in modelled:
-        folder = config.results / name
-        model = shlex.join([str(folder / "model"), *plugin_options()])
-        project = shlex.join([str(folder), *plugin_options()])
-        say(f"\nmodel: {(folder / 'model').absolute()}")
-        needs_views = config.observed_views_of(name) or _views_to_give(config, name)
-        has_classes = bool(read_json(folder / "model" / "model.json")["classes"])
-        if has_classes and needs_views:
-            _say_how_to_predict(config, name, model)
-        elif has_classes:
-            say(f"  label new videos:     cocon predict NEW_VIDEOS --model {model}")
-            say(f"  draw a timeline:      cocon predict VIDEO --model {model} --timeline")
-        example = "VIDEO" if config.views_of(name) else "FILE"
-        say(f"  find similar moments: cocon search {example} --in {project}")
-        guide_for(config, name).say_what_to_label()
-    for name in _data_sets_of(config, targets):
-        if f"eval_{name}" in targets and (comparison := compare_accuracy(config, name)):
-            say(f"\n{comparison}")
-
-
-def _views_to_give(config: Config, name: str) -> list[str]:
-    """Return the views whose folders a prediction needs beside the videos."""
-    section = config.datasets[name]
-    observed = [view for view, source in config.observed_of(name).items() if source.files]
-    return list(filter(section.model_may_use, [*observed, *section.precomputed]))
-
-
-def _say_how_to_predict(config: Config, name: str, model: str) -> None:
-    views = "".join(f" --view {view}=NEW_{view.upper()}" for view in _views_to_give(config, name))
-    if config.datasets[name].form == CLIPS:
-        say(f"  label new clips:      cocon predict NEW_FOLDER{views} --model {model}")
-    else:
-        say(f"  draw timelines:       cocon predict NEW_FOLDER{views} --model {model} --timeline")
-
-
-def _warn_of_empty_views(config: Config, dataset: str) -> None:
-    from cocon.shards.nobody import empty_views
-    from cocon.workflow.project import Paths
-
-    paths = Paths(config)
-    shards = {view: map(Path, paths.shards(dataset, view)) for view in config.views_of(dataset)}
-    for line in empty_views(shards):
-        log.warning("%s: %s", dataset, line)
-
-
-@contextlib.contextmanager
-def new_defaults(config: Config, targets: Sequence[str], *, keep: bool) -> Iterator[None]:
-    """Let the defaults of this release count for the data sets of some targets.
-
-    Args:
-        config: the configuration.
-        targets: for instance ``eval_demo``.
-        keep: whether they still count after the block; a dry run puts the former ones back.
-
-    Raises:
-        ConfigError: no target names a data set.
-    """
-    names = _data_sets_of(config, targets)
-    if not names:
-        raise ConfigError("--new-defaults needs a dataset", "name its folder, or a target such as eval_demo")
-    files = [config.results / name / FILE for name in names]
-    former = {file: (file.read_bytes(), file.stat()) for file in files if file.exists()}
-    for file in files:
-        file.unlink(missing_ok=True)
-        keep_release(file.parent)
-    try:
-        yield
-    finally:
-        for file in [] if keep else files:
-            if file in former:
-                content, state = former[file]
-                file.write_bytes(content)
-                with ignore_unsupported():
-                    os.utime(file, ns=(state.st_atime_ns, state.st_mtime_ns))
-            else:
-                file.unlink()
 
 
 def _parsed(arguments: Sequence[str]) -> tuple[Any, Any, argparse.Namespace]:
@@ -420,111 +262,6 @@ def _parsed(arguments: Sequence[str]) -> tuple[Any, Any, argparse.Namespace]:
             raise ConfigError(fault, "name all folders and targets before the options") from None
         raise ConfigError(fault, _OPTIONS) from None
     return cli, parser, options
-
-
-def _with_settings_of_targets(snakemake: Any, options: argparse.Namespace, choices: Choices) -> Config:
-    """Replace folders of videos by targets, and add their settings to the options."""
-    base_file = first_file()
-
-    def configuration() -> Config:
-        """Load the configuration as the workflow will, with ``--configfile`` and ``--config``."""
-        try:
-            changed = snakemake.parse_config(options.config)
-        except ValueError:
-            raise ConfigError("--config takes KEY=VALUE", "for instance --config seed=1") from None
-        return load_settings(files=options.configfile, changes=changed, lenient=True)
-
-    try:
-        config = configuration()
-    except ConfigError:  # the user's settings may only change keys of a data set that a folder's own describe
-        if not (stored := [path for path in map(stored_settings, options.targets) if path.is_file()]):
-            raise
-        options.configfile = [*stored, *options.configfile]
-        config = configuration()
-    targets = []
-    for target in options.targets:
-        folder = Path(target)
-        name = target.partition("_")[2]
-        resolved_targets = [target]
-        settings_files: list[Path] = []
-        if names_folder(target) and not folder.resolve().is_relative_to(config.results.resolve()):
-            resolved_targets, settings_files = describe_folder(
-                folder, choices, config, [base_file, *options.configfile]
-            )
-        elif name not in config.listed_datasets and Path(f"{name}.yaml").is_file():
-            settings_files = [Path(f"{name}.yaml")]  # for a folder, by an earlier run
-        targets += resolved_targets
-        if settings_files:
-            stored = [Path(file.name) for file in settings_files]  # a dry run may have a changed copy
-            options.configfile = [
-                *settings_files,
-                *(file for file in options.configfile if file not in stored),
-            ]
-            config = configuration()
-    options.targets = targets
-    if overrides := _differing_choices(config, targets, choices):
-        options.config = [*(options.config or ()), f"datasets={json.dumps(overrides)}"]
-        config = configuration()
-    if not CONFIG.exists():  # rules out the reading of cocon.workflow.compat.standalone
-        options.configfile = [base_file, *options.configfile]
-    return config
-
-
-def _differing_choices(config: Config, targets: Sequence[str], choices: Choices) -> dict[str, Any]:
-    """Warn of options that differ from stored settings, and return the overrides by data set.
-
-    Another recipe would replace all results, so it takes a change of the settings; pretrained models do not.
-    """
-    overrides: dict[str, Any] = defaultdict(dict)
-    names = _data_sets_of(config, targets) if targets else list(config.datasets)[:1]
-    if not names and (choices.recipe or choices.table or choices.published_models is not None):
-        log.warning("--table, --recipe and --published-models are ignored: no target names a dataset")
-    if not names and choices.model_views is not None:
-        log.warning("--model-views is ignored: no target names a dataset; set its key model_views instead")
-    for name in names:
-        section = config.datasets[name]
-        models = choices.published_models
-        if choices.recipe not in (None, section.recipe):
-            log.warning(
-                "--recipe %s is ignored: the settings of %s have `recipe: %s`; change it there",
-                *(choices.recipe, name, section.recipe),
-            )
-        by_motion = config.recipe_of(name).extraction.mask.backend == "motion"
-        by_motion |= not {"mask", "pose"} & {*config.views_of(name)}
-        is_known = "mask" not in section.precomputed
-        if choices.subjects and is_known and (choices.subjects == "other") != by_motion:
-            log.warning(
-                "--subjects %s is ignored: %s has settings; delete them first", choices.subjects, name
-            )
-        table = getattr(section, "table", None)
-        if keys := chosen_keys(config, name, choices):
-            overrides[name] |= keys
-            if not choices.dry_run:
-                flags = (
-                    " and ".join(_FLAGS.get(key, f"--{key}") for key in keys if key != "untrimmed")
-                    or "untrimmed"
-                )
-                log.warning("%s applies to this run only; to keep it, change the settings of %s", flags, name)
-        elif choices.table and not (table and table.resolve() == choices.table.resolve()):
-            raise ConfigError(
-                f"--table {choices.table} is not the table in the settings of {name}",
-                "change `table` there, or work in another folder; with `use_unlabelled: true` there, "
-                "any table of the folder is taken",
-            )
-        if models is not None and list(models) != list(section.published_models):
-            overrides[name]["published_models"] = list(models)
-            log.warning(
-                "--published-models applies to this run only; to keep it, write `published_models: [%s]` "
-                "into the settings of %s",
-                *(", ".join(models), name),
-            )
-    return overrides
-
-
-def _data_sets_of(config: Config, targets: Sequence[str]) -> list[str]:
-    """Return the data sets that targets such as ``eval_demo`` name."""
-    names = dict.fromkeys(target.partition("_")[2] for target in targets)
-    return [name for name in names if name in config.datasets]
 
 
 def _error(fault: str, targets: Sequence[str]) -> CoConError:

@@ -1,0 +1,174 @@
+"""Finds the settings that the folders, targets and options of ``cocon run`` stand for."""
+
+import argparse
+import contextlib
+import json
+import logging
+import os
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+from cocon.commands.arguments import (
+    CONFIG,
+)
+from cocon.commands.run_folder import chosen_keys, describe_folder, names_folder, stored_settings
+from cocon.commands.run_guide import Choices
+from cocon.config.compat.releases import FILE, keep_release
+from cocon.config.load import first_file, load_settings
+from cocon.config.schema import Config
+from cocon.errors import ConfigError
+from cocon.system import ignore_unsupported
+
+log = logging.getLogger(__name__)
+
+#: the options that set keys of other names
+_FLAGS = {
+    "follow_folders": "--follow-folders",
+    "model_views": "--model-views",
+    "published_teachers": "--published-models",
+    "columns": "--column",
+    "observed": "--view",
+    "precomputed": "--view",
+    "frame_rate": "--rate",
+    "motif_names": "--motif-names",
+}
+
+
+def with_settings_of_targets(snakemake: Any, options: argparse.Namespace, choices: Choices) -> Config:
+    """Replace folders of videos by targets, and add their settings to the options."""
+    base_file = first_file()
+
+    def configuration() -> Config:
+        """Load the configuration as the workflow will, with ``--configfile`` and ``--config``."""
+        try:
+            changed = snakemake.parse_config(options.config)
+        except ValueError:
+            raise ConfigError("--config takes KEY=VALUE", "for instance --config seed=1") from None
+        return load_settings(files=options.configfile, changes=changed, lenient=True)
+
+    try:
+        config = configuration()
+    except ConfigError:  # the user's settings may only change keys of a data set that a folder's own describe
+        if not (stored := [path for path in map(stored_settings, options.targets) if path.is_file()]):
+            raise
+        options.configfile = [*stored, *options.configfile]
+        config = configuration()
+    targets = []
+    for target in options.targets:
+        folder = Path(target)
+        name = target.partition("_")[2]
+        resolved_targets = [target]
+        settings_files: list[Path] = []
+        if names_folder(target) and not folder.resolve().is_relative_to(config.results.resolve()):
+            resolved_targets, settings_files = describe_folder(
+                folder, choices, config, [base_file, *options.configfile]
+            )
+        elif name not in config.listed_datasets and Path(f"{name}.yaml").is_file():
+            settings_files = [Path(f"{name}.yaml")]  # for a folder, by an earlier run
+        targets += resolved_targets
+        if settings_files:
+            stored = [Path(file.name) for file in settings_files]  # a dry run may have a changed copy
+            options.configfile = [
+                *settings_files,
+                *(file for file in options.configfile if file not in stored),
+            ]
+            config = configuration()
+    options.targets = targets
+    if overrides := _differing_choices(config, targets, choices):
+        options.config = [*(options.config or ()), f"datasets={json.dumps(overrides)}"]
+        config = configuration()
+    if not CONFIG.exists():  # rules out the reading of cocon.workflow.compat.standalone
+        options.configfile = [base_file, *options.configfile]
+    return config
+
+
+def _differing_choices(config: Config, targets: Sequence[str], choices: Choices) -> dict[str, Any]:
+    """Warn of options that differ from stored settings, and return the overrides by data set.
+
+    Another recipe would replace all results, so it takes a change of the settings; pretrained models do not.
+    """
+    overrides: dict[str, Any] = defaultdict(dict)
+    names = data_sets_of(config, targets) if targets else list(config.datasets)[:1]
+    if not names and (choices.recipe or choices.table or choices.published_models is not None):
+        log.warning("--table, --recipe and --published-models are ignored: no target names a dataset")
+    if not names and choices.model_views is not None:
+        log.warning("--model-views is ignored: no target names a dataset; set its key model_views instead")
+    for name in names:
+        section = config.datasets[name]
+        models = choices.published_models
+        if choices.recipe not in (None, section.recipe):
+            log.warning(
+                "--recipe %s is ignored: the settings of %s have `recipe: %s`; change it there",
+                *(choices.recipe, name, section.recipe),
+            )
+        by_motion = config.recipe_of(name).extraction.mask.backend == "motion"
+        by_motion |= not {"mask", "pose"} & {*config.views_of(name)}
+        is_known = "mask" not in section.precomputed
+        if choices.subjects and is_known and (choices.subjects == "other") != by_motion:
+            log.warning(
+                "--subjects %s is ignored: %s has settings; delete them first", choices.subjects, name
+            )
+        table = getattr(section, "table", None)
+        if keys := chosen_keys(config, name, choices):
+            overrides[name] |= keys
+            if not choices.dry_run:
+                flags = (
+                    " and ".join(_FLAGS.get(key, f"--{key}") for key in keys if key != "untrimmed")
+                    or "untrimmed"
+                )
+                log.warning("%s applies to this run only; to keep it, change the settings of %s", flags, name)
+        elif choices.table and not (table and table.resolve() == choices.table.resolve()):
+            raise ConfigError(
+                f"--table {choices.table} is not the table in the settings of {name}",
+                "change `table` there, or work in another folder; with `use_unlabelled: true` there, "
+                "any table of the folder is taken",
+            )
+        if models is not None and list(models) != list(section.published_models):
+            overrides[name]["published_models"] = list(models)
+            log.warning(
+                "--published-models applies to this run only; to keep it, write `published_models: [%s]` "
+                "into the settings of %s",
+                *(", ".join(models), name),
+            )
+    return overrides
+
+
+def data_sets_of(config: Config, targets: Sequence[str]) -> list[str]:
+    """Return the data sets that targets such as ``eval_demo`` name."""
+    names = dict.fromkeys(target.partition("_")[2] for target in targets)
+    return [name for name in names if name in config.datasets]
+
+
+@contextlib.contextmanager
+def new_defaults(config: Config, targets: Sequence[str], *, keep: bool) -> Iterator[None]:
+    """Let the defaults of this release count for the data sets of some targets.
+
+    Args:
+        config: the configuration.
+        targets: for instance ``eval_demo``.
+        keep: whether they still count after the block; a dry run puts the former ones back.
+
+    Raises:
+        ConfigError: no target names a data set.
+    """
+    names = data_sets_of(config, targets)
+    if not names:
+        raise ConfigError("--new-defaults needs a dataset", "name its folder, or a target such as eval_demo")
+    files = [config.results / name / FILE for name in names]
+    former = {file: (file.read_bytes(), file.stat()) for file in files if file.exists()}
+    for file in files:
+        file.unlink(missing_ok=True)
+        keep_release(file.parent)
+    try:
+        yield
+    finally:
+        for file in [] if keep else files:
+            if file in former:
+                content, state = former[file]
+                file.write_bytes(content)
+                with ignore_unsupported():
+                    os.utime(file, ns=(state.st_atime_ns, state.st_mtime_ns))
+            else:
+                file.unlink()
