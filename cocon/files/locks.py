@@ -7,6 +7,7 @@ import logging
 import os
 import stat
 import tempfile
+from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -121,3 +122,27 @@ def _warn(path: Path, reason: str | None, consequence: str) -> None:
     if device not in _warned:
         _warned.add(device)
         log.warning("the file system of %s has no locks (%s); %s", path.parent, reason, consequence)
+
+
+@contextlib.contextmanager
+def file_lock(path: Path, *, blocking: bool = True) -> Iterator[None]:
+    """Hold an exclusive advisory lock; it is released when its process dies.
+
+    On a file system without locks it keeps processes of this machine apart, see :func:`hold`.
+
+    Raises:
+        BlockingIOError: when another process holds it and ``blocking`` is false.
+    """
+    path.parent.mkdir(parents=True, exist_ok=True)
+    lock = hold(path, wait=False)
+    if lock is None and blocking:
+        log.info("waiting for another process, which holds %s", path)
+        lock = hold(path, wait=True)
+    if lock is None:
+        raise BlockingIOError(errno.EWOULDBLOCK, "another process holds the lock", str(path))
+    try:
+        yield
+    finally:
+        lock.release(remove=True)
+        if lock.path != path:  # a local file stood in for it
+            path.unlink(missing_ok=True)
