@@ -3,7 +3,7 @@
     python -m benchmarks.figures [--draws 40] [--seed 0] [--cases NAME ...]
 
 Each draw fits the default classifier on made-up features, audits its labels, and tests it. Many clips of new
-groups give the truth. Cases of 200 classes get an eighth of the draws. All figures are in per cent or points,
+groups give the truth. The largest case gets an eighth of the draws. All figures are in per cent or points,
 and "-" stands for a figure that the product leaves out. The last line is one JSON object.
 
 top-1, mean:   how often the 95 % intervals of top-1 and of the mean per class hold the truth.
@@ -49,6 +49,7 @@ _SETTINGS = EnsembleSettings(ensemble_views="weighted", keep_views=True, self_tr
 _TASK = Task("simulated", "random", "ensemble", "linear", "1")
 _THRESHOLD = 0.7
 _TEST_SETS = 20
+_MANY_CLIPS = 5000
 
 #: A column, a value, and the weight of that value in the column's mean.
 Finding = tuple[str, float, float]
@@ -178,7 +179,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
     results = {}
     table = [["case", *COLUMNS]]
     for name in args.cases:
-        draws = args.draws if len(CASES[name].train) < 200 else max(args.draws // 8, 1)
+        draws = args.draws if sum(CASES[name].train) < _MANY_CLIPS else max(args.draws // 8, 1)
         results[name] = measure(CASES[name], range(args.seed, args.seed + draws))
         table.append([name, *(str(results[name].get(column, "-")) for column in COLUMNS)])
     print(aligned(table))

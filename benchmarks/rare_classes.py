@@ -6,7 +6,9 @@ RESULTS is ``results/<name>`` of a project with a model and all videos labelled.
 of three quarters of the training groups, and is tested on the fourth; no test video is read. A rare event is
 one class with 6 clips against up to 120 of all others, and each class takes its turn. In a long tail, the
 classes have from 2 clips to all. "Score" is the mean score with every class counting the same, so it should
-be near the mean recall. Nothing is extracted or trained. The last line is one JSON object.
+be near the mean recall. "Worst label" is the largest gap between a label's mean score and its share of right
+answers. "Events held out" is the recall on held-out training clips, which a report counts for a rare class.
+Nothing is extracted or trained. The last line is one JSON object.
 """
 
 import argparse
@@ -102,18 +104,46 @@ CASES: dict[str, Callable[[Split, int], Draw]] = {
 }
 
 
-def figures_of(draw: Draw, training: TrainingSet) -> Figures:
-    """Fit a classifier, and return its figures on the draw's test clips, from 0 to 1."""
+class Answers(NamedTuple):
+    """A classifier's answers for N test clips, with weights by which every class counts the same."""
+
+    labels_N: np.ndarray
+    predicted_N: np.ndarray
+    scores_N: np.ndarray
+    weights_N: np.ndarray
+    #: the class that each training clip gets while its group is held out
+    held_out: Mapping[str, int]
+
+
+def answers_of(draw: Draw, training: TrainingSet) -> Answers:
+    """Fit a classifier, and apply it to the draw's test clips."""
     classifier = training.classifier(1 + max([*draw.train.values(), *draw.test.values()]))
     x = {view: training.features[view].vectors(list(draw.test)) for view in classifier.weights}
     p_NC = classifier.probabilities(x)
     labels_N = np.array(list(draw.test.values()))
-    hits_N = p_NC.argmax(1) == labels_N
     weights_N = 1 / np.bincount(labels_N)[labels_N]
+    held_out = {clip: int(p_C.argmax()) for clip, p_C in classifier.held_out.items()}
+    return Answers(labels_N, p_NC.argmax(1), p_NC.max(1), weights_N, held_out)
+
+
+def worst_label(answers: Sequence[Answers]) -> float:
+    """Return the worst label's mean score less its share of right answers, over all draws."""
+    predicted_N = np.concatenate([draw.predicted_N for draw in answers])
+    weights_N = np.concatenate([draw.weights_N for draw in answers])
+    excess_N = np.concatenate([draw.scores_N - (draw.predicted_N == draw.labels_N) for draw in answers])
+    gaps = [np.average(excess_N, weights=weights_N * (predicted_N == label)) for label in set(predicted_N)]
+    return float(max(gaps, key=abs))
+
+
+def figures_of(draw: Draw, answers: Answers) -> Figures:
+    """Return the figures of one draw, from 0 to 1."""
+    labels_N, predicted_N, scores_N, weights_N, held_out = answers
+    hits_N = predicted_N == labels_N
     figures = {"mean recall": np.average(hits_N, weights=weights_N)}
-    figures["score"] = np.average(p_NC.max(1), weights=weights_N)
+    figures["score"] = np.average(scores_N, weights=weights_N)
     if draw.is_event:
         figures["events found"] = hits_N[labels_N == 1].mean()
+        figures["events held out"] = np.mean([held_out[clip] for clip in held_out if draw.train[clip] == 1])
         figures["false alarms"] = 1 - hits_N[labels_N == 0].mean()
     else:
         figures["top-1"] = hits_N.mean()
@@ -129,11 +159,13 @@ def compare(
     means = {}
     for title, switches in CLASSIFIERS.items():
         teachers = {} if switches.legacy_classifier else others
-        rows = []
+        answers = []
         for draw in draws:
             training = TrainingSet(used, draw.train, groups, draw.unlabelled, switches, teachers=teachers)
-            rows.append(figures_of(draw, training))
+            answers.append(answers_of(draw, training))
+        rows = list(map(figures_of, draws, answers))
         means[title] = {name: round(100 * mean(row[name] for row in rows), 1) for name in rows[0]}
+        means[title]["worst label"] = round(100 * worst_label(answers), 1)
     return means
 
 

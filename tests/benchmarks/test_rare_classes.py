@@ -6,7 +6,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from benchmarks.rare_classes import CASES, main
+from benchmarks.rare_classes import CASES, Answers, main, worst_label
 from cocon.datasets.manifest import write_manifest
 from tests.evaluation.conftest import make_features, make_videos
 
@@ -26,3 +26,10 @@ def test_it_compares_both_classifiers_without_any_test_video(
     figures = json.loads(capsys.readouterr().out.splitlines()[-1])
     assert list(figures) == [*CASES, "two_labels, rgb"]
     assert figures["rare_event"]["now"]["events found"] > figures["rare_event"]["0.14.0"]["events found"] + 10
+
+
+def test_the_worst_label_is_judged_by_all_draws_together() -> None:
+    predicted_N = np.array([0, 1])
+    scores_N = np.array([0.6, 0.7])
+    draws = [Answers(np.array(labels), predicted_N, scores_N, np.ones(2), {}) for labels in ([0, 1], [1, 1])]
+    assert worst_label(draws) == pytest.approx(0.7 - 1)

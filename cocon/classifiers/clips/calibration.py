@@ -27,9 +27,9 @@ _POWERS = np.linspace(0, 1.5, 11)
 _RESTRAINT = 0.02
 #: The standard deviation of the logarithm of a label's factor about its expectation.
 _SPREAD = 0.3
-#: This many right and wrong answers are imagined. With 1, the scores of four labelled videos are 16 points
-#: too low. Both constants were chosen on the cases of ``benchmarks/figures.py``.
-_IMAGINED = 0.3
+#: This many right and wrong answers are imagined. The scores of four labelled videos are then 7 points too
+#: low on an easy task and 6 too high on a hard one. Both constants were chosen on ``benchmarks/figures.py``.
+_IMAGINED = 0.1
 
 
 def inverse_temperature(scores_NC: np.ndarray, labels_N: np.ndarray) -> float:
