@@ -693,6 +693,8 @@ def _results(
         raise ConfigError("min_duration is an option of a timeline", "add timeline=True")
     with own_files(videos):
         results = list(predictor(model, timeline, fast)(unique_videos(videos)))
+        if isinstance(model, Model) and not timeline:
+            model.warn_of_pseudo_labelled(videos)
     by_video = {result.video: result.renamed(labels).decoded(threshold, min_duration) for result in results}
     log_warnings(by_video.values())
     return Results([by_video[video.id] for video in videos], timeline)

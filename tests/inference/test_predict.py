@@ -235,7 +235,8 @@ def test_a_finished_model_is_scored_on_new_videos(capfd: pytest.CaptureFixture[s
         ["1", "50.0", "100.0", "66.7"],
     )
     assert accuracy == (
-        "accuracy 75.0 % of 4 videos (95 % interval: 30.1 to 95.4); balanced 83.3 %; all are new to the model"
+        "accuracy 75.0 % of 4 videos (95 % interval: 30.1 to 95.4); balanced 83.3 %; "
+        "the model was given none of these labels"
     )
     header, *rows = (line.split(",") for line in Path("x.csv").read_text("utf-8-sig").splitlines())
     assert header == ["video", "label", "score", "reason", "true_label"]

@@ -229,6 +229,9 @@ def _from_videos(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels
             predict = make_predictor()
             results = _decoded(args, Results(list(predict(videos)), args.timeline))
             yield results, true
+    if isinstance(scorer, Model) and not args.timeline:
+        with own_files(videos):
+            scorer.warn_of_pseudo_labelled(videos)
     if evaluate:
         with own_files(videos):
             say(evaluate(results) if args.output and not args.timeline else f"\n{evaluate(results)}")

@@ -52,10 +52,12 @@ class Learned(BaseModel):
     Attributes:
         files: the learned parts of each file, by its :func:`~cocon.files.sampled_hash.sampled_hash`.
         unknown: the number of training videos whose files could not be read, and are not among ``files``.
+        pseudo_labelled: the footage that self-training has labelled, if there is any.
     """
 
     files: dict[str, list[Part]] = {}
     unknown: int = 0
+    pseudo_labelled: "Learned | None" = None
 
     @classmethod
     def of(cls, ranges: Iterable[tuple[Path, Span | None]], noted: Mapping[Path, str]) -> Self:

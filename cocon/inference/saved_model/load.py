@@ -2,7 +2,7 @@
 
 import logging
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property, partial
 from pathlib import Path
@@ -11,6 +11,7 @@ from typing import Self, TypeVar
 import numpy as np
 
 from cocon.classifiers.clips.fitted import LinearEnsemble, Similarity
+from cocon.datasets.manifest import Video
 from cocon.errors import CheckpointError, ConfigError
 from cocon.files.checked import read_npz, reading
 from cocon.files.folders import unmixed
@@ -43,6 +44,7 @@ from cocon.inference.views.observed import ObservedModel
 from cocon.inference.views.probabilities import WindowProbabilities
 from cocon.inference.views.reference import Reference
 from cocon.registry.views import MOBILENET, view_named
+from cocon.text.words import counted
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
 from cocon.timelines.compat.read import read_classifier
 from cocon.timelines.prediction.scores import Segmenter
@@ -145,6 +147,18 @@ class Model:
         if LEARNED not in self.config.files:
             return None
         return Learned.model_validate_json(self._files.path(LEARNED).read_bytes())
+
+    def warn_of_pseudo_labelled(self, videos: Sequence[Video]) -> None:
+        """Warn of the videos whose pseudo-labels it was fitted on. It is sure of these, right or wrong."""
+        if not (self.config.pseudo_labelled_videos and self.learned and self.learned.pseudo_labelled):
+            return
+        if count := sum(self.learned.pseudo_labelled.among(videos)):
+            log.warning(
+                "the model has learned its own guesses for %s of the %s, so their scores are too high; "
+                "`cocon suggest` finds those that it is unsure of",
+                f"{count:,}",
+                counted(len(videos), "video"),
+            )
 
     @cached_property
     def similarity(self) -> Similarity:

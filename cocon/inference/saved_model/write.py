@@ -291,7 +291,12 @@ def _learned(manifest: Path, examples: Examples, has_events: bool, annotated: Pa
         ranges += [(video.path, video.span) for video in videos]
     noted = noted_fingerprints(manifest.parent)
     files = {video.id: Footage.of(video.path).files for video in videos if video.id in noted}
-    return Learned.of(ranges, {first: noted[video] for video, (first, *later) in files.items() if not later})
+    hashes = {first: noted[video] for video, (first, *later) in files.items() if not later}
+    learned = Learned.of(ranges, hashes)
+    if unlabelled := set(examples.unlabelled):
+        ranges = [(video.path, video.span) for video in videos if video.id in unlabelled]
+        learned.pseudo_labelled = Learned.of(ranges, hashes)
+    return learned
 
 
 def _with_each_camera(

@@ -4,6 +4,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
+import pytest
 
 from cocon.classifiers.clips.fitted import LinearEnsemble
 from cocon.datasets.manifest import write_manifest
@@ -12,7 +13,9 @@ from cocon.inference.saved_model.config import CLASSIFIER, FAST_CLASSIFIER, read
 from tests.inference.project import Project, cocon
 
 
-def test_the_model_has_the_views_and_the_costs_that_were_reported(project: Project, tmp_path: Path) -> None:
+def test_the_model_has_the_views_and_the_costs_that_were_reported(
+    project: Project, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     manifest, features = tmp_path / "manifest.csv", project.features(["rgb", "flow", "tiny"])
     write_manifest(manifest, [replace(v, label="") if v.id[-1] in "23" else v for v in project.videos])
     table = manifest.read_bytes()
@@ -43,3 +46,7 @@ def test_the_model_has_the_views_and_the_costs_that_were_reported(project: Proje
         in card
     )
     assert manifest.read_bytes() == table
+
+    clips = [video.path for video in project.videos[:3]]
+    assert cocon("predict", *clips, "--model", model) == 0
+    assert "its own guesses for 1 of the 3 videos, so their scores are too high" in capsys.readouterr().err
