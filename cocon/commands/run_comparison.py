@@ -40,6 +40,7 @@ class _Outcome:
         hits: whether each of them is right, by its content.
         role: whether they are ``test`` or ``validation`` clips.
         class_mean: the mean accuracy per class, if the result leads with it.
+        classes: the number of classes; None if it was not noted.
     """
 
     results: str
@@ -48,6 +49,7 @@ class _Outcome:
     hits: dict[str, bool]
     role: str = TEST
     class_mean: float | None = None
+    classes: int | None = None
 
 
 def note_first_accuracy(config: Config, name: str) -> None:
@@ -69,6 +71,8 @@ def compare_accuracy(config: Config, name: str) -> str:
         write_json(file, asdict(now))
     if before is None or before.role != now.role:
         return ""
+    if before.classes not in (None, now.classes):
+        return f"The previous run had {before.classes:,} classes, so its accuracy is not comparable."
     clips = counted(now.tested, f"{now.role} clip")
     line = (
         f"top-1 accuracy: {_percent(now.accuracy)} of {clips}; "
@@ -112,7 +116,8 @@ def _outcome(config: Config, name: str) -> _Outcome | None:
     files = [Path(paths.summary(name)), Path(paths.manifest(name))]
     try:
         summary = read_summary(files[0])
-        sources = {video.id: video.source for video in read_manifest(files[1])}
+        videos = read_manifest(files[1])
+        sources = {video.id: video.source for video in videos}
         if not summary.results:
             return None
         headline = summary.headline()
@@ -129,7 +134,9 @@ def _outcome(config: Config, name: str) -> _Outcome | None:
         return None
     results = fingerprint(list(map(sha256_of, files)))
     class_mean = headline.class_mean.value if headline.class_mean else None
-    return _Outcome(results, accuracy.value, accuracy.n, hits, config.datasets[name].evaluate_on, class_mean)
+    role = config.datasets[name].evaluate_on
+    classes = len({video.label for video in videos if video.label})
+    return _Outcome(results, accuracy.value, accuracy.n, hits, role, class_mean, classes)
 
 
 def _percent(fraction: float) -> str:

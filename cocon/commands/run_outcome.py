@@ -68,7 +68,7 @@ def _say_where_results_are(config: Config, name: str, targets: Sequence[str]) ->
         headline = summary.headline()
         warnings = f"; the report has {counted(len(summary.warnings), 'warning')}" if summary.warnings else ""
         if headline.class_mean:
-            say(f"Mean accuracy per class: {100 * headline.class_mean.value:.1f} %")
+            say(headline.class_mean.in_words)
         say(f"{headline.title}: {100 * headline.accuracy.value:.1f} %{warnings}")
     say(f"report: {(folder / 'report.html').absolute()}")
     if f"model_{name}" in targets:

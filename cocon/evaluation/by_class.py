@@ -98,6 +98,12 @@ class ClassMean:
         lacking = f", without {printable(listed(self.untested, 3))}" if self.untested else ""
         return f"Mean accuracy per class{lacking}"
 
+    @property
+    def in_words(self) -> str:
+        """The figure with its name and its interval."""
+        interval = f"95 % interval {100 * self.interval.low:.1f} to {100 * self.interval.high:.1f}"
+        return f"{self.title}: {100 * self.value:.1f} % on the test clips ({interval})"
+
 
 @dataclass(frozen=True)
 class ByClass:

@@ -52,7 +52,7 @@ def class_warnings(result: ByClass) -> Iterator[str]:
         verb = "is" if len(seldom) == 1 else "are"
         yield printable(
             f"{listed(seldom, _NAMED, quoted=False)} {verb} seldom found. Add such clips from other persons "
-            "or places, or merge the classes that the report shows to be confused."
+            "or places, or merge classes that look alike."
         )
     if unjudged := [counts.name for counts in result.classes if not counts.clips]:
         yield printable(

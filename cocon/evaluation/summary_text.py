@@ -43,7 +43,7 @@ def format_summary(summary: Summary, *, brief: bool = False) -> str:
         lines = []
     lines += [f"Warning: {warning}" for warning in summary.warnings]
     if count := summary.label_issues:
-        lines.append(f"The report shows {counted(count, 'label')} that the classifier disputes.")
+        lines.append(f"The report shows {counted(count, 'label')} that may be wrong.")
     return "\n\n".join(filter(None, [*paragraphs, _wrapped(lines)]))
 
 
@@ -55,9 +55,8 @@ def _result_lines(summary: Summary, brief: bool) -> list[str]:
     if result.basis:
         interval += f", from {result.basis}"
     lines = [f"{headline.title}: {100 * result.value:.1f} % ({interval})"]
-    if leading := headline.class_mean:
-        interval = f"95 % interval {100 * leading.interval.low:.1f} to {100 * leading.interval.high:.1f}"
-        lines.insert(0, f"{leading.title}: {100 * leading.value:.1f} % on the test clips ({interval})")
+    if headline.class_mean:
+        lines.insert(0, headline.class_mean.in_words)
     elif result.mean_class is not None and not summary.own:
         lines.append(f"Mean accuracy per class: {100 * result.mean_class:.1f} %")
     if brief:

@@ -105,6 +105,7 @@ def model_card(
             purpose += f" Their labels are those of your table; the model itself labelled {pseudo_labelled}."
             if teachers:
                 purpose += f" These views helped it to do so: {_text(', '.join(teachers))}."
+            purpose += " Its scores are too high for the videos that it has labelled itself."
         use = 'cocon.load("model").predict("new/")  # or: cocon predict new/ --model model'
     marks_events = bool(timelines or motifs)
     if marks_events:
@@ -327,7 +328,16 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
         summary.seen_note,
         *summary.warnings_on(summary.headline() if summary.own else Headline(summary.reported)),
     ]
-    return "\n\n".join(["\n".join(lines), *map(_text, filter(None, sentences))])
+    paragraphs = [_class_mean(config, summary), "\n".join(lines), *map(_text, sentences)]
+    return "\n\n".join(filter(None, paragraphs))
+
+
+def _class_mean(config: ModelConfig, summary: Summary | None) -> str:
+    """Return the mean accuracy per class if the report of this model leads with it, and otherwise ""."""
+    if not summary or not summary.results or not _is_headline(config, summary):
+        return ""
+    class_mean = summary.headline().class_mean
+    return f"**{_text(class_mean.in_words)}**" if class_mean else ""
 
 
 def _finetuned_accuracy(config: ModelConfig, finetuned: Finetuned, summary: Summary | None) -> str:
@@ -348,7 +358,9 @@ def _finetuned_accuracy(config: ModelConfig, finetuned: Finetuned, summary: Summ
     ]
     if summary:
         sentences += [summary.seen_note, *summary.warnings_on(Headline([Result.from_row(row)]))]
-    return "\n\n".join([_table(table), *map(_text, filter(None, sentences))])
+    # A mean over several splits is of other networks too.
+    class_mean = "" if rows[0].get("all_splits") else _class_mean(config, summary)
+    return "\n\n".join(filter(None, [class_mean, _table(table), *map(_text, sentences)]))
 
 
 def _interval(rows: Sequence[Mapping[str, Any]]) -> str:

@@ -16,9 +16,15 @@ import pytest
 from cocon.datasets.inputs import videos_from
 from cocon.datasets.manifest import TEST, TRAIN
 from cocon.errors import CheckpointError, ConfigError, ShardError
+from cocon.evaluation.by_class import ByClass, ClassMean
+from cocon.evaluation.intervals import Interval
+from cocon.evaluation.paper import Setting
 from cocon.evaluation.scores import ClassScores
+from cocon.evaluation.summary import read_summary
 from cocon.files import fingerprint, read_json
 from cocon.files.folders import replaced_folder
+from cocon.inference.saved_model.card import model_card
+from cocon.inference.saved_model.config import read_config
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.worker import Worker
@@ -98,6 +104,12 @@ def test_the_delivered_model_learns_from_all_labels_and_its_card_has_the_held_ou
     assert f"| pretrained models alone | {top1['tiny']} |" in card
     assert f"| **this model**: all views joined | {top1['ensemble']} |" in card
     assert read_json(folder / "model.json")["extraction"]["tiny"]["weights"]
+
+    own = Setting(kind="folder", pretrained_on="folder", layers=(1, 1, 1, 1), pixels=44, views=1)
+    by_class = ByClass([], [], ClassMean(0.5, Interval(0.2, 0.8, 6), chance=0.5), with_training=False)
+    unequal = replace(read_summary(summary), setting=own, by_class=by_class)
+    assert "Mean accuracy per class" not in card
+    assert "**Mean accuracy per class: 50.0 %" in model_card(read_config(folder), [], {}, unequal)
 
 
 def test_without_classes_it_embeds_and_refuses_to_predict(project: Project, tmp_path: Path) -> None:

@@ -81,6 +81,7 @@ def test_a_folder_that_grows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
     assert "The encoders are pretrained again" in said
     assert "Pretraining included test videos" not in said
     assert classes() == ["a", "c", "d"]
+    assert "The previous run had 2 classes, so its accuracy is not comparable." in said
 
     table.write_text(table.read_text().replace(f"{learned}.mp4,a,test", f"{learned}.mp4,a,validation"))
     Path("validation.yaml").write_text("datasets: {videos: {evaluate_on: validation}}")
