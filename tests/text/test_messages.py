@@ -90,7 +90,7 @@ def test_a_skipped_video_is_a_warning(folder: Path, option: str, place: str) -> 
     assert told[0].startswith("warning: [1/1] a: 0 frames, SKIPPED (cannot be opened as a video")
     assert len(told) == 1 if option == QUIETLY else told[1].startswith("0 ok, 0 repaired, 1 skipped")
     modules = {line.split()[1] for line in details}
-    expected = {"view_extractors.pipeline.run:", "view_extractors.pipeline.stages:", "cocon.files:"}
+    expected = {"view_extractors.pipeline.run:", "view_extractors.pipeline.stages:", "cocon.files.atomic:"}
     assert modules >= expected if option == VERBOSELY else not modules
 
 
