@@ -10,9 +10,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
-from cocon.commands.arguments import (
-    CONFIG,
-)
+from cocon.commands.arguments import CONFIG
 from cocon.commands.run_folder import chosen_keys, describe_folder, names_folder, stored_settings
 from cocon.commands.run_guide import Choices
 from cocon.config.compat.releases import FILE, keep_release

@@ -83,3 +83,8 @@ def _identity(folder: Path) -> tuple[int, int] | None:
     except OSError:
         return None
     return state.st_ino, state.st_ctime_ns  # the number of a deleted folder is given out again
+
+
+def nearest_existing(path: Path) -> Path:
+    """Return a path if it exists, and otherwise the nearest folder above it that does."""
+    return next(ancestor for ancestor in (path, *path.parents) if ancestor.exists())

@@ -177,9 +177,8 @@ def _accuracies(answers: Sequence[_Answer], classes: Sequence[Any]) -> dict[str,
 
 def describe(metrics: dict[str, Any]) -> str:
     """Format the result of :func:`classification_metrics` for the terminal."""
-    text = _table_and_accuracy(
-        metrics, "; the model was given none of these labels" if metrics["learned"] == 0 else ""
-    )
+    remark = "; the model was given none of these labels" if metrics["learned"] == 0 else ""
+    text = _table_and_accuracy(metrics, remark)
     if metrics["learned"] and metrics["others"]:
         heading = f"without the {counted(metrics['learned'], 'video')} that the model was trained on:"
         return f"{text}\n\n{heading}\n{_table_and_accuracy(metrics['others'])}"

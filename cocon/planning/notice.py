@@ -18,6 +18,7 @@ from cocon.errors import OutputError
 from cocon.evaluation import authors_code
 from cocon.evaluation.paper import TESTED_ON
 from cocon.evaluation.paper_differences import paper_differences, splits_seen_in_pretraining
+from cocon.files.folders import nearest_existing
 from cocon.files.hub import is_cached
 from cocon.files.weights import WEIGHTS
 from cocon.planning import memory
@@ -188,7 +189,7 @@ class Notice:
         disks: dict[int, Path] = {}
         bytes_by_disk: Counter[Path] = Counter()
         for path, needed in needs:
-            folder = next(ancestor for ancestor in (path, *path.parents) if ancestor.exists())
+            folder = nearest_existing(path)
             bytes_by_disk[disks.setdefault(folder.stat().st_dev, folder)] += round(needed)
         return bytes_by_disk
 

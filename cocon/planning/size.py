@@ -13,6 +13,7 @@ from cocon.datasets.findings import named
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video
+from cocon.files.folders import nearest_existing
 from cocon.planning import typical
 from cocon.planning.amount import roles_of
 from cocon.planning.costs import Measured
@@ -69,7 +70,7 @@ class Size:
         time = roughly(3600 * total_hours(stages, cores, gpus) + typical.SMALL_JOBS_SECONDS)
         disk = sum(jobs.bytes for stage in stages for jobs in stage) + typical.SMALL_FILES_BYTES
         results = self.project.config.results.absolute()
-        free = shutil.disk_usage(next(path for path in (results, *results.parents) if path.exists())).free
+        free = shutil.disk_usage(nearest_existing(results)).free
         medium = "signals" if self.project.config.datasets[self.dataset].in_place_of_videos else "video"
         length = f"{self.seconds / 3600:,.1f} hours" if self.seconds >= 5400 else roughly(self.seconds)
         return (

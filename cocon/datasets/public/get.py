@@ -25,6 +25,7 @@ from cocon.datasets.registry import SOURCES, source
 from cocon.errors import AssetError, DatasetError
 from cocon.files import atomic_path, file_lock, read_json, write_json
 from cocon.files.download import Offer, bytes_in, download_any, partial_path
+from cocon.files.folders import nearest_existing
 
 log = logging.getLogger(__name__)
 
@@ -266,7 +267,7 @@ def _usable(part: Part, store: Path) -> list[Archive]:
 
 
 def _need_room(folder: Path, size: int, what: str) -> None:
-    existing = next(path for path in (folder, *folder.parents) if path.exists())
+    existing = nearest_existing(folder)
     free = shutil.disk_usage(existing).free
     if size > free:
         raise DatasetError(

@@ -105,9 +105,9 @@ def test_the_delivered_model_learns_from_all_labels_and_its_card_has_the_held_ou
     assert f"| **this model**: all views joined | {top1['ensemble']} |" in card
     assert read_json(folder / "model.json")["extraction"]["tiny"]["weights"]
 
-    own = Setting(kind="folder", pretrained_on="folder", layers=(1, 1, 1, 1), pixels=44, views=1)
+    setting = Setting(kind="folder", pretrained_on="folder", layers=(1, 1, 1, 1), pixels=44, views=1)
     by_class = ByClass([], [], ClassMean(0.5, Interval(0.2, 0.8, 6), chance=0.5), with_training=False)
-    unequal = replace(read_summary(summary), setting=own, by_class=by_class)
+    unequal = replace(read_summary(summary), setting=setting, by_class=by_class)
     assert "Mean accuracy per class" not in card
     assert "**Mean accuracy per class: 50.0 %" in model_card(read_config(folder), [], {}, unequal)
 
