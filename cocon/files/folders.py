@@ -1,4 +1,4 @@
-"""Replaces a whole folder, such as a model, so that a reader gets either the former files or the new ones."""
+"""Finds existing folders, and replaces a whole one so that a reader gets its former files or the new ones."""
 
 import contextlib
 import functools
