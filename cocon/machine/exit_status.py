@@ -178,7 +178,6 @@ def stops_raised_again(tell: Callable[[], object]) -> Iterator[None]:
     Args:
         tell: is called when the signal comes.
     """
-    handlers = {int(number): signal.getsignal(number) for number in SIGNALS}
     received: list[int] = []
 
     def stop(number: int, frame: FrameType | None) -> None:
@@ -186,16 +185,38 @@ def stops_raised_again(tell: Callable[[], object]) -> Iterator[None]:
         tell()
         raise Stopped(number)
 
-    is_main_thread = threading.current_thread() is threading.main_thread()
     try:
-        with contextlib.ExitStack() as stack:
-            for number, handler in handlers.items():
-                if is_main_thread and callable(handler):  # not ignored, as by nohup
-                    stack.callback(signal.signal, number, signal.signal(number, stop))
+        with _handlers_replaced(stop):
             yield
     finally:
         if received:
             raise Stopped(received[0])
+
+
+@contextlib.contextmanager
+def stops_postponed() -> Iterator[None]:
+    """Handle Ctrl-C and SIGTERM only after a short block, which starts a process and arranges its end.
+
+    A signal mask would not do: other threads still take the signal, and the new process inherits the mask.
+    """
+    received: list[int] = []
+    try:
+        with _handlers_replaced(lambda number, frame: received.append(number)):
+            yield
+    finally:
+        for number in received:
+            signal.raise_signal(number)
+
+
+@contextlib.contextmanager
+def _handlers_replaced(handler: Callable[[int, FrameType | None], None]) -> Iterator[None]:
+    """Replace Python's handlers of :data:`SIGNALS` within a block, if this is the main thread."""
+    is_main_thread = threading.current_thread() is threading.main_thread()
+    with contextlib.ExitStack() as stack:
+        for number in SIGNALS:
+            if is_main_thread and callable(signal.getsignal(number)):  # not ignored, as by nohup
+                stack.callback(signal.signal, number, signal.signal(number, handler))
+        yield
 
 
 def _show_traceback(kind: type[BaseException], error: BaseException, trace: TracebackType | None) -> None:

@@ -13,6 +13,7 @@ from cocon.cli import main
 from cocon.inference.encoder import Encoder
 from tests import warm
 from tests.full_disk import files_up_to
+from tests.stopped_start import stopped_at_start_of
 
 ROOT = Path(__file__).parents[2]
 
@@ -148,6 +149,13 @@ def test_a_stopped_command_leaves_nothing_behind(data: Path, exported: Path, tmp
     assert process.returncode == 128 + signal.SIGTERM
     assert list(temporary.iterdir()) == []
     assert not Path(f"/proc/{(tmp_path / 'pid').read_text().strip()}").exists()
+
+
+def test_a_stop_during_the_start_of_a_worker_ends_it(exported: Path, tmp_path: Path) -> None:
+    command = ["embed", "a.mp4", "--encoder", str(exported), "--output", str(tmp_path / "x.npz")]
+    with stopped_at_start_of("view_extractors.serve") as started:
+        assert main(command) == 128 + signal.SIGTERM
+        assert [process.returncode for process in started] == [-signal.SIGKILL]
 
 
 def test_import_and_help_need_no_torch() -> None:

@@ -3,6 +3,7 @@ import os
 import signal
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -10,8 +11,10 @@ import torch
 
 from cocon.cli import main
 from cocon.errors import CoConError
-from cocon.machine.exit_status import EXIT_STATUS, explain, run
+from cocon.machine.exit_status import EXIT_STATUS, explain, run, stops_postponed
 from cocon.shards import ShardWriter
+from cocon.workflow.setup import fit
+from tests.stopped_start import stopped_at_start_of
 from view_extractors.cli import main as extractors
 
 ROOT = Path(__file__).parents[2]
@@ -188,3 +191,29 @@ def test_the_boundary_is_light() -> None:
     heavy = "[m for m in ('torch', 'h5py', 'numpy') if m in sys.modules]"
     code = f"import sys, cocon.machine.exit_status; print({heavy})"
     assert subprocess.check_output([sys.executable, "-c", code], text=True, cwd=ROOT) == "[]\n"
+
+
+def test_a_postponed_stop_waits_even_if_another_thread_takes_the_signal() -> None:
+    reached = []
+
+    def command() -> None:
+        with stops_postponed(), ThreadPoolExecutor(1) as thread:
+            thread.submit(signal.raise_signal, signal.SIGTERM).result()
+            reached.append("the end of the block")
+        reached.append("the next statement")
+
+    assert run(command, "cocon test") == 128 + signal.SIGTERM
+    assert reached == ["the end of the block"]
+
+
+def test_a_stop_during_the_head_start_of_predict_ends_the_worker() -> None:
+    with stopped_at_start_of("view_extractors.serve") as started:
+        assert main(["predict", "a.mp4", "--model", "model"]) == 128 + signal.SIGTERM
+        assert [process.returncode for process in started] == [-signal.SIGKILL]
+
+
+def test_a_stop_during_the_start_of_a_fit_ends_the_training(tmp_path: Path) -> None:
+    with stopped_at_start_of("cocon") as started:
+        assert run(lambda: fit._run(["run"], tmp_path, print), "fit") == 128 + signal.SIGTERM
+        (training,) = started
+        assert training.returncode is not None

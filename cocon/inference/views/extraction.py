@@ -23,6 +23,7 @@ from cocon.export.parameters import settings_of
 from cocon.inference.views.progress import Progress
 from cocon.inference.views.worker import Listener, Worker, new_worker
 from cocon.installation import is_installed
+from cocon.machine.exit_status import stops_postponed
 from cocon.machine.gpu import choose_device
 from cocon.machine.host import available_cores
 from cocon.registry.backends import FROM_FILES
@@ -266,7 +267,8 @@ class Extractor:
         if (key, replica) in self._workers and not self._workers[key, replica].alive:
             self._workers.pop((key, replica)).close()
         if (key, replica) not in self._workers:
-            self._workers[key, replica] = new_worker(key[0], scratch)
+            with stops_postponed():
+                self._workers[key, replica] = new_worker(key[0], scratch)
             self._workers[key, replica].warned = self._warned
         return self._workers[key, replica]
 

@@ -17,6 +17,7 @@ from cocon import errors
 from cocon.errors import ShardError
 from cocon.inference.views.forked_worker import ForkedProcess, may_fork
 from cocon.machine import gpu
+from cocon.machine.exit_status import stops_postponed
 from cocon.machine.host import environment_for_others
 
 log = logging.getLogger(__name__)
@@ -146,8 +147,9 @@ def head_start(threads: int | None) -> Iterator[None]:
         yield
         return
     with tempfile.TemporaryDirectory(prefix="cocon-extract-", ignore_cleanup_errors=True) as scratch:
-        _early[sys.executable] = Worker(sys.executable, Path(scratch), forked)
         try:
+            with stops_postponed():
+                _early[sys.executable] = Worker(sys.executable, Path(scratch), forked)
             yield
         finally:
             if unused := _early.pop(sys.executable, None):

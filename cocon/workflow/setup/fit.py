@@ -18,6 +18,7 @@ from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import Video
 from cocon.errors import CoConError, ConfigError
 from cocon.files import file_lock
+from cocon.machine.exit_status import stops_postponed
 from cocon.text.messages import report
 from cocon.workflow.setup.new_project import start_project
 
@@ -128,6 +129,19 @@ def _section(settings: Path, dataset: str) -> dict[str, Any]:
 def _run(arguments: Sequence[str], workdir: Path, tell: Callable[[str], None]) -> None:
     """Run ``cocon`` in a process of its own: the workflow changes its folder, signals and logging."""
     last: deque[str] = deque(maxlen=20)
+    with contextlib.ExitStack() as stack:
+        with stops_postponed():
+            process = stack.enter_context(_started(arguments, workdir))
+        for line in process.stdout or ():
+            last.append(line)
+            tell(line.removesuffix("\n"))
+    if process.returncode:
+        raise CoConError(f"the training in {workdir} failed:\n{''.join(last).rstrip()}")
+
+
+@contextlib.contextmanager
+def _started(arguments: Sequence[str], workdir: Path) -> Iterator[subprocess.Popen[str]]:
+    """Start ``cocon``, and wait for it after the block. If the block fails, it is stopped first."""
     with subprocess.Popen(
         [sys.executable, "-P", "-m", "cocon", *arguments],
         cwd=workdir,
@@ -139,12 +153,8 @@ def _run(arguments: Sequence[str], workdir: Path, tell: Callable[[str], None]) -
         errors="replace",
     ) as process:
         try:
-            for line in process.stdout or ():
-                last.append(line)
-                tell(line.removesuffix("\n"))
+            yield process
         except BaseException:
             process.terminate()  # not kill: it has to stop its jobs
             process.communicate()
             raise
-    if process.returncode:
-        raise CoConError(f"the training in {workdir} failed:\n{''.join(last).rstrip()}")
