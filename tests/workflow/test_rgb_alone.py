@@ -4,6 +4,7 @@ import json
 import os
 import subprocess
 import sys
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -12,6 +13,9 @@ import yaml
 
 import cocon
 from cocon.config import merged
+from cocon.evaluation.by_class import ByClass, ClassMean
+from cocon.evaluation.intervals import Interval
+from cocon.evaluation.summary import read_summary
 from cocon.export.card import model_card as export_card
 from cocon.export.config import EncoderConfig
 from cocon.inference.saved_model.card import model_card
@@ -61,6 +65,16 @@ def assert_card_has_the_interval_of_its_own_split(model: Path) -> None:
     intervals = {"ci95": [0.2, 0.8], "all_splits": {"low": 0.4, "high": 0.6, "groups": 30}}
     config = config.model_copy(update={"accuracy": [row | intervals for row in config.accuracy]})
     assert "20.0 to 80.0" in model_card(config, [], config.finetuned.shares, None)
+
+
+def assert_card_has_a_class_mean_only_of_its_own_split(results: Path) -> None:
+    config = read_config(results / "model")
+    by_class = ByClass([], [], ClassMean(0.5, Interval(0.2, 0.8, 6), chance=0.5), with_training=False)
+    summary = replace(read_summary(results / "summary.json"), by_class=by_class)
+    assert "**Mean accuracy per class: 50.0 %" in model_card(config, [], config.finetuned.shares, summary)
+    rows = [row | {"all_splits": {"low": 0.4, "high": 0.6, "groups": 30}} for row in config.accuracy]
+    config = config.model_copy(update={"accuracy": rows})
+    assert "Mean accuracy per class" not in model_card(config, [], config.finetuned.shares, summary)
 
 
 @pytest.mark.e2e
@@ -113,6 +127,7 @@ def test_a_finetuned_model_gives_the_scores_of_its_table_with_and_without_torch(
     assert "fine-tuned on the 10 training videos" in (results / "model/README.md").read_text()
 
     assert_card_has_the_interval_of_its_own_split(results / "model")
+    assert_card_has_a_class_mean_only_of_its_own_split(results)
     assert "The classifiers of finetune" in (results / "report.html").read_text()
 
     (tmp_path / "sitecustomize.py").write_text(f"import sys; sys.modules.update(dict.fromkeys({ABSENT}))")

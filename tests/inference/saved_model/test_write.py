@@ -6,6 +6,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from cocon import load
 from cocon.classifiers.clips.fitted import LinearEnsemble
 from cocon.datasets.manifest import write_manifest
 from cocon.files import read_json
@@ -14,7 +15,7 @@ from tests.inference.project import Project, cocon
 
 
 def test_the_model_has_the_views_and_the_costs_that_were_reported(
-    project: Project, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    project: Project, tmp_path: Path, capsys: pytest.CaptureFixture[str], caplog: pytest.LogCaptureFixture
 ) -> None:
     manifest, features = tmp_path / "manifest.csv", project.features(["rgb", "flow", "tiny"])
     write_manifest(manifest, [replace(v, label="") if v.id[-1] in "23" else v for v in project.videos])
@@ -50,3 +51,7 @@ def test_the_model_has_the_views_and_the_costs_that_were_reported(
     clips = [video.path for video in project.videos[:3]]
     assert cocon("predict", *clips, "--model", model) == 0
     assert "its own guesses for 1 of the 3 videos, so their scores are too high" in capsys.readouterr().err
+    caplog.clear()
+    with load(model) as classifier:
+        classifier.predict(clips)
+    assert "its own guesses for 1 of the 3 videos" in caplog.text
