@@ -51,10 +51,13 @@ def _stop(mark: str, number: signal.Signals) -> None:
     """Let each job have a signal once. At a second one, a training would not finish saving its state."""
     if number not in signal.sigpending():
         time.sleep(_DELAY)
-    has_reached_jobs = number in signal.sigpending()
+    heeds_ctrl_c = signal.getsignal(signal.SIGINT) is not signal.SIG_IGN
+    if heeds_ctrl_c and signal.SIGINT in signal.sigpending():
+        return  # the jobs have it too, even if a SIGTERM has overtaken it in the run
     if number == signal.SIGTERM:
+        has_reached_jobs = number in signal.sigpending()
         _terminate(mark, signalled=set(_jobs(mark) if has_reached_jobs else ()))
-    elif not has_reached_jobs:
+    else:
         _send(number, [job for job in _jobs(mark) if _is_in_group(job.pid)])
 
 
@@ -122,9 +125,8 @@ def _send(number: signal.Signals, jobs: Iterable[psutil.Process]) -> None:
     import psutil
 
     for job in jobs:
-        with contextlib.suppress(
-            psutil.Error
-        ):  # psutil also refuses if another process has its number by now
+        # psutil also refuses if another process has its number by now.
+        with contextlib.suppress(psutil.Error):
             job.send_signal(number)
 
 

@@ -20,6 +20,7 @@ worker = subprocess.Popen(["sleep", "600"], start_new_session=True)
 received = []
 for number in (signal.SIGINT, signal.SIGTERM):
     signal.signal(number, lambda number, frame: received.append(signal.Signals(number).name))
+os.read(0, 1)  # until the run is ready for a signal
 print(os.getppid(), os.getpid(), worker.pid, flush=True)
 while not received:
     time.sleep(0.01)
@@ -31,13 +32,15 @@ RUN = """
 import os, signal, subprocess, sys
 from cocon.machine.run_guard import guarded_processes
 
-signal.signal(signal.SIGINT, signal.default_int_handler)
+signal.signal(signal.SIGINT, getattr(signal, sys.argv[2]))
 other = subprocess.Popen(["sleep", "600"], stdout=subprocess.DEVNULL)
 print(other.pid, flush=True)
 environment = dict(os.environ)
 with guarded_processes(), guarded_processes():
-    job = subprocess.Popen(["bash", "-c", '"$0" -IS -c "$1" && true', sys.executable, sys.argv[1]])
+    command = ["bash", "-c", '"$0" -IS -c "$1" && true', sys.executable, sys.argv[1]]
+    job = subprocess.Popen(command, stdin=subprocess.PIPE)
     try:
+        job.stdin.close()
         job.wait()
     except KeyboardInterrupt:
         job.wait()
@@ -48,9 +51,11 @@ print("stopped")
 
 
 @contextlib.contextmanager
-def running(repository: Path) -> Iterator[tuple[subprocess.Popen[str], psutil.Process, list[int]]]:
+def running(
+    repository: Path, at_ctrl_c: str = "default_int_handler"
+) -> Iterator[tuple[subprocess.Popen[str], psutil.Process, list[int]]]:
     """Yield the run, the other program, and the processes of the job."""
-    command = [sys.executable, "-c", RUN, TRAINING]
+    command = [sys.executable, "-c", RUN, TRAINING, at_ctrl_c]
     options = {"cwd": repository, "stdout": subprocess.PIPE, "text": True, "start_new_session": True}
     with subprocess.Popen(command, **options) as run:
         try:
@@ -79,6 +84,23 @@ def test_sigterm_after_ctrl_c_does_not_disturb_the_saving(repository: Path) -> N
         os.killpg(run.pid, signal.SIGINT)
         run.terminate()
         assert run.stdout.read() == "saved after SIGINT with its worker\nstopped\n"
+
+
+def test_sigterm_that_overtakes_ctrl_c_in_the_run_does_not_disturb_the_saving(repository: Path) -> None:
+    with running(repository) as (run, _, _):
+        for process in psutil.Process(run.pid).children(recursive=True):
+            if os.getpgid(process.pid) == run.pid:
+                process.send_signal(signal.SIGINT)
+        run.terminate()
+        assert run.stdout.read() == "saved after SIGINT with its worker\nstopped\n"
+
+
+def test_sigterm_stops_the_jobs_of_a_run_that_has_ignored_ctrl_c(repository: Path) -> None:
+    with running(repository, at_ctrl_c="SIG_IGN") as (run, _, _):
+        for process in psutil.Process(run.pid).children():
+            process.send_signal(signal.SIGINT)
+        run.terminate()
+        assert run.stdout.read() == "saved after SIGTERM with its worker\nstopped\n"
 
 
 def test_the_jobs_of_a_killed_run_end_and_nothing_else(repository: Path) -> None:
