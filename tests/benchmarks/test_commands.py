@@ -130,6 +130,7 @@ def test_unchanged_compares_skipping_with_every_frame(timed: Timed) -> None:
     assert (found["video"], found["times_real_time"], found["ratio"]) == pytest.approx((0.8, 8, 4))
 
 
+@pytest.mark.thorough
 def test_the_schedule_has_the_work_that_its_estimate_counts() -> None:
     run = smoke("schedule", "--gpus", "1", "--shards", "1", "--seconds", "0.1")["runs"]["1"]
     assert run["chain"] < run["GPU work"] == pytest.approx(run["estimate"], rel=0.1)

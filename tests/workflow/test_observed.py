@@ -207,6 +207,7 @@ def assert_search_and_export_have_all_views(model: cocon.VideoClassifier, views:
     np.testing.assert_array_equal(embeddings.views["side.video"].any(1), is_filmed_W)
 
 
+@pytest.mark.thorough
 def test_sensors_and_a_camera_beside_videos_of_which_one_lacks_them(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -303,9 +303,10 @@ def pick(items: Sequence[T], number: int) -> T:
     return items[number % len(items)]
 
 
-def test_labels_splits_and_groups_follow_the_rules() -> None:
+@pytest.mark.parametrize("examples", [6, pytest.param(20, marks=pytest.mark.thorough)])
+def test_labels_splits_and_groups_follow_the_rules(examples: int) -> None:
     options = settings(
-        max_examples=20,
+        max_examples=examples,
         stateful_step_count=25,
         deadline=None,
         database=None,
