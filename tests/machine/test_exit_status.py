@@ -216,4 +216,4 @@ def test_a_stop_during_the_start_of_a_fit_ends_the_training(tmp_path: Path) -> N
     with stopped_at_start_of("cocon") as started:
         assert run(lambda: fit._run(["run"], tmp_path, print), "fit") == 128 + signal.SIGTERM
         (training,) = started
-        assert training.returncode is not None
+        assert training.returncode in (-signal.SIGTERM, 128 + signal.SIGTERM)
