@@ -1,36 +1,33 @@
-"""The whole loss: the terms of a preset, of every view and between every pair of views.
+"""The whole loss: a weighted sum of terms over the views, and over the pairs of views. CoCon's is::
+
+    L = sum over views of L_cpc + lambda * sum over pairs of (L_sync + alpha * L_sim)
+
+L_cpc (``cpc.py``) lets each view predict its own future. L_sync (``sync.py``) makes two views agree on which
+blocks of frames are similar. L_sim (``sim.py``) pulls a block to itself in the other view, and pushes it from
+other blocks. lambda and alpha are the settings ``cooperation`` and ``similarity``.
 
 Source: Rai et al. 2021, arXiv 2104.14764.
 """
 
-import hashlib
-from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from copy import copy
 from dataclasses import dataclass
 from itertools import combinations
-from math import prod
-from pkgutil import resolve_name
-from typing import NamedTuple, Self
+from typing import Self
 
 import torch
 from torch import Tensor
 
 from cocon.config.schema import Loss
 from cocon.errors import ConfigError
-from cocon.losses.clip_vectors import ClipQueue, ClipVectors, clip_features
-from cocon.losses.cpc import location_rows
-from cocon.losses.instances import instance_features
-from cocon.losses.negatives import same_recording_candidates
-from cocon.losses.plugin import PluginTerm, clips_in_pairs
-from cocon.machine.distributed import gather_together
-from cocon.machine.host_to_device import constant, sent
+from cocon.losses.clip_vectors import ClipQueue
+from cocon.losses.inputs import LossInputs, gather_inputs
+from cocon.losses.plugin import PluginTerm
+from cocon.losses.terms import LossTerm, PluginAdapter, Summand, term_named
+from cocon.machine.host_to_device import constant
 from cocon.models.network import ViewNetwork
 from cocon.registry.pretrainings import BATCH, CLIPS, MEASURES, PAIRS, PREDICTIONS, PRESETS, TERMS
 from cocon.registry.views import VIEWS
-
-#: the inputs of the terms by kind and view, as ``("instances", "rgb")``; the view is empty if all share one
-_Inputs = dict[tuple[str, str], Tensor]
 
 
 @dataclass(frozen=True)
@@ -45,20 +42,10 @@ class LossTerms:
     terms: dict[str, Tensor]
 
 
-class _TermValue(NamedTuple):
-    """One unweighted term of a view, as ``rgb``, or of a pair of views, as ``rgb-flow``."""
-
-    term: str
-    views: str
-    value: Tensor
-    accuracy: Tensor | None = None
-
-
 class CoConLoss:
-    """The sum of a preset's terms over views and pairs of views, each with its weight.
+    """The weighted sum of a preset's terms, which may be ours or those of plugins.
 
-    CoCon's is the sum over views of L_cpc + lambda * sum over pairs of (L_sync + alpha * L_sim).
-    Read ``examples/cocon_in_one_file.py`` first: it writes that sum out, with the same value and gradients.
+    ``examples/cocon_in_one_file.py`` has the paper's loss in plain PyTorch, with the same gradients.
 
     Args:
         loss: temperatures, weights and kinds of the terms.
@@ -81,41 +68,13 @@ class CoConLoss:
         self.preset = preset
         self.queue = queue
         self.predicts = chosen.predicts
-        terms = chosen.active_terms(self.loss.model_dump())
-        self.of_predictions = [name for name in terms if TERMS[name].of == PREDICTIONS]
-        self.of_clips = [name for name in terms if TERMS[name].of == CLIPS]
-        self.of_pairs = [name for name in terms if TERMS[name].of == PAIRS]
-        self.of_measures = [name for name in terms if TERMS[name].of == MEASURES]
-        self.of_batch = [name for name in terms if TERMS[name].of == BATCH]
-        self._plugins = {name: part for name in terms if (part := TERMS[name].part)}
-        self._compute = {name: resolve_name(TERMS[name].path) for name in terms if name not in self._plugins}
-        self._weight = {name: prod(getattr(self.loss, key) for key in TERMS[name].weight) for name in terms}
-        self._built_terms: dict[str, PluginTerm] = {}
-        for name in self._plugins:
-            self._weight[name] = self.loss.added(name).weight
-        self._within_recordings = [name for name in terms if "recordings_per_batch" in TERMS[name].reads]
-        self.recordings_per_batch = self.loss.recordings_per_batch if self._within_recordings else 0
         self.needs_views = all(TERMS[name].between_views for name in chosen.terms)
-
-    def reads_outputs(self, views: int) -> bool:
-        """Return whether a term compares the outputs of so many views; one of the batch computes its own."""
-        return bool(self.of_predictions or self.of_clips or self.of_measures or (self.of_pairs and views > 1))
-
-    def build_plugin_terms(self, networks: Mapping[str, ViewNetwork]) -> list[PluginTerm]:
-        """Build the terms of plugins for the networks of some views, and return them to be trained."""
-        self._built_terms = {
-            name: PluginTerm(part, self.loss, networks) for name, part in self._plugins.items()
-        }
-        return list(self._built_terms.values())
-
-    def without_plugins(self) -> Self:
-        """Return a copy that has only our own terms."""
-        ours = copy(self)
-        ours.of_predictions = [name for name in self.of_predictions if name not in self._plugins]
-        ours.of_clips = [name for name in self.of_clips if name not in self._plugins]
-        ours.of_pairs = [name for name in self.of_pairs if name not in self._plugins]
-        ours.of_batch = []
-        return ours
+        names = chosen.active_terms(self.loss.model_dump())
+        by_name = {name: term_named(name, self.loss) for name in names}
+        self._terms = [by_name[name] for name in names]  # a term that is listed twice has one module
+        self._plugins = {name: term for name, term in by_name.items() if isinstance(term, PluginAdapter)}
+        within_recordings = any(TERMS[name].within_recordings for name in names)
+        self.recordings_per_batch = self.loss.recordings_per_batch if within_recordings else 0
 
     def __call__(
         self,
@@ -153,20 +112,36 @@ class CoConLoss:
         views = canonical_order(outputs)
         device = outputs[views[0]][0].device
         with torch.autocast(device.type, enabled=False):
-            local = self._feature_inputs(outputs)
-            local |= self._clip_inputs(
-                outputs[views[0]][0], videos, recordings, present or {}, measures or {}
+            inputs = gather_inputs(
+                {view: outputs[view] for view in views},
+                self._needed_features(len(views)),
+                videos=videos,
+                recordings=recordings if self.recordings_per_batch else (),
+                present=present or {},
+                measures=measures or {},
+                queue=self.queue,
+                mining=mining,
             )
-            # Each process compares its own predictions, but everything else is of all processes.
-            gathered = gather_together({key: x for key, x in local.items() if key[0] != "predictions"})
-            blocks = outputs[views[0]][0].shape[1]
-            values = [
-                *self._prediction_terms(views, local, gathered),
-                *self._clip_terms(views, local, gathered, mining, keep),
-                *self._pair_terms(views, gathered, blocks),
-                *self._measure_terms(views, gathered, blocks),
-            ]
-            return self._weighted_sum(values)
+            result = _weighted_sum(list(self._summands(inputs, views)))
+        if keep and self.queue is not None and inputs.clips is not None:
+            self.queue.add(inputs.clips.everyone, inputs.clips.videos_C)
+        return result
+
+    def _summands(self, inputs: LossInputs, views: Sequence[str]) -> Iterator[Summand]:
+        """Yield the summands of the equation. Another order would round loss and gradients differently."""
+        # sum over views of L_cpc
+        for term in self._terms_of(PREDICTIONS, CLIPS):
+            for view in views:
+                yield term(inputs, [view], self.loss)
+        # + sum over pairs of (lambda * L_sync + lambda * alpha * L_sim)
+        for pair in combinations(views, 2):
+            for term in self._terms_of(PAIRS):
+                yield term(inputs, pair, self.loss)
+        # + sum over tracks and sensors of L_measures, which the paper does not have
+        for term in self._terms_of(MEASURES):
+            for view in views:
+                if view in inputs.measures:
+                    yield term(inputs, [view], self.loss)
 
     def batch_terms(
         self, inputs: Mapping[str, Tensor], videos: Sequence[str], present: Mapping[str, Sequence[bool]]
@@ -178,147 +153,55 @@ class CoConLoss:
             videos: the ids of the B clips' videos.
             present: which of the B clips have a view, if not all need to.
         """
-        all_clips = [True] * len(videos)
-        masks = {
-            view: sent(torch.tensor(present.get(view, all_clips)), x.device) for view, x in inputs.items()
-        }
-        values = []
+        summands = []
         for name in self.of_batch:
-            for curve, value in self._plugin(name).of_batch(inputs, videos, masks).items():
-                values.append(_TermValue(name, curve, value))
-        return self._weighted_sum(values)
+            summands += self._plugins[name].of_batch(inputs, videos, present, self.loss)
+        return _weighted_sum(summands)
 
-    def _plugin(self, name: str) -> PluginTerm:
-        """Return a plugin's term. A plain function also works without :meth:`build_plugin_terms`."""
-        return self._built_terms.get(name) or PluginTerm(self._plugins[name], self.loss, {})
+    @property
+    def of_batch(self) -> list[str]:
+        """The names of the terms that encode the clips themselves."""
+        return [term.name for term in self._terms_of(BATCH)]
 
-    def _feature_inputs(self, outputs: Mapping[str, tuple[Tensor, Tensor]]) -> _Inputs:
-        """Return the networks' outputs in the forms that the terms compare."""
-        inputs: _Inputs = {}
-        for view in canonical_order(outputs):
-            z_BNDSS, p_BPDSS = map(_at_least_float32, outputs[view])
-            if self.of_predictions:
-                targets_BPDSS = z_BNDSS[:, z_BNDSS.shape[1] - p_BPDSS.shape[1] :]
-                inputs["predictions", view], inputs["features", view] = location_rows(p_BPDSS, targets_BPDSS)
-            if self._plugins.keys() & self.of_predictions:  # a plugin's term sees the whole batch
-                inputs["all predictions", view] = inputs["predictions", view]
-            if self.of_clips:
-                inputs["clips", view] = clip_features(z_BNDSS)
-            if self.of_measures or (self.of_pairs and len(outputs) > 1):
-                inputs["instances", view] = instance_features(z_BNDSS)
-        return inputs
+    @property
+    def of_measures(self) -> list[str]:
+        """The names of the terms that need the handcrafted features of tracks or sensors."""
+        return [term.name for term in self._terms_of(MEASURES)]
 
-    def _clip_inputs(
-        self,
-        z_BNDSS: Tensor,
-        videos: Sequence[str],
-        recordings: Sequence[str],
-        present: Mapping[str, Sequence[bool]],
-        measures: Mapping[str, Tensor],
-    ) -> _Inputs:
-        """Return what else the terms need to know of the clips, on the device of the features."""
-        clips, blocks = z_BNDSS.shape[:2]
-        inputs: _Inputs = {}
-        if self.of_clips:
-            if len(videos) != clips or min(Counter(videos).values()) < 2:
-                raise ValueError("this loss needs the videos of all clips, and two clips or more of each")
-            inputs["videos", ""] = _hashed(videos)
-        if self.recordings_per_batch and recordings:
-            inputs["recordings", ""] = _hashed(recordings).repeat_interleave(blocks)
-        for view, has_B in present.items():
-            inputs["present", view] = torch.tensor(has_B, dtype=torch.int64).repeat_interleave(blocks)
-        inputs = {key: sent(x, z_BNDSS.device) for key, x in inputs.items()}
-        for view, measures_BNC in measures.items():
-            inputs["measures", view] = measures_BNC.flatten(0, 1)
-        return inputs
+    def reads_outputs(self, views: int) -> bool:
+        """Return whether a term compares the outputs of so many views; one of the batch computes its own."""
+        return bool(self._needed_features(views))
 
-    def _prediction_terms(self, views: list[str], local: _Inputs, gathered: _Inputs) -> Iterator[_TermValue]:
-        for name in self.of_predictions:
-            for view in views:
-                features_CD = gathered["features", view]
-                if name in self._plugins:
-                    predictions_CD = gathered["all predictions", view]
-                    value = self._plugin(name).of_rows(predictions_CD, features_CD, (view, view))
-                    accuracy = None
-                else:
-                    value, accuracy = self._compute[name](local["predictions", view], features_CD, self.loss)
-                yield _TermValue(name, view, value, accuracy)
+    def build_plugin_terms(self, networks: Mapping[str, ViewNetwork]) -> list[PluginTerm]:
+        """Build the terms of plugins for the networks of some views, and return them to be trained."""
+        return [term.build(networks, self.loss) for term in self._plugins.values()]
 
-    def _clip_terms(
-        self, views: list[str], local: _Inputs, gathered: _Inputs, mining: bool, keep: bool
-    ) -> Iterator[_TermValue]:
-        if not self.of_clips:
-            return
-        local_vectors = {view: local["clips", view] for view in views}
-        all_vectors = {view: gathered["clips", view] for view in views}
-        all_videos = gathered["videos", ""]
-        clips = ClipVectors(local_vectors, local["videos", ""], all_vectors, all_videos, self.queue, mining)
-        for name in self.of_clips:
-            if name in self._plugins:
-                for view in views:
-                    first_MD, second_MD = clips_in_pairs(all_vectors[view], all_videos)
-                    value = self._plugin(name).of_rows(first_MD, second_MD, (view, view))
-                    yield _TermValue(name, view, value)
-                continue
-            for view, (value, accuracy) in self._compute[name](clips, self.loss).items():
-                yield _TermValue(name, view, value, accuracy)
-        if self.queue is not None and keep:
-            self.queue.add(all_vectors, all_videos)
+    def without_plugins(self) -> Self:
+        """Return a copy that has only our own terms."""
+        ours = copy(self)
+        ours._terms = [term for term in self._terms if term.name not in self._plugins]
+        return ours
 
-    def _pair_terms(self, views: list[str], gathered: _Inputs, blocks: int) -> Iterator[_TermValue]:
-        for a, b in combinations(views, 2):
-            for name in self.of_pairs:
-                ha_MD = _where_present(gathered, ("instances", a), [a, b])
-                hb_MD = _where_present(gathered, ("instances", b), [a, b])
-                if not len(ha_MD):
-                    # An empty sum keeps both networks in the graph, whose gradients other processes wait for.
-                    value = (ha_MD + hb_MD).sum()
-                elif name in self._plugins:
-                    value = self._plugin(name).of_rows(ha_MD, hb_MD, (a, b))
-                elif name in self._within_recordings and ("recordings", "") in gathered:
-                    recording_M = _where_present(gathered, ("recordings", ""), [a, b])
-                    candidates_MM = same_recording_candidates(recording_M, blocks)
-                    value = self._compute[name](ha_MD, hb_MD, self.loss, candidates_MM)
-                else:
-                    value = self._compute[name](ha_MD, hb_MD, self.loss)
-                yield _TermValue(name, f"{a}-{b}", value)
+    def _terms_of(self, *kinds: str) -> list[LossTerm]:
+        return [term for kind in kinds for term in self._terms if term.kind == kind]
 
-    def _measure_terms(self, views: list[str], gathered: _Inputs, blocks: int) -> Iterator[_TermValue]:
-        # A clip without the view has the inputs and measures of another one, so no clip is left out here.
-        for name in self.of_measures:
-            candidates_MM = None
-            if ("recordings", "") in gathered:
-                candidates_MM = same_recording_candidates(gathered["recordings", ""], blocks)
-            for view in views:
-                if ("measures", view) in gathered:
-                    h_MD = gathered["instances", view]
-                    measures_MC = gathered["measures", view].to(h_MD.dtype)
-                    yield _TermValue(name, view, self._compute[name](h_MD, measures_MC, candidates_MM))
-
-    def _weighted_sum(self, values: Sequence[_TermValue]) -> LossTerms:
-        logged = {}
-        for term, views, value, accuracy in values:
-            logged[f"{term}/{views}"] = value.detach()
-            if accuracy is not None:
-                logged[f"accuracy/{views}"] = accuracy
-        values_T = torch.stack([entry.value for entry in values])
-        weights = tuple(self._weight[entry.term] for entry in values)
-        weights_T = constant(weights, values_T.device, values_T.dtype)
-        return LossTerms((values_T * weights_T).sum(), logged)
+    def _needed_features(self, views: int) -> set[str]:
+        computed = [term for term in self._terms if term.kind != PAIRS or views > 1]
+        return {features for term in computed for features in term.needs}
 
 
-def _where_present(inputs: _Inputs, key: tuple[str, str], views: Sequence[str]) -> Tensor:
-    """Return the rows of an input, one per instance, whose clips have all of these views."""
-    masks = [inputs["present", view] > 0 for view in views if ("present", view) in inputs]
-    if not masks:
-        return inputs[key]
-    return inputs[key][torch.stack(masks).all(0)]
+def _weighted_sum(summands: Sequence[Summand]) -> LossTerms:
+    values_T = torch.stack([summand.value for summand in summands])
+    weights = tuple(summand.weight for summand in summands)
+    weights_T = constant(weights, values_T.device, values_T.dtype)
+    total = (values_T * weights_T).sum()
 
-
-def _hashed(names: Sequence[str]) -> Tensor:
-    """Return a number for each name, which is the same in any process and batch."""
-    digests = [hashlib.sha256(name.encode(errors="surrogateescape")).digest()[:8] for name in names]
-    return torch.tensor([int.from_bytes(digest, "little") >> 1 for digest in digests])
+    logged = {}
+    for summand in summands:
+        logged[f"{summand.term}/{summand.views}"] = summand.value.detach()
+        if summand.accuracy is not None:
+            logged[f"accuracy/{summand.views}"] = summand.accuracy
+    return LossTerms(total, logged)
 
 
 def canonical_order(views: Iterable[str]) -> list[str]:
@@ -328,7 +211,3 @@ def canonical_order(views: Iterable[str]) -> list[str]:
     """
     known = list(VIEWS)
     return sorted(views, key=lambda view: (known.index(view) if view in known else len(known), view))
-
-
-def _at_least_float32(x: Tensor) -> Tensor:
-    return x.float() if x.dtype in (torch.float16, torch.bfloat16) else x

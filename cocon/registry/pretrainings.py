@@ -65,6 +65,11 @@ class Term:
     queue: bool = False
     part: Part | None = None
 
+    @property
+    def within_recordings(self) -> bool:
+        """Whether its equation also takes the candidates of :mod:`cocon.losses.negatives`."""
+        return "recordings_per_batch" in self.reads
+
     def may_read(self, name: str) -> set[str]:
         """Return all keys of ``loss`` that any variant of the term reads; ``name`` is the term's name."""
         variant_key = {name} if self.kinds else set()
@@ -102,7 +107,6 @@ TERMS: dict[str, Term] = {
         "L_cmc",
         "cross-entropy of an instance in another view, per pair of views",
         PAIRS,
-        # A term that reads the second key also takes the candidates of cocon.losses.negatives.
         reads=("contrast_temperature", "recordings_per_batch"),
     ),
     "measures": Term(
