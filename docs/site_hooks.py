@@ -10,13 +10,14 @@ from typing import Any
 from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files
 
-#: file of the repository's root -> its name in the site
+#: file outside docs/ -> its name in the site
 ROOT_FILES = {
     "README.md": "index.md",
     "CONTRIBUTING.md": "contributing.md",
     ".github/SECURITY.md": "security.md",
     "config.yaml": "config.yaml",
     "CITATION.cff": "CITATION.cff",
+    "cocon/losses/cocon.py": "cocon/losses/cocon.py",
 }
 #: whose options the site shows below docs/commands.md
 _COMMANDS = ("run", "predict", "search", "suggest", "embed", "plan")
