@@ -133,8 +133,23 @@ def _is_open_file(video: Any) -> bool:
 def _is_frames(video: Any) -> bool:
     """Return whether something is an array of frames, or a sequence of them. Five axes are a batch."""
     if isinstance(video, Sequence) and not isinstance(video, memoryview):
-        return bool(video) and getattr(video[0], "ndim", 0) == 3
-    return getattr(video, "ndim", 0) in (3, 4)
+        first = next((frame for frame in video if frame is not None), None)
+        return _is_frame(first)
+    return getattr(video, "ndim", 0) == 4 or _is_frame(video)
+
+
+def _is_frame(frame: Any) -> bool:
+    """Return whether something is meant as a frame, even a grey one: an array, or an image of PIL."""
+    if _is_pil_image(frame):
+        return True
+    axes = getattr(frame, "ndim", 0)
+    if axes == 2 and hasattr(frame, "dtype"):  # unless it is a column of paths; torch's types have no kind
+        return getattr(frame.dtype, "kind", "f") in "buif"
+    return axes == 3
+
+
+def _is_pil_image(frame: Any) -> bool:
+    return hasattr(frame, "getbands")
 
 
 def _write(path: Path, video: Any, fps: float | None) -> None:
@@ -153,10 +168,15 @@ def _checked(video: Any, fps: float | None) -> tuple[list[np.ndarray], float]:
         raise ConfigError("frames need their rate", "give the frames per second, as in rate=25")
     if isinstance(fps, str):
         raise ConfigError(f"the rate must be a number, and it is the text {fps!r}")
+    if _is_pil_image(video):
+        raise ConfigError("a single image is no video", "give a list of frames")
     if not len(video):
         raise ConfigError("the video has no frames")
     if any(picture is None for picture in video):
         raise ConfigError("one of the frames is None", "leave out the frames that could not be read")
+    for picture in filter(_is_pil_image, video):
+        if picture.mode != "RGB":  # HSV has the same shape
+            raise ConfigError(f"frames must be RGB, and these are {picture.mode}", 'use .convert("RGB")')
     pictures = list(map(np.asarray, video))
     if len({picture.shape for picture in pictures}) > 1:
         raise ConfigError("the frames of a video must all have one size")
