@@ -8,7 +8,7 @@ from cocon.errors import ConfigError
 from cocon.files.hub import check_available, model_files
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor
-from cocon.registry.published_models import published_model, view_name
+from cocon.registry.published_models import PINNED, published_model, view_name
 
 #: Windows last 2.4 seconds, which is as much as a pretrained model sees at once.
 CLIP = Clip(blocks=8, frames_per_block=3, stride=1)
@@ -38,6 +38,9 @@ def text_view(published: Mapping[str, str], where: str, hint: str) -> str:
     """
     # Looking into a model downloads it, so one that is known to have a text encoder comes first.
     for view, source in sorted(published.items(), key=lambda item: not published_model(item[0]).text):
+        model = published_model(source)
+        if model in PINNED.values() and not model.text:
+            continue
         check_available([source])
         if model_files(source).has_text:
             return view
