@@ -11,6 +11,7 @@ from pathlib import Path
 from cocon.config.schema import Columns
 from cocon.datasets.chunks import extent_of
 from cocon.datasets.columns import Row, check_found, known_names, named, read_rows, to_type, usual_column
+from cocon.datasets.cut_clips import open_clips
 from cocon.datasets.cut_columns import RegionColumns, open_range_columns, refuse_packed_region, region_columns
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.folder import place_of
@@ -18,7 +19,7 @@ from cocon.datasets.own.ranges import check_ends, with_ranges
 from cocon.datasets.time_columns import RangeColumns
 from cocon.errors import DatasetError
 from cocon.files.videos import refuse_url
-from cocon.text.tables import Table, open_table
+from cocon.text.tables import Table
 from cocon.text.words import listed
 from cocon.video import Footage, VideoError, open_video
 from cocon.video.opening import per_file
@@ -43,7 +44,8 @@ def read_videos(path: Path, root: Path | None = None, columns: Columns | None = 
     if not path.is_file():
         raise DatasetError(f"there is no table {path}", "correct its name")
     columns = columns or Columns()
-    with open_table(path, {**known_names(columns), "id": ()}) as table:
+    folders = [root] if root else [path.with_suffix(""), path.parent]
+    with open_clips(path, {**known_names(columns), "id": ()}, folders, columns) as table:
         ranges, regions = _name_columns(table, columns)
         rows = read_rows(table)
     user_columns = [column for column in table.columns if column in ("label", "group", *table.unread)]

@@ -27,6 +27,7 @@ from cocon.datasets.columns import (
     to_type,
     usual_column,
 )
+from cocon.datasets.cut_clips import open_clips
 from cocon.datasets.known.kept import with_kept_split
 from cocon.datasets.known.store import knows_its_files
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, role_of
@@ -45,7 +46,7 @@ from cocon.errors import DatasetError
 from cocon.files.absent_videos import is_absent
 from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES, left_out_in_words, videos_below
 from cocon.signals.recordings import recording_id, signal_at, signals_below
-from cocon.text.tables import SECOND_VIDEO_COLUMN, Table, check_text, open_table
+from cocon.text.tables import SECOND_VIDEO_COLUMN, Table, check_text
 from cocon.text.words import from_latin_1
 
 log = logging.getLogger(__name__)
@@ -191,7 +192,7 @@ def open_labels(settings: FolderDataset, path: Path) -> Iterator[Table]:
             "write a CSV file with the header 'video,label,split' and one line per video, or leave out "
             "'table:' if the folders are the classes",
         )
-    with open_table(path, known_names(settings.columns)) as table:
+    with open_clips(path, known_names(settings.columns), [settings.videos], settings.columns) as table:
         if names := _guess_header(table.columns):
             table.name_columns(names)
         _name_video_and_label(table, settings.columns)

@@ -8,6 +8,7 @@ from itertools import pairwise
 from pathlib import Path
 
 from cocon.config.schema import FolderDataset
+from cocon.datasets.cut_clips import table_of_cut_clips
 from cocon.datasets.own.layout import layout_to_train
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import measured
@@ -32,6 +33,9 @@ def annotations_of(settings: FolderDataset) -> Reading | None:
     key += repr(current_reading())
     if view := settings.in_place_of_videos:  # Events are placed by the clocks of these files.
         key += repr((settings.observed[view], settings.legacy_signals))
+    may_be_clips = not settings.untrimmed and (key, False) not in cache
+    if may_be_clips and table_of_cut_clips(settings.table, settings.videos, settings.columns):
+        return None
     reading = cache.get((key, settings.untrimmed)) or read_annotations(
         settings.table,
         settings.videos,
