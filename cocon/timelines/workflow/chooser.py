@@ -14,7 +14,7 @@ from cocon.datasets.listing import Listing
 from cocon.datasets.own.observed import with_own_files
 from cocon.datasets.own.signal_folders import name_of_view
 from cocon.datasets.own.subjects import Subjects, share_of_subject
-from cocon.errors import ConfigError
+from cocon.errors import ConfigError, DatasetError
 from cocon.registry.protocols import STEP
 from cocon.registry.views import SWAY, WHOLE
 from cocon.signals.finding import signal_files
@@ -108,6 +108,7 @@ class RecordingsChooser(Chooser):
         if count:
             check_motifs_possible(self.new.section, listing)
         elif not listing.has_events and is_chosen("motifs", self.results):
+            _check_annotated_files(self.new.folder, listing)
             count = USUAL_MOTIFS
         if count:
             reason = "Until a table has events, the model finds this many recurring behaviours by itself."
@@ -143,6 +144,17 @@ def check_motifs_possible(section: FolderDataset, listing: Untrimmed) -> None:
         raise ConfigError(
             f"--motifs is for recordings without labels, and {section.table} has some",
             "leave out --motifs, or work in another folder and without a table",
+        )
+
+
+def _check_annotated_files(folder: Path, listing: Untrimmed) -> None:
+    """Raise DatasetError if a table has events, but all of them in recordings that do not exist."""
+    annotated = [recording for recording in listing.recordings if any(row.label for row in recording.rows)]
+    if annotated and not any(recording.extent or recording.video.path.exists() for recording in annotated):
+        first = annotated[0].rows[0]
+        raise DatasetError(
+            f"{first.origin}: {folder} has no video '{first.id}', nor any other that has an event",
+            "correct the names; if the files are already cut, list these, and delete the columns of times",
         )
 
 
