@@ -24,6 +24,7 @@ from cocon.evaluation.audit import Audit, Duplicates, read_audit
 from cocon.evaluation.by_class import ByClass, judge_classes
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.paper import Setting, whole_table
+from cocon.evaluation.predictions import write_predictions
 from cocon.evaluation.pretraining_gain import pretraining_gains
 from cocon.evaluation.scores import ClassScores, read_scores
 from cocon.evaluation.summary import (
@@ -36,7 +37,7 @@ from cocon.evaluation.summary import (
 )
 from cocon.evaluation.summary_text import format_cells, format_summary
 from cocon.evaluation.training_notes import notes_on
-from cocon.files import write_csv, write_json
+from cocon.files import output_file, write_csv, write_json
 from cocon.registry.forms import code_or, form_named
 from cocon.text.terminal import say
 
@@ -78,6 +79,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument("--protocol", default="", help="that of the saved model, which gives the headline")
     add_table_files(parser)
+    about = "a .csv to write with the headline's prediction for each test clip (not with --show or --paper)"
+    parser.add_argument("--predictions", type=output_file, metavar="FILE", help=about)
 
 
 def run(args: argparse.Namespace) -> None:
@@ -122,24 +125,34 @@ def run(args: argparse.Namespace) -> None:
         gains = pretraining_gains(summary.reported, scores, groups)
         by_class = _by_class(summary, scores, audit, videos)
         summary = replace(summary, gains=gains, by_class=by_class)
+    if args.predictions:
+        write_predictions(args.predictions, _headline_scores(summary, scores) or [], videos)
     write_summary(summary, args.output, args.csv)
     say(format_summary(summary))
+
+
+def _headline_scores(summary: Summary, scores: Mapping[Task, Path]) -> list[ClassScores] | None:
+    """Return the scores behind the headline in each split, or None if they are no classifier's."""
+    rows = summary.headline().accuracy.rows if summary.results else []
+    files = [scores[row.task] for row in rows]
+    if not all(file.is_file() and "probabilities" in read_scores(file) for file in files):
+        return None
+    return [ClassScores.load(file) for file in files]
 
 
 def _by_class(
     summary: Summary, scores: Mapping[Task, Path], audit: Audit, videos: Sequence[Video]
 ) -> ByClass | None:
     """Return the headline by class, unless it is no classifier's. Without one, the audit's answers count."""
-    tasks = [row.task for row in summary.headline().accuracy.rows] if summary.results else []
-    files = [scores[task] for task in tasks]
-    if not all(file.is_file() and "probabilities" in read_scores(file) for file in files):
+    tests = _headline_scores(summary, scores)
+    if tests is None:
         return None
     # The audit holds out training videos from the linear classifier only.
-    held_out = audit.held_out if all(task.protocol == "linear" for task in tasks) else {}
+    held_out = audit.held_out if all(test.task.protocol == "linear" for test in tests) else {}
     used = [video for video in videos if video.label and {TRAIN, TEST} & {*video.splits.values()}]
     sizes = Counter(video.label for video in used)
     groups = {video.id: video.group for video in used}
-    return judge_classes(list(map(ClassScores.load, files)), held_out, sizes, groups)
+    return judge_classes(tests, held_out, sizes, groups)
 
 
 def format_results(results: Path) -> str:

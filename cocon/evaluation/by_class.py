@@ -136,7 +136,7 @@ def judge_classes(
         sizes: the number of labelled clips of each class.
         groups: the group of each clip.
     """
-    tested = {clip: answer for scores in reversed(tests) for clip, answer in _answers(scores)}
+    tested = {clip: answer for scores in reversed(tests) for clip, answer in answers_by_clip(scores)}
     with_training = {**held_out, **tested}
     if not with_training:
         return None
@@ -168,7 +168,8 @@ def answer_of(probabilities_C: np.ndarray, label: int, classes: Sequence[str]) -
     return Answer(classes[label], classes[int(probabilities_C.argmax())], float(probabilities_C.max()))
 
 
-def _answers(scores: ClassScores) -> Iterator[tuple[str, Answer]]:
+def answers_by_clip(scores: ClassScores) -> Iterator[tuple[str, Answer]]:
+    """Yield the id of each test clip, with the classifier's answer."""
     for clip, probabilities_C, label in zip(scores.ids, scores.probabilities, scores.labels, strict=True):
         yield clip, answer_of(probabilities_C, label, scores.classes)
 
@@ -211,7 +212,7 @@ def _class_mean(
     """Return the mean accuracy per class, over the test clips of all splits together."""
     hits: dict[str, dict[str, list[bool]]] = {}
     for scores in tests:
-        for clip, answer in _answers(scores):
+        for clip, answer in answers_by_clip(scores):
             of_class = hits.setdefault(answer.label, {})
             of_class.setdefault(clip, []).append(answer.predicted == answer.label)
     # The classes take the place of splits, of which a sample gives each the same weight.
