@@ -86,6 +86,13 @@ def test_every_row_of_the_table_is_there(finished) -> None:
         assert len(list(csv.DictReader(handle))) == len(rows)
 
 
+def test_every_test_video_has_a_row_with_its_prediction(finished) -> None:
+    results = finished.folder / "results" / "demo"
+    tested = {v.id: v.label for v in read_manifest(results / "manifest.csv") if v.splits["1"] == "test"}
+    with (results / "test_predictions.csv").open() as handle:
+        assert {row["id"]: row["true_label"] for row in csv.DictReader(handle)} == tested
+
+
 def test_an_accuracy_is_the_share_of_test_videos_that_got_their_label(finished) -> None:
     results = finished.folder / "results" / "demo"
     tested = {v.id: v.label for v in read_manifest(results / "manifest.csv") if v.splits["1"] == "test"}

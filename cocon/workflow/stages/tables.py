@@ -86,6 +86,8 @@ def summary(project: Project, dataset: str) -> Job:
         {"evaluation": {"model_protocol": evaluation.model_protocol}},
         manifest=manifest,
         protocol=evaluation.model_protocol if evaluation.saves_finetuned else None,
+        # It is no output of the rule, or projects that lack it would make their summary and model again.
+        predictions=f"{project.paths.dataset(dataset)}/test_predictions.csv",
     )
 
 
