@@ -13,6 +13,7 @@ from cocon.errors import CoConError
 from cocon.machine.exit_status import EXIT_STATUS, run
 from cocon.registry.commands import DAILY_USE, DATA_AND_HARDWARE, WORKFLOW_STEPS, all_commands
 from cocon.text.messages import Parser, of_command
+from cocon.text.repeated_options import uses_of_options, warn_of_replaced
 from cocon.versions import __version__
 
 log = logging.getLogger(__name__)
@@ -91,6 +92,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         with of_command(args, f"cocon {__version__}", arguments):
             for note in notes:
                 log.warning(note)
+            warn_of_replaced(uses_of_options(parser, arguments))
             try:
                 args.run(args)
             except CoConError as error:

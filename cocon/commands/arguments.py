@@ -16,6 +16,7 @@ from cocon.errors import ConfigError
 from cocon.files import VIDEO_SUFFIXES, output_file
 from cocon.registry.published_models import PINNED
 from cocon.registry.views import VIEWS, view_named
+from cocon.text.repeated_options import AppendByKey
 
 if TYPE_CHECKING:
     from cocon.config.schema import Config
@@ -33,12 +34,19 @@ def add_columns(parser: argparse.ArgumentParser) -> None:
     """Declare ``--column``, which :func:`columns_of` reads."""
     parser.add_argument(
         "--column",
-        action="append",
+        action=AppendByKey,
+        key=_column_key,
         metavar="KEY=NAME",
         help="for a table with unusual column names: the column or tier with the video, label, start, end, "
         "duration or observer, as label=Verhalten; unit=s, ms, min or frames; or reference=NAME, the "
         "observer to learn from. May be repeated",
     )
+
+
+def _column_key(text: str) -> str | None:
+    """Return the key that a value of ``--column`` replaces; None for labels, which add up."""
+    key = text.partition("=")[0]
+    return None if key == "label" else key
 
 
 def columns_of(args: argparse.Namespace) -> dict[str, Any]:
@@ -116,7 +124,7 @@ def add_interpreters(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--interpreter",
         nargs=2,
-        action="append",
+        action=AppendByKey,
         default=[],
         metavar=("BACKEND", "PYTHON"),
         help="Python of the environment of a backend; may be repeated",
@@ -280,12 +288,18 @@ def add_views(parser: argparse.ArgumentParser, *, training: bool = False) -> Non
     about = "frames per second of image folders, or rows per second of files without timestamps; default: "
     add(
         "--rate",
+        action=AppendByKey,
+        key=_name_before_value,
         metavar="[NAME=]HZ",
         help=about + ("25, or the video's frames" if training else "as in training"),
     )
     about = "overrides how a column of these files is read: ignore, channel, keypoint, individual, "
     about += "sensor, frame, or times in h, min, s, ms, us or ns; may be repeated"
-    add("--read-as", metavar="COLUMN=ROLE", help=about)
+    add("--read-as", action=AppendByKey, key=_name_before_value, metavar="COLUMN=ROLE", help=about)
+
+
+def _name_before_value(text: str) -> str:
+    return text.rpartition("=")[0]
 
 
 def views_of(args: argparse.Namespace) -> GivenViews:

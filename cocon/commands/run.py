@@ -41,6 +41,7 @@ from cocon.machine.preloader import preload_jobs
 from cocon.machine.storage import keep_cache_in_reach
 from cocon.system import end_with_parent
 from cocon.text.messages import level
+from cocon.text.repeated_options import Use, uses_of_options, warn_of_replaced
 from cocon.workflow.setup.fit import CALLED_BY_FIT
 from cocon.workflow.setup.recipe_choice import PUBLISHED_MODELS
 
@@ -87,10 +88,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--table",
         type=Path,
+        action="append",
         metavar="FILE",
         help="a CSV or Excel table of some or all videos of the folder, with the columns video and label, "
         "and optionally start, end, group and split; or a file or folder of annotations from BORIS, ELAN, "
-        "Label Studio, DeepEthogram or SimBA, or of subtitles; later runs keep it",
+        "Label Studio, DeepEthogram or SimBA, or of subtitles; later runs keep it. Repeat it for lists that "
+        "are named after their splits, such as train.txt and val.txt",
     )
     add_columns(parser)
     add_views(parser, training=True)
@@ -183,7 +186,6 @@ def run(args: argparse.Namespace) -> None:
         args.recipe,
         args.published_models,
         dry_run=not runs_jobs,
-        table=args.table,
         subjects=args.subjects,
         unmarked=args.unmarked,
         columns=columns_of(args),
@@ -196,7 +198,7 @@ def run(args: argparse.Namespace) -> None:
     )
     is_read_by_programs = not runs_jobs and not options.dryrun  # as the graph of --dag is
     with contextlib.redirect_stdout(sys.stderr if is_read_by_programs else sys.stdout):
-        config = with_settings_of_targets(snakemake, options, choices)
+        config = with_settings_of_targets(snakemake, options, choices, args.table or ())
     if options.cores is None and options.jobs is None and options.executor in (None, "local"):
         options.cores = snakemake.parse_cores("1" if options.debug else "all")
     guides = [guide_for(config, name) for name in data_sets_of(config, options.targets)]
@@ -261,7 +263,18 @@ def _parsed(arguments: Sequence[str]) -> tuple[Any, Any, argparse.Namespace]:
         if fault.startswith("unrecognized arguments: ") and " -" not in fault:
             raise ConfigError(fault, "name all folders and targets before the options") from None
         raise ConfigError(fault, _OPTIONS) from None
+    warn_of_replaced([*uses_of_options(parser, arguments), *_uses_of_config(options.config or ())])
     return cli, parser, options
+
+
+def _uses_of_config(entries: Sequence[str]) -> list[Use]:
+    """Return the entries of ``--config`` that replace earlier ones of their key. Sections are merged."""
+    uses = []
+    for entry in entries:
+        key, _, value = entry.partition("=")
+        if not value.lstrip().startswith("{"):
+            uses.append(Use("--config", [entry], key))
+    return uses
 
 
 def _error(fault: str, targets: Sequence[str]) -> CoConError:

@@ -89,6 +89,19 @@ def describe_folder(
     return targets, [settings]
 
 
+def stored_project(folder: Path, config: Config, files: Sequence[Path]) -> tuple[str, FolderDataset | None]:
+    """Return the name of a folder's data set, and its settings if it has any; see :func:`describe_folder`."""
+    name = _data_set_of(folder, config)
+    if not name:
+        name = _name_of(folder, config)
+        name = project_of(folder, name, config.results) or name
+        settings = Path(f"{name}.yaml")
+        if settings.exists():
+            config = _with(settings, files)
+    section = config.listed_datasets.get(name)
+    return name, section if isinstance(section, FolderDataset) else None
+
+
 def _with(settings: Path, files: Sequence[Path]) -> Config:
     """Load the files of a configuration, with a project's settings on top of the first."""
     return load_config(files[0], settings, *files[1:], lenient=True)

@@ -7,12 +7,14 @@ import logging
 import os
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from cocon.commands.arguments import CONFIG
 from cocon.commands.run_folder import chosen_keys, describe_folder, names_folder, stored_settings
 from cocon.commands.run_guide import Choices
+from cocon.commands.run_tables import one_table
 from cocon.config.compat.releases import FILE, keep_release
 from cocon.config.load import first_file, load_settings
 from cocon.config.schema import Config
@@ -34,8 +36,13 @@ _FLAGS = {
 }
 
 
-def with_settings_of_targets(snakemake: Any, options: argparse.Namespace, choices: Choices) -> Config:
-    """Replace folders of videos by targets, and add their settings to the options."""
+def with_settings_of_targets(
+    snakemake: Any, options: argparse.Namespace, choices: Choices, tables: Sequence[Path] = ()
+) -> Config:
+    """Replace folders of videos by targets, and add their settings to the options.
+
+    The ``tables`` of the command line become the one table of the ``choices``.
+    """
     base_file = first_file()
 
     def configuration() -> Config:
@@ -53,6 +60,9 @@ def with_settings_of_targets(snakemake: Any, options: argparse.Namespace, choice
             raise
         options.configfile = [*stored, *options.configfile]
         config = configuration()
+    if tables:
+        table = one_table(tables, options.targets, choices, config, [base_file, *options.configfile])
+        choices = replace(choices, table=table)
     targets = []
     for target in options.targets:
         folder = Path(target)

@@ -1,0 +1,70 @@
+"""Makes one table of a repeated ``--table``: lists of splits are joined, or else the last one counts."""
+
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+
+from cocon.commands.run_folder import names_folder, stored_project
+from cocon.commands.run_guide import Choices
+from cocon.config.schema import Columns, Config, FolderDataset
+from cocon.datasets.own.split_lists import rows_of_list, splits_of_lists
+from cocon.datasets.own.unlabelled import uses_unlabelled
+from cocon.errors import DatasetError
+from cocon.files import prepare_for_spreadsheets, write_csv
+from cocon.text.repeated_options import Use, warn_of_replaced
+from cocon.text.terminal import say
+from cocon.workflow.setup.recipe_choice import RECIPE
+
+
+def one_table(
+    tables: Sequence[Path], targets: Sequence[str], choices: Choices, config: Config, files: Sequence[Path]
+) -> Path:
+    """Return the table that a run uses, and warn of those that it leaves out.
+
+    Args:
+        tables: the values of ``--table``, at least one.
+        targets: the folders and targets of the command line.
+        choices: its other options.
+        config: the configuration so far.
+        files: the files of that configuration.
+    """
+    hint = "to use both, write their rows into one table with a column 'split'"
+    splits = splits_of_lists(tables)
+    if splits and len(targets) == 1 and names_folder(targets[0]):
+        try:
+            return _joined(splits, Path(targets[0]), choices, config, files)
+        except DatasetError as error:
+            hint = f"they are not joined, because {error.message}; {error.hint or hint}"
+    warn_of_replaced([Use("--table", [str(table)]) for table in tables], hint)
+    return tables[-1]
+
+
+def _joined(
+    splits: Mapping[Path, str], folder: Path, choices: Choices, config: Config, files: Sequence[Path]
+) -> Path:
+    """Write the rows of all lists into ``NAME.lists.csv``, and return its path.
+
+    Raises:
+        DatasetError: a list cannot be read, or the project keeps its table.
+    """
+    name, stored = stored_project(folder, config, files)
+    is_begun = (config.results / name).exists()
+    joined = Path(f"{name}.lists.csv")
+    if stored:
+        if stored.videos.exists() and stored.videos.resolve() != folder.resolve():
+            raise DatasetError(f"the project {name} is of another folder", "work in another folder")
+        # Earlier releases took the last list alone, and the same command must not replace their results.
+        has_last_list = stored.table and stored.table.resolve() == list(splits)[-1].resolve()
+        is_configured = name in config.listed_datasets and stored.table != joined
+        if not uses_unlabelled(stored) or (is_begun and (has_last_list or is_configured)):
+            raise DatasetError(f"the project {name} was begun with a single table")
+    columns = (stored.columns if stored else Columns()).changed_by(choices.columns)
+    settings = FolderDataset(kind="folder", recipe=RECIPE, shards=1, videos=folder, columns=columns)
+    rows = [row for path, split in splits.items() for row in rows_of_list(settings, path, split)]
+
+    sources = " and ".join(f"{path} as the split '{split}'" for path, split in splits.items())
+    say(f"{joined} joins {sources}. Edit these lists, since the same command writes it again.")
+    if choices.dry_run and is_begun:  # a dry run must not change the project's table
+        joined = ".snakemake" / joined
+    write_csv(joined, rows, list(dict.fromkeys(column for row in rows for column in row)))
+    prepare_for_spreadsheets(joined)
+    return joined

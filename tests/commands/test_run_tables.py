@@ -1,0 +1,107 @@
+"""``cocon run FOLDER --table train.txt --table val.txt``, and other lists of other tools."""
+
+from pathlib import Path
+
+import pytest
+
+from benchmarks.video_files import moving, write
+from cocon.commands.run_folder import describe_folder
+from cocon.commands.run_guide import Choices
+from cocon.commands.run_tables import one_table
+from cocon.config.load import load_config
+from cocon.datasets.own.split_lists import splits_of_lists
+from cocon.datasets.registry import list_videos
+from cocon.errors import DatasetError
+from tests.commands.test_run import CONFIG, cocon_run
+
+LISTS = [Path("train.txt"), Path("val.txt")]
+
+
+@pytest.fixture(autouse=True)
+def lists(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("videos").mkdir()
+    for number, name in enumerate("abcd"):
+        write(Path(f"videos/{name}_0_1.mp4"), moving(10 + number, 32, 32))
+    Path("train.txt").write_text("a_0_1.mp4 0\nb_0_1.mp4 1\n")
+    Path("val.txt").write_text("c_0_1.mp4 0\nd_0_1.mp4 1\n")
+
+
+def table_of(tables: list[Path], **choices: object) -> Path:
+    return one_table(tables, ["videos"], Choices(**choices), load_config(CONFIG), [CONFIG])
+
+
+def begin(table: Path, **choices: object) -> None:
+    given = Choices(table=table, published_models=[], subjects="other", **choices)
+    describe_folder(Path("videos"), given, load_config(CONFIG), [CONFIG])
+    Path("results/videos/shards").mkdir(parents=True, exist_ok=True)
+
+
+def splits() -> list[str]:
+    section = load_config(CONFIG, Path("videos.yaml")).datasets["videos"]
+    return [video.splits["1"] for video in list_videos(section)]
+
+
+def test_the_first_list_trains_and_the_second_is_tested() -> None:
+    command = "videos --table train.txt --table val.txt -n --subjects other --published-models none"
+    assert "is ignored" not in cocon_run(*command.split())
+    assert splits() == ["train", "train", "test", "test"]
+
+
+@pytest.mark.parametrize(
+    ("names", "expected"),
+    [
+        ("k400_val_list.txt k400_train_list.txt", "test train"),
+        ("trainlist01.txt val.txt testlist01.txt", "train validation test"),
+        ("train.txt interval.txt", ""),
+        ("train.txt train.txt", ""),
+        ("train.txt train2.txt val.txt", ""),
+        ("val.txt test.txt", ""),
+    ],
+)
+def test_names_tell_the_splits(names: str, expected: str) -> None:
+    assert list(splits_of_lists(list(map(Path, names.split()))).values()) == expected.split()
+
+
+def test_tables_of_kinetics_are_joined_with_a_named_column() -> None:
+    for path, names in zip(LISTS, ("ab", "cd"), strict=True):
+        rows = [f"{label},{name},0,1,{path.stem},0" for label, name in enumerate(names)]
+        path.write_text("\n".join(["label,youtube_id,time_start,time_end,split,is_cc", *rows]))
+    columns = {"video": "youtube_id"}
+    begin(table_of(LISTS, columns=columns), columns=columns)
+    assert splits() == ["train", "train", "test", "test"]
+
+
+def test_an_edited_list_counts_but_a_dry_run_changes_nothing() -> None:
+    begin(table_of(LISTS))
+    Path("val.txt").write_text("c_0_1.mp4 0\n")
+    assert "d_0_1" not in table_of(LISTS, dry_run=True).read_text()
+    assert splits().count("test") == 2
+    table_of(LISTS)
+    assert splits().count("test") == 1
+
+
+def test_a_project_that_was_made_of_the_last_list_keeps_it(caplog: pytest.LogCaptureFixture) -> None:
+    begin(Path("val.txt"))
+    assert table_of(LISTS) == Path("val.txt")
+    assert "--table train.txt is ignored, since --table val.txt follows" in caplog.text
+
+
+def test_of_other_tables_the_last_counts(caplog: pytest.LogCaptureFixture) -> None:
+    assert table_of([Path("old.csv"), Path("new.csv")]) == Path("new.csv")
+    assert "--table old.csv is ignored" in caplog.text
+
+
+def test_only_a_new_project_refuses_two_numbers_as_a_label() -> None:
+    Path("train.txt").write_text("a_0_1.mp4 0\nb_0_1.mp4 0 2\n")
+    with pytest.raises(DatasetError, match="line 2: '0 2' is several labels, 0 and 2"):
+        begin(Path("train.txt"))
+    Path("results/videos/shards").mkdir(parents=True)
+    begin(Path("train.txt"))
+
+
+def test_events_in_videos_that_do_not_exist_start_no_project_of_motifs() -> None:
+    Path("events.csv").write_text("video,start,end,label\na,0,1,fall\nb,0,1,run\n")
+    with pytest.raises(DatasetError, match="line 2: videos has no video 'a', nor any other"):
+        begin(Path("events.csv"))
+    assert not Path("videos.yaml").exists()
