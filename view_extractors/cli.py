@@ -30,6 +30,7 @@ from cocon.registry.published_models import PUBLISHED
 from cocon.registry.views import PHOTOGRAPH, SECOND_VIDEO
 from cocon.shards import shard_of
 from cocon.text.messages import Parser, of_command
+from cocon.text.repeated_options import uses_of_options, warn_of_replaced
 from cocon.text.terminal import aligned, say
 from cocon.versions import __version__
 from cocon.video.reading import Reading
@@ -66,8 +67,11 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
     def command() -> None:
         load_plugins(lenient=True)
-        options = _parser().parse_args(system.typed_arguments() if arguments is None else arguments)
+        parser = _parser()
+        words = system.typed_arguments() if arguments is None else arguments
+        options = parser.parse_args(words)
         with of_command(options, f"view-extractors {__version__}", arguments):
+            warn_of_replaced(uses_of_options(parser, words))
             for name in ("threads", "batch_size"):
                 if (number := getattr(options, name, None)) is not None and number < 1:
                     raise CoConError(f"--{name.replace('_', '-')} must be at least 1")

@@ -27,6 +27,7 @@ from cocon.errors import CoConError
 from cocon.machine.gpu import describe_machine
 from cocon.machine.host import available_cores
 from cocon.registry.backends import BACKENDS
+from cocon.text.repeated_options import AppendByKey
 from cocon.text.terminal import aligned, duration, say
 from cocon.video import Instant, Span, VideoError, VideoReader, open_video
 from cocon.video.decoder import share_kept
@@ -106,7 +107,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add(
         "--settings",
         nargs=2,
-        action="append",
+        action=AppendByKey,
         default=[],
         metavar=("VIEW", "JSON"),
         help="settings of a view",
