@@ -17,7 +17,6 @@ from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
 from cocon.datasets.own.class_counts import classes_by_split
 from cocon.datasets.own.folder_table import unlisted
 from cocon.datasets.own.following import is_followed
-from cocon.datasets.own.labels import refuse_several_numbers
 from cocon.datasets.own.likely_files import with_likely_file
 from cocon.datasets.own.subjects import Subjects
 from cocon.datasets.own.unlabelled import takes_any_table, uses_unlabelled
@@ -109,15 +108,12 @@ class Guide:
 
         Raises:
             DatasetError: a later table of a project names a file that does not exist, or a new project would
-                pass over a region or a start, or take several labels for one.
+                pass over a region or a start.
         """
         if takes_any_table(section):
             _check_new_rows(listing.videos, self.results / "manifest.csv")
         if not (self.results / "shards").exists():  # what was learned without them stays
             refuse_unobeyed(section)
-            is_own_list = section.table and not section.untrimmed and not is_followed(section)
-            if is_own_list and not section.literal_labels:
-                refuse_several_numbers(listing.videos)
 
     def check_classes_stay(self, section: FolderDataset, listing: Listing, choices: Choices) -> None:
         """Raise DatasetError if a model of the user's classes would be replaced by one without any."""

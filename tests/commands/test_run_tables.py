@@ -92,14 +92,6 @@ def test_of_other_tables_the_last_counts(caplog: pytest.LogCaptureFixture) -> No
     assert "--table old.csv is ignored" in caplog.text
 
 
-def test_only_a_new_project_refuses_two_numbers_as_a_label() -> None:
-    Path("train.txt").write_text("a_0_1.mp4 0\nb_0_1.mp4 0 2\n")
-    with pytest.raises(DatasetError, match="line 2: '0 2' is several labels, 0 and 2"):
-        begin(Path("train.txt"))
-    Path("results/videos/shards").mkdir(parents=True)
-    begin(Path("train.txt"))
-
-
 def test_events_in_videos_that_do_not_exist_start_no_project_of_motifs() -> None:
     Path("events.csv").write_text("video,start,end,label\na,0,1,fall\nb,0,1,run\n")
     with pytest.raises(DatasetError, match="line 2: videos has no video 'a', nor any other"):

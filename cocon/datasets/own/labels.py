@@ -11,10 +11,6 @@ from cocon.errors import DatasetError
 _SEPARATOR = re.compile(r"[;|,+&/\n]")
 _SEVERAL_NUMBERS = re.compile(r"\d+( +\d+)+")
 _BRACKETS_AND_SPACES = " \t\r[](){}'\""
-_ONE_LABEL = (
-    "a video has one class: keep one label, or cut it with the columns 'start' and 'end'; with "
-    "'literal_labels: true' in the settings of the dataset, each combination is a class"
-)
 
 
 def combined_labels(labels: Iterable[str]) -> dict[str, list[str]]:
@@ -45,25 +41,9 @@ def doubtful_labels(labels: set[str]) -> Iterator[str]:
     """Yield warnings about classes that may stand for no label, or for several."""
     if empty := sorted(labels & (EMPTY | {"NA", "N/A", "n/a", "null", "NULL"})):
         yield f"the label '{empty[0]}' is a class; if it stands for no label, empty its cells"
-    spaced = [label for label in sorted(labels) if _may_list_classes(label, labels)]
-    if combined := [*combined_labels(labels), *spaced]:
+    numbers = sorted(filter(_SEVERAL_NUMBERS.fullmatch, labels))
+    if combined := [*combined_labels(labels), *numbers]:
         yield f"cells with several labels are classes of their own: {', '.join(map(repr, combined[:3]))}"
-
-
-def _may_list_classes(label: str, labels: set[str]) -> bool:
-    """Return whether a label consists of several numbers, or of several classes, with spaces between them."""
-    words = set(label.split())
-    return bool(_SEVERAL_NUMBERS.fullmatch(label)) or (len(words) > 1 and words <= labels)
-
-
-def refuse_several_numbers(videos: Sequence[Video]) -> None:
-    """Raise DatasetError for a label such as ``0 2``, as MMAction2 writes two, if others are one number."""
-    if not any(video.label.isdecimal() for video in videos):
-        return
-    for video in videos:
-        if _SEVERAL_NUMBERS.fullmatch(video.label):
-            parts = " and ".join(video.label.split())
-            raise DatasetError(f"{video.origin}: '{video.label}' is several labels, {parts}", _ONE_LABEL)
 
 
 def check_one_label(videos: Sequence[Video], *, literal: bool) -> None:
@@ -85,7 +65,11 @@ def check_one_label(videos: Sequence[Video], *, literal: bool) -> None:
             message = f"{video.origin}: '{video.label}' is several labels, {parts}"
             if more:
                 message += f"; so {'are' if more > 1 else 'is'} {more:,} more"
-            raise DatasetError(message, _ONE_LABEL)
+            raise DatasetError(
+                message,
+                "a video has one class: keep one label, or cut it with the columns 'start' and 'end'; with "
+                "'literal_labels: true' in the settings of the dataset, each combination is a class",
+            )
         other = first_by_id.setdefault(video.id, video)
         if other.label != video.label and other.location == video.location:
             raise DatasetError(

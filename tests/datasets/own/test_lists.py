@@ -44,8 +44,3 @@ def test_a_line_without_a_label_is_named(tmp_path):
 def test_several_numbers_in_a_cell_are_doubted():
     doubts = list(doubtful_labels({"0", "0 2", "level 2"}))
     assert doubts == ["cells with several labels are classes of their own: '0 2'"]
-
-
-def test_several_classes_between_spaces_are_doubted():
-    doubts = list(doubtful_labels({"talk", "walk", "talk walk", "walk fast"}))
-    assert doubts == ["cells with several labels are classes of their own: 'talk walk'"]
