@@ -70,6 +70,7 @@ recipes:
       as_displayed: true          # HDR, pixels that are not square, 16-bit grey
       skip_unchanged: true        # nothing is computed twice for a frame that has not changed
       scale_early: true           # large frames are scaled as they are decoded
+      cut_borders: true           # black bars are cut off your own videos
       rgb: &small_rgb
         short_side: 96            # stored px
         jpeg_quality: 92
@@ -184,6 +185,7 @@ recipes:
       as_displayed: true
       skip_unchanged: true
       scale_early: true
+      cut_borders: true
       fill_gaps: true             # where a camera has dropped frames, the one before is repeated
       rgb: {short_side: 72, jpeg_quality: 85}
       flow: {backend: dis, short_side: 72, compute_short_side: 96, reference_fps: 5, bound: 12}
@@ -272,6 +274,7 @@ recipes:
   # Hardware:  one GPU; no run of ours
   large:
     extraction:
+      cut_borders: true
       as_displayed: true
       flow:
         reference_fps: 30

@@ -227,6 +227,8 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
       # resolution
       scale_early: false
       fill_gaps: false  # where a camera has dropped frames, the one before is repeated, as a player shows it
+      # constant borders, such as black bars, are cut off your own videos before any view is extracted
+      cut_borders: false
       # frames per second that are stored, the same ones in every view; flow also reads frames in between; 0: all
       # [number ≥ 0]
       fps: 0.0

@@ -183,7 +183,7 @@ def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
         help="tone-map HDR, stretch pixels that are not square, and scale grey of more than 8 bit to the "
         "range that it uses, for all views",
     )
-    for key in ("skip_unchanged", "scale_early", "fill_gaps"):
+    for key in ("skip_unchanged", "scale_early", "fill_gaps", "cut_borders"):
         about = Extraction.model_fields[key].description
         parser.add_argument(f"--{key.replace('_', '-')}", action="store_true", help=about)
     machine = parser.add_argument_group("machine").add_argument

@@ -51,7 +51,9 @@ class Precomputed(Extractor):
 
     def survey(self, path: Path, as_displayed: bool) -> None:
         """Find the video's pictures, and when each is shown."""
-        self._pictures = pictures_of(self.view, self.folders[path]) if path in self.folders else []
+        # A video whose borders are cut off is listed without its region.
+        folder = self.folders.get(path) or self.folders.get(Footage.of(path).uncropped)
+        self._pictures = pictures_of(self.view, folder) if folder else []
         self._placement = place_pictures(self.view, [channels[0] for channels in self._pictures], path)
         self.fault = self._placement.fault
         self.rate = self._placement.rate

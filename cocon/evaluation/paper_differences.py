@@ -149,7 +149,7 @@ def _finetuning_settings(recipe: Recipe, views: list[str]) -> Settings:
 
 def _extraction_differences(config: Config, dataset: str, paper: Recipe) -> Iterator[str]:
     views = config.views_of(dataset)
-    ours = config.recipe_of(config.owner_of_shards(dataset)).extraction.in_use(views)
+    ours = config.extraction_of(config.owner_of_shards(dataset)).in_use(views)
     theirs = paper.extraction.model_dump(mode="json", by_alias=True)
     if ours.get("flow", {}).get("backend") == "tvl1_opencv" and theirs["flow"]["backend"] == "tvl1":
         theirs["flow"]["backend"] = "tvl1_opencv"  # the same method

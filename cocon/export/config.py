@@ -19,8 +19,8 @@ from cocon.training.source_code import extraction_code, warn_of_changed_plugins
 NAME = "config.json"
 CARD = "README.md"
 FORMAT: Final = "cocon-encoder"
-#: The latest version, which adds observed views. An export without them has version 1.
-VERSION = 2
+#: The latest version. An export gets the lowest one that can hold it, see :func:`version_of`.
+VERSION = 3
 FOLDER = FolderFormat(
     file=NAME,
     format=FORMAT,
@@ -79,6 +79,13 @@ class EncoderConfig(Section):
         """Return the length of a view's embedding."""
         network = self.views[view].network
         return TCN_UNITS * network.width if view_named(view).is_signal_of_recording else network.features
+
+
+def version_of(*, has_observed_views: bool, cuts_borders: bool) -> int:
+    """Return the format version of an export, so that no earlier release misreads it."""
+    if cuts_borders:
+        return 3
+    return 2 if has_observed_views else 1
 
 
 def read_config(folder: Path) -> EncoderConfig:

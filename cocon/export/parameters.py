@@ -18,6 +18,11 @@ from cocon.versions import extraction_version
 log = logging.getLogger(__name__)
 
 
+def cuts_borders(extraction: Mapping[str, Mapping[str, Any]]) -> bool:
+    """Return whether borders are cut off for any view, given the parameters of each view's shards."""
+    return any(parameters.get("cut_borders") for parameters in extraction.values())
+
+
 def settings_of(view: str, parameters: Mapping[str, Any]) -> str:
     """Return the extraction settings, as JSON, that reproduce shards with these ``parameters``.
 

@@ -14,15 +14,15 @@ from cocon.export.config import (
     CARD,
     FOLDER,
     NAME,
-    VERSION,
     EncoderConfig,
     ExportedView,
     Normalisation,
     Pooling,
+    version_of,
 )
 from cocon.export.embedder import Embedder, metadata
 from cocon.export.observed import ObservedSettings
-from cocon.export.parameters import settings_of
+from cocon.export.parameters import cuts_borders, settings_of
 from cocon.files import sha256_of, write_json, write_text
 from cocon.files.folders import replaced_folder
 from cocon.losses.cocon import canonical_order
@@ -128,7 +128,7 @@ def export(
                 training={key: info.extra[key] for key in _TRAINING_KEYS if key in info.extra},
             )
         config = EncoderConfig(
-            version=VERSION if origins else 1,
+            version=version_of(has_observed_views=bool(origins), cuts_borders=cuts_borders(extraction)),
             observed=origins,
             untrimmed=observed.untrimmed or any(view_named(view).is_signal_of_recording for view in views),
             pretraining=pretraining,

@@ -9,6 +9,7 @@ import os
 import struct
 import zlib
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, BinaryIO, Self
 
@@ -124,6 +125,7 @@ class VideoSpool:
         reason: str = "",
         times: Sequence[float] | np.ndarray | None = None,
         end: float | None = None,
+        borders: tuple[int, int] = (0, 0),
     ) -> None:
         """Finish the video and record its row.
 
@@ -137,6 +139,7 @@ class VideoSpool:
             reason: what was wrong with it, if anything.
             times: when each stored frame begins, in seconds from the beginning of the video's file.
             end: when the last frame ends. The default is 1 / ``fps`` after it begins.
+            borders: the px that were cut off the video at the left and at the top.
 
         Raises:
             ValueError: there are no frames, or ``times`` are not finite, sorted and one per frame.
@@ -161,7 +164,9 @@ class VideoSpool:
         if self._is_durable:
             sync_folder(self._path.parent)
         sizes = self.frames, height, width, source_height, source_width
-        self._keep(VideoInfo(self._id, *sizes, fps, status, reason, self._crc32, *self._source))
+        row = VideoInfo(self._id, *sizes, fps, status, reason, self._crc32, *self._source)
+        left, top = borders
+        self._keep(replace(row, border_left=left, border_top=top))
 
     def __exit__(self, kind: object, error: BaseException | None, trace: object) -> None:
         try:
@@ -278,6 +283,8 @@ def _build_tables(
         file.attrs["version"] = VERSION
         for name, type_ in COLUMNS.items():
             values = [getattr(row, name) for row in rows]
+            if name.startswith("border_") and not any(values):
+                continue  # such a shard keeps the bytes, and so the hash, that earlier releases gave it
             if type_ == "S":
                 values = [value.encode("utf-8", "surrogateescape") for value in values]
             file[f"videos/{name}"] = np.array(values, type_)

@@ -175,7 +175,8 @@ class VideoInfo:
 
     ``frames`` is 0 if the video was skipped. ``nobody`` counts the frames in which no person was found. It
     is -1 if the view does not show persons or the count is unknown. A shard may lack the columns that have
-    a default.
+    a default. If borders were cut off, the source is the picture between them, which begins ``border_left``
+    and ``border_top`` px from the corner of the whole frame.
     """
 
     id: str
@@ -192,11 +193,27 @@ class VideoInfo:
     source_modified: int = 0
     source_sha256: str = ""
     nobody: int = -1
+    border_left: int = 0
+    border_top: int = 0
 
     @property
     def usable(self) -> bool:
         """Whether there are frames to read."""
         return self.frames > 0
+
+    @property
+    def borders(self) -> tuple[int, int]:
+        """The px that were cut off at the left and at the top."""
+        return self.border_left, self.border_top
+
+    def without_borders(self, path: Path) -> Path:
+        """Return the path of the stored region of the video at ``path``, if borders were cut off it."""
+        from cocon.video import Footage, Region  # readers of shards need no PyAV
+
+        if not any(self.borders):
+            return path
+        region = Region(*self.borders, self.source_width, self.source_height)
+        return Footage.of(path)._replace(region=region).path
 
     @property
     def source(self) -> FileState:

@@ -332,6 +332,7 @@ def _fill(
             reason=record.reason,
             times=None if times is None else times[:-1],
             end=None if times is None else times[-1],
+            borders=record.borders if isinstance(record, VideoInfo) else (0, 0),
         )
 
 

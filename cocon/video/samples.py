@@ -45,7 +45,7 @@ def spread_frames(
     footage = Footage.of(path)
     if footage.region and (uncropped := _uncropped_sample(footage.uncropped, count)):
         return [shrink(instant.cropped(footage.region).brightened().frame) for instant in uncropped]
-    return _sample(path, count, lambda instant: shrink(instant.brightened().frame), as_displayed)
+    return sample_instants(path, count, lambda instant: shrink(instant.brightened().frame), as_displayed)
 
 
 def _uncropped_sample(path: Path, count: int) -> list[Instant]:
@@ -63,10 +63,11 @@ def _uncropped_sample(path: Path, count: int) -> list[Instant]:
 def _cached_sample(path: Path, count: int, *state: object) -> list[Instant]:
     """Sample a video. ``state`` is only a key of the cache, which changes when the files do."""
     fits = count * frame_near(path, 0).nbytes <= _MAX_CACHED_BYTES
-    return _sample(path, count, lambda instant: instant, as_displayed=True) if fits else []
+    return sample_instants(path, count, lambda instant: instant, as_displayed=True) if fits else []
 
 
-def _sample(path: Path, count: int, convert: Callable[[Instant], T], as_displayed: bool) -> list[T]:
+def sample_instants(path: Path, count: int, convert: Callable[[Instant], T], as_displayed: bool) -> list[T]:
+    """Return what ``convert`` makes of the frames of :func:`spread_frames`, which are not brightened."""
     seconds = duration(path)
     with open_video(path, as_displayed=as_displayed) as video:
         by_time = {}

@@ -96,6 +96,7 @@ def test_info(shards: Path, capsys: pytest.CaptureFixture[str]) -> None:
         "id": "a b", "frames": FRAMES, "height": HEIGHT, "width": WIDTH, "source_height": 60,
         "source_width": 80, "fps": 25.0, "status": "ok", "reason": "", "crc32": 0,
         "source_bytes": 0, "source_modified": 0, "source_sha256": "", "nobody": -1,
+        "border_left": 0, "border_top": 0,
     }  # fmt: skip
 
 

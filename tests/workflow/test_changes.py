@@ -132,7 +132,15 @@ def of_extraction(path: str) -> dict[str, int]:
     match path.split("."):
         case ["max_failed_fraction"]:
             return NOTHING
-        case ["fps" | "brighten" | "as_displayed" | "skip_unchanged" | "scale_early" | "fill_gaps"]:
+        case [
+            "fps"
+            | "brighten"
+            | "as_displayed"
+            | "skip_unchanged"
+            | "scale_early"
+            | "fill_gaps"
+            | "cut_borders"
+        ]:
             return follows(VIEWS, more=extracted(*VIEWS))
         case ["rgb", _]:
             return follows(["rgb"], more=extracted("rgb"))

@@ -115,6 +115,7 @@ def extract(
     skip_unchanged: bool = False,
     scale_early: bool = False,
     fill_gaps: bool = False,
+    cut_borders: bool = False,
     spans: Mapping[str, Span] | None = None,
     networks: dict[Any, SharedNetwork] | None = None,
     zoom: Callable[[Path], float] | None = None,
@@ -151,6 +152,7 @@ def extract(
         scale_early: scale large frames as they are decoded. Views that need them large get a decoding of
             their own, so that no shard depends on which others are written with it.
         fill_gaps: where a camera has dropped frames, repeat the one before.
+        cut_borders: of a video with constant borders, such as black bars, store the region between them.
         spans: by id, the range of its file that a video is; without one it is the whole file.
         networks: keeps the networks of this call, for later calls with the same dictionary and resources.
         zoom: gives the factor of all sizes in px for a file, such as 2 for a camera at twice the distance.
@@ -173,7 +175,9 @@ def extract(
     outdated = []
     states = {path: FileState.of(path) for path in set(videos.values())}
     sources = {key: _with_range(states[path], key, spans.get(key)) for key, path in videos.items()}
-    decoding_options = Decoding(fps, brighten, as_displayed, skip_unchanged, scale_early, fill_gaps, zoom)
+    decoding_options = Decoding(
+        fps, brighten, as_displayed, skip_unchanged, scale_early, fill_gaps, cut_borders, zoom
+    )
     decoding = {key: getattr(decoding_options, key) for key in DECODING if getattr(decoding_options, key)}
     decoding |= current_reading().parameters()
     for output in outputs:

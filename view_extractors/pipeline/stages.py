@@ -21,6 +21,7 @@ from cocon.shards import ShardWriter
 from cocon.shards.assemble import VideoSpool
 from cocon.shards.writer import MISSING
 from cocon.video import Footage, Instant, Region, Span, VideoError, VideoMissingError, VideoReader, open_video
+from cocon.video.borders import without_borders
 from cocon.video.decoder import share_kept
 from cocon.video.footage import decoding_key
 from cocon.video.motion import Repeats
@@ -64,6 +65,7 @@ class Decoding(NamedTuple):
     skip_unchanged: bool
     scale_early: bool
     fill_gaps: bool
+    cut_borders: bool
     zoom: Callable[[Path], float] | None = None
 
 
@@ -81,6 +83,7 @@ class WorkItem:
         files: closes the spools.
         expected_frames: the number of frames that the file declares, or 0.
         size: the height and width of the video's frames, in px.
+        borders: the px that are cut off at the left and at the top.
         fps: the stored frames per second.
         networks: the networks that have started this video. Regions take turns, so each has shallow copies.
         times: the time of each stored frame, in seconds. This and the next three are final after decoding.
@@ -99,6 +102,7 @@ class WorkItem:
     files: contextlib.ExitStack = field(default_factory=contextlib.ExitStack)
     expected_frames: int = 0
     size: tuple[int, int] = (0, 0)
+    borders: tuple[int, int] = (0, 0)
     fps: float = 0.0
     networks: dict[Any, SharedNetwork] = field(default_factory=dict)
     times: array[float] = field(default_factory=lambda: array("d"))
@@ -112,6 +116,14 @@ class WorkItem:
     def region(self) -> Region | None:
         """The part of the picture that is the video; None: all."""
         return Footage.of(self.path).region
+
+    def cut_borders(self) -> None:
+        """Make the region between the borders the video, so that every view treats it as any other region."""
+        if self.region:
+            return
+        self.path = without_borders(self.path)
+        if picture := Footage.of(self.path).region:
+            self.borders = (picture.x, picture.y)
 
     @contextlib.contextmanager
     def named_in_errors(self, stage: str) -> Iterator[None]:
@@ -166,6 +178,7 @@ class WorkItem:
                 reason=reason,
                 times=self.times,
                 end=self.end,
+                borders=self.borders,
             )
 
 
@@ -263,6 +276,9 @@ class Stages:
         """Decode a file once, and yield the batches of its video or of several regions of it."""
         decoding = self.decoding
         first = items[0]
+        if decoding.cut_borders:
+            with first.named_in_errors("decoding"), self._summary.at_work("decode"):
+                first.cut_borders()
         path = Footage.of(first.path).uncropped
         displayed = decoding.as_displayed or bool(first.region)
         with first.named_in_errors("decoding"), contextlib.ExitStack() as stack:

@@ -212,7 +212,9 @@ def _near(found_J2: np.ndarray, joints_J2: np.ndarray) -> np.ndarray:
 
 def _in_pixels(keypoints: np.ndarray, info: VideoInfo) -> np.ndarray:
     """Convert stored x and y to the px of the ground truth, which has pixel centres at integers."""
-    return np.asarray(keypoints[..., :2] * np.array([info.source_width, info.source_height]) - 0.5)
+    return np.asarray(
+        keypoints[..., :2] * np.array([info.source_width, info.source_height]) + info.borders - 0.5
+    )
 
 
 def score_mask(shards: ShardSet, pairs: list[tuple[VideoInfo, Path]]) -> Figures:

@@ -160,6 +160,8 @@ def kept_keys(config: Config, dataset: str) -> dict[str, tuple[Any, Any]]:
     if today["evaluation.ensemble_views"] != "weighted":  # nothing reads them
         del values["evaluation.keep_views"]
         del values["evaluation.legacy_classifier"]
+    if not config.datasets[dataset].own or not config.views_of(dataset):
+        del values["extraction.cut_borders"]
     if not config.published_views_of(dataset):
         del values["extraction.published.legacy_networks"]
     if "finetune" not in today["evaluation.protocols"] and dataset not in config.paper:

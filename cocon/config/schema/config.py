@@ -377,6 +377,11 @@ class Config(Section):
         """Give a data set the defaults that it was made with, see :mod:`cocon.config.compat.defaults`."""
         self._kept[dataset] = recipe
 
+    def extraction_of(self, dataset: str) -> Extraction:
+        """Return how a data set is extracted. A public one keeps its borders, as in all published results."""
+        section = self.recipe_of(dataset).extraction
+        return section if self.datasets[dataset].own else section.model_copy(update={"cut_borders": False})
+
     def owner_of_shards(self, dataset: str) -> str:
         """Return the data set whose shards a data set reads: its ``shards_of``, or itself."""
         return self.datasets[dataset].shards_of or dataset

@@ -16,7 +16,7 @@ from cocon.registry.views import view_named
 
 MAX_FAILED_FRACTION = 0.05
 #: The keys that apply to all views. They are passed to ``extract`` and, unless off, stored in each shard.
-DECODING = ("fps", "brighten", "as_displayed", "skip_unchanged", "scale_early", "fill_gaps")
+DECODING = ("fps", "brighten", "as_displayed", "skip_unchanged", "scale_early", "fill_gaps", "cut_borders")
 
 
 def _with_own_environment() -> list[str]:
@@ -69,6 +69,11 @@ class Extraction(Extensible):
     fill_gaps: bool = Field(
         False,
         description="where a camera has dropped frames, the one before is repeated, as a player shows it",
+    )
+    cut_borders: bool = Field(
+        False,
+        description="constant borders, such as black bars, are cut off your own videos before any view is "
+        "extracted",
     )
     fps: float = Field(
         0.0,

@@ -191,6 +191,8 @@ class FeatureExtractor:
 
     def _of_given_frames(self, video: GivenFrames, views: Collection[str], clip: Clip) -> Windows:
         """Return the windows of frames in memory, in the views of the student."""
+        if self.extraction[MOBILENET].get("cut_borders"):
+            video = video.without_borders()
         pictures, times = stored_pictures(video, self.extraction[MOBILENET])
         frames_F2 = frame_times(times)
         features = self._by_student(pictures, views, clip)

@@ -1,8 +1,8 @@
 """Prepares frames in memory for the student as the extraction would, so that they need no file."""
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
-from typing import Any
+from dataclasses import dataclass, replace
+from typing import Any, Self
 
 import numpy as np
 
@@ -10,6 +10,7 @@ from cocon.datasets.manifest import Video
 from cocon.shards.codecs import decode, encode
 from cocon.student.features import Pictures
 from cocon.video import Instant, Region
+from cocon.video.borders import picture_in
 from cocon.video.decoder import EARLY_SIDE, period_of
 from cocon.video.halving import resized
 from cocon.video.unchanged import with_repeats
@@ -21,6 +22,14 @@ class GivenFrames(Video):
 
     pictures: Sequence[np.ndarray] | np.ndarray = ()
     fps: float = 0.0
+
+    def without_borders(self) -> Self:
+        """Return the video between its constant borders, without copying any frame."""
+        region = picture_in(self.pictures)
+        if region is None:
+            return self
+        x, y, width, height = region
+        return replace(self, pictures=[frame[y : y + height, x : x + width] for frame in self.pictures])
 
 
 def stored_pictures(video: GivenFrames, parameters: Mapping[str, Any]) -> tuple[Pictures, np.ndarray]:

@@ -113,11 +113,14 @@ def _video_playback(path: Path, excerpt: Excerpt, box: Box | None, shards: Path)
     short_side = round(_HEIGHT / max(box.width, box.height)) if box else _HEIGHT
     pictures = stored_pictures(shards)
     reading = Reading.of(pictures.shards[0].parameters if pictures else {})
+    stored = range_id(excerpt.recording, span)
+    shown = path
+    if pictures is not None and stored in pictures.videos:  # the box is a part of the stored picture
+        shown = pictures.videos[stored].without_borders(path)
     try:
-        with reading.applied(), open_video(path, span, as_displayed=True) as video:
+        with reading.applied(), open_video(shown, span, as_displayed=True) as video:
             return _encode(video.instants(_MAX_RATE, short_side=short_side), min(video.rate, _MAX_RATE), box)
     except VideoError as error:
-        stored = range_id(excerpt.recording, span)
         if pictures is None or stored not in pictures.videos:
             raise ConfigError(
                 f"{path} cannot be shown, and the project has no shards with its frames",

@@ -80,6 +80,7 @@ def _on_video(sketch: Sketch, frames: ShardSet, recording: str, footage: Footage
     points_P2 = sketch.values_NPD[abs(sketch.times_N - times_F[frame]).argmin()]
     if region := footage.region:
         points_P2 = points_P2 + sketch.origin(region) - region[:2]
+    points_P2 = points_P2 - stored.borders
     below = pictures.thumbnail(frames.read(video, [frame])[0], min(_HEIGHT, 2 * stored.height))
     picture = signal_pictures.on_frame(sketch, points_P2, below, stored.source_width, stored.source_height)
     return picture, times_F[frame]

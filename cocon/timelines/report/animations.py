@@ -68,9 +68,10 @@ def _animate_video(inputs: Inputs, shards: ShardSet, recording: str, span: Span)
     box = box_of_clip(shards, video_id, stored_F, follows=inputs.settings.recipe.clip.follows)
     paths = (video.path for video in inputs.videos.values() if range_of(video.id)[0] == recording)
     reading = Reading.of(shards.shards[0].parameters)
+    path = shards.videos[video_id].without_borders(next(paths))
     frames = []
     # The video itself is sharper and smoother than the stored frames, but it may have been moved.
-    with contextlib.suppress(VideoError), reading.applied(), open_video(next(paths), span) as video:
+    with contextlib.suppress(VideoError), reading.applied(), open_video(path, span) as video:
         frames = [_crop(instant.frame, box) for instant in video.instants(_FRAMES_PER_SECOND)]
     if not frames:
         frames = [_crop(frame_HWC, box) for frame_HWC in shards.read(video_id, stored_F)]

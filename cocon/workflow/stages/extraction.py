@@ -230,7 +230,7 @@ def _of_all_shards(project: Project, dataset: str, view: str) -> tuple[list[str]
         is_alone = view_named(view).origin or (view,) in passes(recipe, config.views_of(dataset))
         views = [view] if is_alone else ["mask", "pose"]
         depends = {"version": {name: extraction_version(name, backend_of(recipe, name)) for name in views}}
-    depends["extraction"] = recipe.extraction.in_use(map(command, views))
+    depends["extraction"] = config.extraction_of(dataset).in_use(map(command, views))
     source = depends.get("model", "")
     if is_student(source):  # its shards hold pictures, which no setting of the models changes
         del depends["extraction"][PUBLISHED]
@@ -244,7 +244,7 @@ def _of_all_shards(project: Project, dataset: str, view: str) -> tuple[list[str]
 def extraction_options(project: Project, dataset: str, view: str) -> dict[str, Any]:
     """Return the options of ``view-extractors`` for a view, but for its videos and its output."""
     config = project.config
-    section = config.recipe_of(dataset).extraction
+    section = config.extraction_of(dataset)
     origin = view_named(view).origin
     return {
         **{key: getattr(section, key) or None for key in DECODING},

@@ -52,7 +52,7 @@ class TrainingData:
         config = self.project.config
         lists = self.project.lists
         owner = config.owner_of_shards(self.dataset)
-        extracted = config.recipe_of(owner).extraction.in_use(self._pictures)
+        extracted = config.extraction_of(owner).in_use(self._pictures)
         for origin in by_origin(self._pictures):
             extracted |= reading_settings(self.project, owner, origin)
         identity = {

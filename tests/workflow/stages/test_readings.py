@@ -130,3 +130,11 @@ def test_the_second_camera_of_a_recording_has_its_own_rate():
 @pytest.mark.parametrize(("given", "used"), [("each", []), ([500, 4500], [500, 4500])])
 def test_given_levels_replace_the_measured_ones(given, used):
     assert reading_options(project_with(series="depth", grey_levels=given), "clips")["grey_levels"] == used
+
+
+def test_only_a_new_project_of_own_videos_cuts_borders():
+    assert extraction.extraction_options(project_with(), "clips", "rgb")["cut_borders"]
+    assert not extraction.extraction_options(project_with(), "hmdb51_small", "rgb")["cut_borders"]
+    assert not extraction.extraction_options(project_with(recipe="r18_128"), "clips", "rgb")["cut_borders"]
+    keep_release(Path("results/clips"), "0.16.0")
+    assert not extraction.extraction_options(project_with(), "clips", "rgb")["cut_borders"]
