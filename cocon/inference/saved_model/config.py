@@ -38,7 +38,7 @@ FAST_CLASSIFIER = "classifier_fast.npz"
 STUDENT = "mobilenet.onnx"
 FORMAT: Final = "cocon-model"
 #: The latest format version. A model gets the lowest one that can hold it, see :func:`version_of`.
-VERSION = 9
+VERSION = 10
 COPY_AGAIN = "copy the whole folder again, or delete it and run `cocon run` in its project"
 FOLDER = FolderFormat(
     NAME, FORMAT, VERSION, "a", "model", "`cocon run VIDEOS` writes one to results/<name>/model", COPY_AGAIN
@@ -146,8 +146,11 @@ def version_of(
     has_student: bool = False,
     has_encoders: bool = True,
     calibrates_labels: bool = False,
+    cuts_borders: bool = False,
 ) -> int:
     """Return the format version of a model with these ``views``, so that no earlier release misreads it."""
+    if cuts_borders:
+        return 10
     if has_student or calibrates_labels or not has_encoders:
         return 9
     if is_finetuned:

@@ -21,6 +21,7 @@ from cocon.evaluation.fusion import fit_classifier, fit_similarity, read_teacher
 from cocon.evaluation.retrieval import fit_scaler
 from cocon.evaluation.summary import read_results, read_summary
 from cocon.export.observed import ObservedSettings
+from cocon.export.parameters import cuts_borders
 from cocon.features.clips.table import Features, in_all, read_features
 from cocon.files import fingerprint, sha256_of, write_text
 from cocon.files.folders import replaced_folder
@@ -203,6 +204,7 @@ def write_model(
                 has_student=bool(ingredients.student),
                 has_encoders=bool(ingredients.infos),
                 calibrates_labels=balanced and bool(classifiers),
+                cuts_borders=cuts_borders(ingredients.extraction),
             ),
             dataset=dataset_name(manifest),
             pretraining=ingredients.pretraining,

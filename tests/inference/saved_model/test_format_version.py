@@ -12,3 +12,7 @@ def test_releases_without_finetuned_models_refuse_them() -> None:
 
 def test_earlier_releases_refuse_a_model_whose_calibration_they_would_ignore() -> None:
     assert version_of(["rgb"], of_recordings=False, calibrates_labels=True) == 9
+
+
+def test_a_model_that_cuts_borders_is_refused_by_releases_that_would_keep_them():
+    assert version_of(["rgb"], of_recordings=False, has_student=True, cuts_borders=True) == 10
