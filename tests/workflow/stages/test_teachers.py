@@ -66,11 +66,9 @@ def test_only_our_own_fine_tuning_balances_the_classes(protocol: str, balanced: 
     assert ('"balance_classes":true' in " ".join(job.options)) == balanced
 
 
-@pytest.mark.parametrize(
-    ("release", "remedy"), [("0.14.0", "--new-defaults"), ("0.13.0", "legacy_classifier")]
-)
+@pytest.mark.parametrize("release", ["0.14.0", "0.13.0"])
 def test_an_earlier_project_keeps_its_classifier_and_says_how_to_change_that(
-    release: str, remedy: str, caplog: pytest.LogCaptureFixture
+    release: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     model.warn_of_rare_classes(project_with(), "mine")
     assert "unequal" not in caplog.text
@@ -79,7 +77,7 @@ def test_an_earlier_project_keeps_its_classifier_and_says_how_to_change_that(
     assert summary_rows(project.config, "mine", "cmc_sync", "linear") == ["rgb"]
     assert project.config.teaching_views_of("mine") == []
     model.warn_of_rare_classes(project, "mine")
-    assert remedy in caplog.text
+    assert "legacy_classifier" in caplog.text
 
 
 @pytest.mark.parametrize(
