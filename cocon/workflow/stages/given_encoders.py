@@ -1,6 +1,7 @@
 """Checks encoders that were trained elsewhere, which a data set names as ``encoders`` or ``start_from``."""
 
 import logging
+import shlex
 from collections.abc import Iterable
 from functools import cache
 from pathlib import Path
@@ -9,12 +10,13 @@ from cocon.config import flat
 from cocon.config.compat.releases import number, release_of
 from cocon.config.keys_read import Document, clip_settings, network_settings
 from cocon.errors import CheckpointError, ConfigError
-from cocon.files.checked import parse_object, reading
+from cocon.files.checked import parse_object, read_object, reading
 from cocon.registry.encoders import ENCODERS
 from cocon.registry.parts import missing_part
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.rules import rule_of_pretraining
 from cocon.registry.views import view_named
+from cocon.text.words import listed
 from cocon.workflow.jobs import Job
 from cocon.workflow.project import Project
 
@@ -53,7 +55,9 @@ def check_start(project: Project, dataset: str) -> None:
             f"{dataset} starts from {folder}, which is among its own results", "start from a copy"
         )
     network = project.config.recipe_of(dataset).network
-    for view in project.config.encoded_views_of(dataset, in_training=True):
+    views = project.config.encoded_views_of(dataset, in_training=True)
+    _check_views_of_model(folder, views)
+    for view in views:
         path = folder / f"{view}.safetensors"
         metadata = read_metadata(path, _START_HINT)
         if [metadata.get(key) for key in ("kind", "view")] != ["encoder", view]:
@@ -65,6 +69,24 @@ def check_start(project: Project, dataset: str) -> None:
                 f"{path} is a different network: {differing}", "give your recipe its values"
             )
         _warn_of_other_settings(project, dataset, path, metadata)
+
+
+def _check_views_of_model(folder: Path, views: Iterable[str]) -> None:
+    """Raise a CheckpointError if a folder is a model that was saved without the encoder of some view."""
+    lacking = [view for view in views if not (folder / f"{view}.safetensors").exists()]
+    settings = folder / "model.json"
+    if not lacking or not settings.is_file():
+        return
+    with reading(settings, "model", CheckpointError, missing=_START_HINT, damaged=_START_HINT):
+        model_views = list(read_object(settings)["views"])
+    if set(lacking) <= set(model_views):  # it has lost these files
+        return
+    raise CheckpointError(
+        f"the model {folder} cannot be trained further: it reads {listed(model_views, quoted=False)}, "
+        f"and has no encoder of {listed(lacking, quoted=False)}",
+        "start from the folder results/<name>/pretrain/<pretraining> of its project; or, for another "
+        f"camera, run `cocon adapt NEW_CLIPS --model {shlex.quote(str(folder))} --output NEW_MODEL`",
+    )
 
 
 @cache
