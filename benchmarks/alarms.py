@@ -17,7 +17,7 @@ import numpy as np
 
 from cocon.datasets.manifest import TEST, TRAIN, read_manifest, splits_of, videos_of
 from cocon.inference.views.reference import Reference
-from cocon.registry.views import SIGNAL, view_named
+from cocon.registry.views import PHOTOGRAPH, SIGNAL, view_named
 from cocon.shards import ShardSet
 from cocon.shards.signals import SignalShard
 
@@ -29,7 +29,9 @@ def alarms(
     reference: Reference, pictures: Mapping[str, ShardSet], signals: Sequence[SignalShard], clip: str
 ) -> Iterator[tuple[str, bool]]:
     """Yield whether a clip gets a warning: in each view, with each fault, and as it is in any view."""
-    sound = {"pictures": bool(reference.about_pictures(pictures, clip))}
+    sound = {"pictures": bool(reference.about_pictures(pictures, clip, is_clip=True))}
+    if PHOTOGRAPH in pictures and pictures[PHOTOGRAPH].has(clip):
+        sound["length"] = bool(reference.about_length(pictures[PHOTOGRAPH].videos[clip].frames, 0))
     for shard in signals:
         if clip not in shard.videos:
             continue

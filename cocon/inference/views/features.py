@@ -32,6 +32,7 @@ from cocon.inference.views.reference import Reference
 from cocon.inference.views.signal_clips import stored_signals
 from cocon.inference.views.signal_windows import windows_of_files, windows_of_shard
 from cocon.inference.views.times import frame_times, window_times
+from cocon.inference.views.traits import clip_traits, picture_traits
 from cocon.inference.views.windows import Windows, joined_windows
 from cocon.installation import how_to_install, is_installed
 from cocon.machine.host import available_cores, is_forked
@@ -197,7 +198,21 @@ class FeatureExtractor:
         frames_F2 = frame_times(times)
         features = self._by_student(pictures, views, clip)
         windows = Windows(video.id, OK, "", frames_F2, window_times(frames_F2, clip), features)
-        return _with_doubts(windows, self.reference.about_frames(MOBILENET, pictures))
+        height, width = video.pictures[0].shape[:2]
+        traits = clip_traits(pictures, width / height) if self._is_clip(video) else picture_traits(pictures)
+        return _with_doubts(windows, self.reference.about_frames(MOBILENET, traits))
+
+    def _is_clip(self, video: Video) -> bool:
+        """Return whether a video is taken as a whole, and not as a recording or a part of a timeline."""
+        return not self.untrimmed and video.stretch != "never"
+
+    def with_doubt_about_length(self, clip: Windows, typical_frames: int) -> Windows:
+        """Add :meth:`Reference.about_length` to the reason of a video that gets a single label."""
+        # The frames of a clip are those of its first view, and a sensor's do not compare with a video's.
+        is_video = clip.usable and not view_named(next(iter(clip.features))).origin
+        if self.untrimmed or not is_video:
+            return clip
+        return _with_doubts(clip, [self.reference.about_length(len(clip.frames), typical_frames)])
 
     def _by_student(self, pictures: Pictures, views: Collection[str], clip: Clip) -> dict[str, np.ndarray]:
         """Return the features (W, D) of some of the student's views, for which its network runs once."""
@@ -208,6 +223,7 @@ class FeatureExtractor:
         self, videos: Sequence[Video], views: Sequence[str], clip: Clip, at_once: int
     ) -> Generator[Windows, None, None]:
         """Yield the windows of the videos themselves, or of one of their second videos."""
+        are_clips = all(map(self._is_clip, videos))
         if origin := view_named(views[0]).origin:
             videos = [_second_video(video, origin) for video in videos]
         parameters = self._parameters(views, self.clip)
@@ -215,7 +231,8 @@ class FeatureExtractor:
         for part, shards in self._extractor.batches(videos, parameters, at_once, partial(self.load, views)):
             share_shards_of_box(shards, clip.follows)
             for windows in self.windows(shards, [video.id for video in part], views, clip):
-                yield _with_doubts(windows, self.reference.about_pictures(shards, windows.id))
+                doubts = self.reference.about_pictures(shards, windows.id, is_clip=are_clips)
+                yield _with_doubts(windows, doubts)
 
     def _of_signals(
         self, videos: Sequence[Video], views: Sequence[str], clip: Clip, at_once: int

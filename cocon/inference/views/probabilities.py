@@ -45,6 +45,7 @@ class WindowProbabilities(FeatureExtractor):
             batch_size=features.batch_size,
             onnx=features._onnx,
             reference=features.reference,
+            untrimmed=features.untrimmed,
         )
         self.machine = features.machine
         self._extractor = features._extractor

@@ -1,5 +1,6 @@
 """What a model remembers of its training data, and how a new clip or recording differs from that."""
 
+import math
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cached_property
@@ -9,7 +10,7 @@ import numpy as np
 from pydantic import BaseModel
 
 from cocon.files import fingerprint
-from cocon.inference.views.traits import Traits, oddness, picture_traits, signal_traits
+from cocon.inference.views.traits import Traits, clip_traits, oddness, picture_traits, signal_traits
 from cocon.registry.published_models import is_of_student
 from cocon.registry.views import MOBILENET, PHOTOGRAPH, SIGNAL, view_named
 from cocon.shards import ShardSet
@@ -25,13 +26,31 @@ _VIDEOS = 500
 _SIGNATURES = 100
 #: This share of the training at either end of a range may be faulty itself.
 _FAULTY = 0.005
+#: Among pictures, this share may be exceptions, such as a pale or a black clip; from so many clips on, one.
+_EXCEPTIONS = 0.02
+_FEWEST_WITH_EXCEPTION = 8
 #: A magnitude or a contrast may leave the training's range by this factor. See benchmarks/alarms.py.
 _FACTOR = 3.0
 #: Grey pictures may leave the training's brightness by so many levels. For depth, that is a distance.
 _BRIGHTNESS = 48
 #: Pictures are grey below the first colourfulness, and clearly in colour above the second.
-_GREY = 1.0
+#: OpenCV tints the grey files that it writes by 1.25.
+_GREY = 2.0
 _COLOURED = 4.0
+#: A grey clip is unlike a pale training only if that has so many times its colour.
+_MORE_COLOURED = 1.5
+#: Bars may cover this share of a frame more than in training.
+_MORE_BARS = 0.15
+#: Without a record of the training's bars, those of wide films pass, which cover up to this share.
+_BARS_OF_FILMS = 0.5
+#: A picture stands still if no place changes by the first number of levels, and moves above the second.
+_STILL = 8
+_MOVING = 16
+#: A frame is clearly wide or tall if one side is so many times the other.
+_OBLONG = 1.1
+#: A clip may be shorter or longer than all of the training by ``_FACTOR``, or than their median by these.
+_SHORTER_THAN_MEDIAN = 5
+_LONGER_THAN_MEDIAN = 15
 #: A posture or a level may be off by so many standard deviations, or by so many more than a training clip.
 _ODD = 2.5
 _ODDER = 0.5
@@ -62,7 +81,7 @@ class ViewReference(BaseModel, frozen=True):
         """Summarise the traits and the oddness of training clips."""
         ranges: dict[str, dict[str, tuple[float, float]]] = defaultdict(dict)
         for (kind, subject), values in _known_values(traits).items():
-            ranges[kind][subject] = _range_of(values)
+            ranges[kind][subject] = _range_of(values, with_exceptions=medium == _PICTURES)
         signatures = [clip.signature.tolist() for clip in traits[:: 1 + len(traits) // _SIGNATURES]]
         return cls(medium=medium, ranges=ranges, signatures=signatures, oddness=_range_of(oddities or [0])[1])
 
@@ -71,6 +90,17 @@ class ViewReference(BaseModel, frozen=True):
         for (kind, subject), values in _known_values(traits).items():
             if subject in self.ranges.get(kind, {}):
                 yield from self._difference(kind, subject, float(np.median(values)))
+        if any(map(self._has_new_bars, traits)):
+            yield "bars surround the picture: cut them off, unless the training had them too"
+
+    def _has_new_bars(self, traits: Traits) -> bool:
+        """Return whether the frames have wider bars than the training had, or is likely to have had."""
+        bars = traits.values.get(("bars", ""))
+        if not bars:
+            return False
+        if "bars" in self.ranges:
+            return bars > self.ranges["bars"][""][1] + _MORE_BARS
+        return bars > _BARS_OF_FILMS or traits.values["side bars", ""] > _MORE_BARS
 
     def _difference(self, kind: str, subject: str, value: float) -> Iterator[str]:
         low, high = self.ranges[kind][subject]
@@ -84,11 +114,18 @@ class ViewReference(BaseModel, frozen=True):
                 yield "the frames have far less contrast than in training"
             case "colour" if value > _COLOURED and high < _GREY:
                 yield "the frames are in colour, but the training frames were grey"
-            case "colour" if value < _GREY and low > _COLOURED:
+            case "colour" | "hues" if value < _GREY and low > max(_GREY, _MORE_COLOURED * value):
                 yield "the frames are grey, but the training frames were in colour"
             case "brightness" if self._is_grey and not low - _BRIGHTNESS <= value <= high + _BRIGHTNESS:
                 how = "darker" if value < low else "brighter"
                 yield f"the frames are far {how} than in training: for depth, check the unit"
+            case "movement" if value < _STILL and low > _MOVING:
+                yield "nothing moves, unlike in training"
+            case "aspect" if (value < 1 / _OBLONG and low > _OBLONG) or (
+                value > _OBLONG and high < 1 / _OBLONG
+            ):
+                shape = "tall" if value < 1 else "wide"
+                yield f"the frames are {shape}, unlike in training: check if the video lies on its side"
 
     @property
     def _is_grey(self) -> bool:
@@ -112,9 +149,15 @@ class ViewReference(BaseModel, frozen=True):
 
 
 class Reference(BaseModel, frozen=True):
-    """The training data of a model, by the names that users know the views by. Earlier models have none."""
+    """The training data of a model, which earlier models know only in part or not at all.
+
+    Attributes:
+        views: by the names that users know them by.
+        frames: the numbers of stored frames of the shortest and of the longest video.
+    """
 
     views: dict[str, ViewReference] = {}
+    frames: tuple[float, float] | None = None
 
     @classmethod
     def fit(cls, shards: Iterable[ShardSet], signals: Iterable[SignalShard], ids: Iterable[str]) -> Self:
@@ -128,12 +171,8 @@ class Reference(BaseModel, frozen=True):
         sample = sorted(ids, key=fingerprint)[:_VIDEOS]
         views = {}
         by_view = {stored.view: stored for stored in shards}
-        described = [stored for view, stored in by_view.items() if view_named(view).content == "photograph"]
-        student = by_view.get(MOBILENET)
-        if student and PHOTOGRAPH not in by_view and is_of_student(student.shards[0].parameters):
-            described.append(student)
-        for stored in described:
-            traits = [picture_traits(Pictures.of(stored, video)) for video in sample if stored.has(video)]
+        for stored in _of_cameras(by_view):
+            traits = [_traits_of_clip(stored, video) for video in sample if stored.has(video)]
             views[_name_of(stored.view)] = ViewReference.of(_PICTURES, traits)
         for shard in signals:
             views[_name_of(shard.view)] = _of_signals(shard, sample)
@@ -141,21 +180,52 @@ class Reference(BaseModel, frozen=True):
         for name, view in views.items():
             if media.count(view.medium) == 1:
                 views[name] = view.model_copy(update={"signatures": []})
-        return cls(views=views)
+        return cls(views=views, frames=_range_of_frames(by_view, sample))
 
-    def about_pictures(self, shards: Mapping[str, ShardSet], video_id: str) -> list[str]:
-        """Return sentences on how a video, whose views are in these shards, is unlike the training."""
+    def about_pictures(
+        self, shards: Mapping[str, ShardSet], video_id: str, *, is_clip: bool = False
+    ) -> list[str]:
+        """Return sentences on how a video, whose views are in these shards, is unlike the training.
+
+        Its movement and shape count only if it ``is_clip``, and no part of a timeline.
+        """
         sentences = []
-        for view, stored in shards.items():
-            if _name_of(view) in self.views and not view_named(view).is_observed and stored.has(video_id):
-                sentences += self.about_frames(_name_of(view), Pictures.of(stored, video_id))
+        for stored in _of_cameras(shards):
+            if not stored.has(video_id):
+                continue
+            if is_clip:
+                traits = _traits_of_clip(stored, video_id)
+            else:
+                traits = picture_traits(Pictures.of(stored, video_id))
+            sentences += self.about_frames(_name_of(stored.view), traits)
         return sentences
 
-    def about_frames(self, name: str, pictures: Pictures) -> list[str]:
-        """Return sentences on how the pictures of the view of this name are unlike the training."""
-        if name not in self.views:
-            return []
-        return _sentences(name, self._differences(name, [picture_traits(pictures)]))
+    def about_frames(self, name: str, traits: Traits) -> list[str]:
+        """Return sentences on how pictures of these traits are unlike those of a view in training."""
+        if name == MOBILENET and PHOTOGRAPH in self.views:  # both hold the frames of the same camera
+            name = PHOTOGRAPH
+        return _sentences(name, self._differences(name, [traits]))
+
+    def about_length(self, frames: int, typical_frames: int) -> str:
+        """Return a sentence if a clip is far shorter or longer than those of the training, and otherwise "".
+
+        Args:
+            frames: the number of its stored frames.
+            typical_frames: their median in training, which is all that earlier models know; 0 if unknown.
+        """
+        if self.frames:
+            too_few = self.frames[0] / _FACTOR
+            too_many = self.frames[1] * _FACTOR
+        elif typical_frames:
+            too_few = typical_frames / _SHORTER_THAN_MEDIAN
+            too_many = typical_frames * _LONGER_THAN_MEDIAN
+        else:
+            return ""
+        if frames <= too_few:
+            return "it is far shorter than the training clips, or has far fewer frames per second"
+        if frames > too_many:
+            return "it is far longer than the training clips: a timeline would label its parts"
+        return ""
 
     def about_signal(
         self, name: str, signal: Signal, measures: Measures, static_TC: np.ndarray | None = None
@@ -181,8 +251,8 @@ class Reference(BaseModel, frozen=True):
         return _sentences(name, clauses)
 
     def _differences(self, name: str, traits: Sequence[Traits]) -> list[str]:
-        view = self.views[name]
-        clauses = list(view.differences(traits))[:_MOST_CLAUSES]
+        view = self.views.get(name, ViewReference())
+        clauses = list(dict.fromkeys(view.differences(traits)))[:_MOST_CLAUSES]
         if view.signatures:
             alike = {key: other for key, other in self.views.items() if other.medium == view.medium}
             distances = {key: other.distance(traits) for key, other in alike.items() if other.signatures}
@@ -190,6 +260,29 @@ class Reference(BaseModel, frozen=True):
             if distances[name] > _NEARER * max(distances[nearest], view.usual_distance):
                 clauses.insert(0, f"it looks like the training's view {nearest}: check if they are swapped")
         return clauses
+
+
+def _of_cameras(shards: Mapping[str, ShardSet]) -> list[ShardSet]:
+    """Return the shards that hold the frames of each camera. The student's stand in for those of rgb."""
+    cameras = [stored for view, stored in shards.items() if view_named(view).content == "photograph"]
+    student = shards.get(MOBILENET)
+    if student and PHOTOGRAPH not in shards and is_of_student(student.shards[0].parameters):
+        cameras.append(student)
+    return cameras
+
+
+def _traits_of_clip(stored: ShardSet, video_id: str) -> Traits:
+    row = stored.videos[video_id]
+    return clip_traits(Pictures.of(stored, video_id), row.source_width / max(1, row.source_height))
+
+
+def _range_of_frames(shards: Mapping[str, ShardSet], ids: Sequence[str]) -> tuple[float, float] | None:
+    """Return the range of the videos' numbers of stored frames; None if there are only observed views."""
+    for view, stored in shards.items():
+        if not view_named(view).origin:
+            counts = [stored.videos[video].frames for video in ids if stored.has(video)]
+            return _range_of(counts, with_exceptions=True) if counts else None
+    return None
 
 
 def _of_signals(shard: SignalShard, ids: Sequence[str]) -> ViewReference:
@@ -215,9 +308,12 @@ def _known_values(traits: Sequence[Traits]) -> dict[tuple[str, str], list[float]
     return values
 
 
-def _range_of(values: Sequence[float]) -> tuple[float, float]:
+def _range_of(values: Sequence[float], *, with_exceptions: bool = False) -> tuple[float, float]:
+    """Return the lowest and the highest value, but for faulty ones and, if so wanted, exceptions."""
     ordered = sorted(values)
     faulty = int(_FAULTY * len(ordered))
+    if with_exceptions and len(ordered) >= _FEWEST_WITH_EXCEPTION:
+        faulty = math.ceil(_EXCEPTIONS * len(ordered))
     return ordered[faulty], ordered[-1 - faulty]
 
 

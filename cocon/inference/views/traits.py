@@ -18,10 +18,14 @@ from cocon.signals.signal import Signal
 from cocon.signals.trajectory import vectors_of
 from cocon.student.features import Pictures
 from cocon.text.words import listed
+from cocon.video.borders import picture_in
 
 #: A video is described by so many frames, and its signature has so many pixels on a side.
 _FRAMES = 3
 _THUMBNAIL = 4
+#: Movement is measured among so many frames, at a side (px) that is small enough to average noise away.
+_MOVEMENT_FRAMES = 6
+_MOVEMENT_SIDE = 32
 #: A longer signal is described by excerpts of about so many seconds, and by at most so many of them.
 _EXCERPT_SECONDS = 10.0
 _EXCERPTS = 50
@@ -41,18 +45,46 @@ class Traits(NamedTuple):
 
 @without_numba()
 def picture_traits(pictures: Pictures) -> Traits:
-    """Return the brightness, the contrast and the colourfulness of a video's stored frames, from 0 to 255."""
+    """Return the traits of a video's stored frames.
+
+    Brightness, contrast, colour and hues are in levels from 0 to 255; hues are the colour without a tint of
+    the whole frame. Bars and side bars are the shares of the area and of the width that borders cover.
+    """
     middles_T = (np.arange(_FRAMES) + 0.5) * pictures.frames / _FRAMES
-    x_THWC = pictures.read(middles_T.astype(int)).astype(np.float32)
-    channels = x_THWC.shape[3]
+    frames_THWC = pictures.read(middles_T.astype(int))
+    x_THWC = frames_THWC.astype(np.float32)
+    _, height, width, channels = x_THWC.shape
     grey_THW1 = np.einsum("thwc->thw", x_THWC)[..., None] / channels  # several times as fast as mean(3)
+    colour_THWC = x_THWC - grey_THW1
+    picture = picture_in(frames_THWC) if channels == 3 else None
     values = {
         ("brightness", ""): float(grey_THW1.mean()),
         ("contrast", ""): float(grey_THW1.std((1, 2, 3)).max()),
-        ("colour", ""): float((x_THWC - grey_THW1).std()),
+        ("colour", ""): float(colour_THWC.std()),
+        ("hues", ""): float(colour_THWC[:, ::2, ::2].std((1, 2)).mean()),
+        ("bars", ""): 1 - picture.width * picture.height / (width * height) if picture else 0.0,
+        ("side bars", ""): 1 - picture.width / width if picture else 0.0,
     }
     thumbnail_HWC = cv2.resize(x_THWC.mean(0), (_THUMBNAIL, _THUMBNAIL), interpolation=cv2.INTER_AREA)
     return Traits(values, thumbnail_HWC.ravel())
+
+
+@without_numba()
+def clip_traits(pictures: Pictures, aspect: float) -> Traits:
+    """Return :func:`picture_traits`, and those that only matter for a clip that is labelled as a whole.
+
+    Args:
+        pictures: its stored frames. Their movement is the largest change at any place, from 0 to 255.
+        aspect: the width of the video over its height.
+    """
+    traits = picture_traits(pictures)
+    traits.values["aspect", ""] = aspect
+    if pictures.frames > 1:
+        numbers_T = np.linspace(0, pictures.frames - 1, _MOVEMENT_FRAMES).astype(int)
+        size = (_MOVEMENT_SIDE, _MOVEMENT_SIDE)
+        small = [cv2.resize(frame, size, interpolation=cv2.INTER_AREA) for frame in pictures.read(numbers_T)]
+        traits.values["movement", ""] = float(np.ptp(np.stack(small), axis=0).max())
+    return traits
 
 
 def signal_traits(signal: Signal, measures: Measures) -> list[Traits]:

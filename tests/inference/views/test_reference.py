@@ -7,10 +7,13 @@ import cv2
 import numpy as np
 import pytest
 
-from cocon.inference.views.reference import Reference
+from cocon.inference.views.reference import Reference, ViewReference
+from cocon.inference.views.traits import clip_traits
 from cocon.shards.signals import SignalShard, write_signals
 from cocon.signals.measures import Measures
 from cocon.signals.signal import Signal
+from cocon.student.features import Pictures
+from tests.video.test_borders import PICTURE, barred
 
 IDS = list("abcdef")
 DEPTH = np.tile(np.linspace(40, 200, 16).astype(np.uint8), (16, 1))
@@ -63,7 +66,8 @@ class Stills:
     def __init__(self, view, pictures):
         self.view = view
         self.videos = {
-            video: SimpleNamespace(frames=9, picture=picture, fps=10) for video, picture in pictures.items()
+            video: SimpleNamespace(frames=9, picture=picture, fps=10, source_width=16, source_height=16)
+            for video, picture in pictures.items()
         }
         self.has = self.videos.__contains__
 
@@ -97,3 +101,46 @@ def test_a_fault_of_a_camera_is_named(picture, clause):
 def test_neither_another_scene_nor_a_camera_that_looks_alike_is_an_alarm():
     assert not about_top(DEPTH[:, ::-1] + 20, side=DEPTH.T)
     assert not about_top(DEPTH + 1, side=DEPTH + 1)
+
+
+GREY = PICTURE[..., :1].repeat(3, axis=3)
+PHONE = barred(PICTURE, (40, 40))
+
+
+def traits_of(frames):
+    return clip_traits(Pictures(frames.__getitem__, len(frames), 10), frames.shape[2] / frames.shape[1])
+
+
+def about_clip(frames, training):
+    views = {"rgb": ViewReference.of("pictures", list(map(traits_of, training)))}
+    return " ".join(Reference(views=views).about_frames("rgb", traits_of(frames)))
+
+
+@pytest.mark.parametrize(
+    ("frames", "clause"),
+    [
+        (GREY, "are grey"),
+        (GREY + np.uint8([6, 12, 0]), "are grey"),
+        (0 * PICTURE, "far less contrast"),
+        (PICTURE[[0, 0, 0, 0]], "nothing moves"),
+        (PICTURE.swapaxes(1, 2), "lies on its side"),
+        (PHONE, "bars surround"),
+    ],
+)
+def test_one_such_training_clip_does_not_silence_a_remark_but_many_do(frames, clause):
+    assert about_clip(frames, [PICTURE] * 11 + [frames]).count(clause) == 1
+    assert not about_clip(frames, [PICTURE] * 8 + [frames] * 4)
+
+
+def test_an_earlier_model_names_the_bars_of_a_phone_but_not_those_of_a_film():
+    assert Reference().about_frames("rgb", traits_of(PHONE))
+    assert Reference().about_frames("rgb", traits_of(barred(PICTURE, columns=(11, 11))))
+    assert not Reference().about_frames("rgb", traits_of(barred(PICTURE, (8, 8))))
+
+
+@pytest.mark.parametrize("reference", [Reference(frames=(10, 40)), Reference()], ids=["new", "earlier"])
+def test_a_clip_of_another_length(reference):
+    assert "far shorter" in reference.about_length(3, typical_frames=20)
+    assert "far longer" in reference.about_length(1200, typical_frames=20)
+    assert not reference.about_length(8, typical_frames=20)
+    assert not reference.about_length(60, typical_frames=20)
