@@ -55,6 +55,7 @@ class Labeller:
     def predict(self, videos: Sequence[Video]) -> Iterator[tuple[Windows, np.ndarray]]:
         """Yield every video with its class probabilities, (C,), which are empty if it cannot be read."""
         for video in self.features.of_videos(videos, self.views):
+            video = self.features.with_doubt_about_length(video, self.typical_frames)
             yield video, self.probabilities(video.mean())[0] if video.usable else np.zeros(0)
 
     def scores(self, videos: Sequence[Video]) -> Iterator[tuple[WindowScores | None, str]]:
