@@ -32,7 +32,7 @@ STAGES: dict[str, int] = {
     "frame_size": 1,
     "ablation": 2,
     "curves": 1,
-    "audit": 4,
+    "audit": 5,
     "summary": 5,
     "report": 4,
     "model": 4,

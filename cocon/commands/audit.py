@@ -1,6 +1,7 @@
 """``cocon audit``: duplicates between training and test videos, likely label errors, and a learning curve.
 
 Duplicates are found in the stored frames. The other two need ``--features``, and use the first split.
+It also names shortcuts: a property of the files, or a camera, that gives a class away.
 `cocon summary --audit` and `cocon report` show the findings.
 """
 
@@ -19,6 +20,7 @@ from cocon.evaluation.audit import Audit, write_audit
 from cocon.evaluation.duplicates import find_duplicates
 from cocon.evaluation.label_quality import check_labels
 from cocon.evaluation.settings import EnsembleSettings
+from cocon.evaluation.shortcuts import find_shortcuts
 from cocon.features.clips.table import read_views
 from cocon.files import output_file
 from cocon.registry.views import PHOTOGRAPH, VIEWS
@@ -64,4 +66,7 @@ def run(args: argparse.Namespace) -> None:
             check_labels(split, groups, features, settings, unlabelled), duplicates=audit.duplicates
         )
         say(f"possible label errors: {len(audit.label_issues):,}")
-    write_audit(audit, args.output)
+    shortcuts = find_shortcuts(shards, videos, splits[0])
+    for sentence in shortcuts:
+        say(sentence)
+    write_audit(replace(audit, shortcuts=shortcuts), args.output)

@@ -113,6 +113,7 @@ def run(args: argparse.Namespace) -> None:
         notes.append(ON_VALIDATION)
     videos = read_manifest(args.manifest) if args.manifest else []
     notes += notes_on_copies(videos)
+    notes += audit.shortcuts
     summary = Summary(
         results, seen, notes, setting, len(audit.label_issues), args.no_accuracy or "", protocol=args.protocol
     )

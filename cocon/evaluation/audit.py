@@ -1,4 +1,4 @@
-"""The findings of an audit and their file: duplicates, likely label errors and a learning curve."""
+"""The findings of an audit and their file: duplicates, label errors, shortcuts and a learning curve."""
 
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
@@ -78,6 +78,7 @@ class Audit:
         held_out: the answer for each of these training videos, by a fit without its group. It is left out if
             that fit is unlike the model.
         more_labels_help: what the end of the learning curve shows; None if it is not clear.
+        shortcuts: sentences on what gives a class away, other than its action.
     """
 
     duplicates: dict[str, Duplicates]
@@ -86,6 +87,7 @@ class Audit:
     training_videos: tuple[int, int] = (0, 0)
     held_out: dict[str, Answer] = field(default_factory=dict)
     more_labels_help: bool | None = None
+    shortcuts: list[str] = field(default_factory=list)
 
 
 def write_audit(audit: Audit, path: Path) -> None:
