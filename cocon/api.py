@@ -4,13 +4,14 @@ import contextlib
 import json
 import logging
 import os
+import tempfile
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, ClassVar, Self
 
 import numpy as np
-from sklearn.base import BaseEstimator, ClassifierMixin
+from sklearn.base import BaseEstimator, ClassifierMixin, clone
 from sklearn.utils.metadata_routing import UNUSED
 from sklearn.utils.validation import check_is_fitted
 
@@ -19,6 +20,8 @@ from cocon.datasets.arrays import PathLike, Videos, listed_videos, per_video, un
 from cocon.datasets.given_views import Folders, GivenViews, Rates
 from cocon.datasets.manifest import Video
 from cocon.errors import CheckpointError, ConfigError, DatasetError
+from cocon.inference.adaptation.adapt import adapt_model
+from cocon.inference.adaptation.labels import with_folder_labels
 from cocon.inference.embedding import space_of_model
 from cocon.inference.in_memory import AnyVideos, InMemory, as_files, is_in_memory
 from cocon.inference.labeller import Labeller, zero_shot_labeller
@@ -30,7 +33,8 @@ from cocon.inference.metrics import (
     warn_of_learned,
 )
 from cocon.inference.observed import own_files, with_signals
-from cocon.inference.outputs.results import Results, log_warnings
+from cocon.inference.outputs.remarks import log_warnings
+from cocon.inference.outputs.results import Results
 from cocon.inference.predict import predictor
 from cocon.inference.readings import reading_for
 from cocon.inference.retrieval import search as searching
@@ -195,6 +199,53 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             backends = {extraction.get("backend") for extraction in config.extraction.values()}
             used = {backend: python for backend, python in interpreters.items() if backend in backends}
             return self._open(folder, labels, used)
+
+    def adapt(
+        self,
+        videos: AnyVideos,
+        y: Iterable[Any] | None = None,
+        *,
+        output: PathLike | None = None,
+        views: Folders | None = None,
+        rate: Rates | None = None,
+    ) -> Self:
+        """Return a new model for another camera or place, as ``cocon adapt`` does. This one stays as it is.
+
+        Its ``metrics_`` are still those of the training's place.
+
+        Args:
+            videos: clips or uncut videos from there, in which every class occurs. Without ``y``, those in the
+                folder of a class, or with a label in a table, count as labelled.
+            y: a label per video; None or "" for one without.
+            output: the folder to save it in. Without one, it lasts as long as the object or its pickle.
+            views: the folders of observed views, as for :meth:`annotate`.
+            rate: as for :meth:`annotate`.
+
+        Raises:
+            CoConError: this kind of model cannot be adapted, or the videos do not suffice.
+
+        Examples:
+            >>> model = cocon.load("run/results/videos/model")
+            >>> model.adapt("new/", ["jump", "walk"], output="ward_b_model").folder_.name
+            'ward_b_model'
+        """
+        with (
+            self._given(videos, views, rate) as (model, listed),
+            tempfile.TemporaryDirectory(prefix="cocon-adapted-") as temporary,
+        ):
+            if y is None:
+                listed = with_folder_labels(listed, model.config.classes)
+            else:
+                names = {label: name for name, label in self._labels.items()}
+                pairs = zip(listed, per_video(y, "labels", len(listed)), strict=True)
+                listed = [replace(video, label=names.get(label, _text(label))) for video, label in pairs]
+            folder = Path(temporary, "model") if output is None else Path(output)
+            _warn_if_unreadable(adapt_model(model, unique_videos(listed), folder).unreadable)
+            adapted: Self = clone(self)._open(folder, self._labels.values(), self._interpreters)
+        if output is None:  # the networks of a bundle are then read from this model's folder
+            adapted.close()
+            adapted._folder = self._folder
+        return adapted
 
     def predict(
         self,

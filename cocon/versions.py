@@ -35,7 +35,7 @@ STAGES: dict[str, int] = {
     "audit": 5,
     "summary": 5,
     "report": 4,
-    "model": 4,
+    "model": 5,
     "download": 1,
     "export": 1,
     "scores": 2,

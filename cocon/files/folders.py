@@ -5,7 +5,8 @@ import functools
 import glob
 import os
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from itertools import takewhile
 from pathlib import Path
 from typing import TypeVar
 
@@ -88,3 +89,9 @@ def _identity(folder: Path) -> tuple[int, int] | None:
 def nearest_existing(path: Path) -> Path:
     """Return a path if it exists, and otherwise the nearest folder above it that does."""
     return next(ancestor for ancestor in (path, *path.parents) if ancestor.exists())
+
+
+def shared_parts(paths: Iterable[Path]) -> list[str]:
+    """Return the names with which all of some paths begin; none if they are on several drives."""
+    levels = zip(*(path.parts for path in paths), strict=False)
+    return [names[0] for names in takewhile(lambda names: len(set(names)) == 1, levels)]

@@ -25,10 +25,11 @@ class HeldFiles:
     """
 
     def __init__(self, folder: Path, names: Iterable[str]) -> None:
+        self.names = sorted(set(names))
         self._folder = folder.absolute()
         self._descriptors: dict[str, int] = {}
         self._copies: dict[str, Path] = {}
-        for name in set(names) if system.CAN_DELETE_OPEN_FILES else ():
+        for name in self.names if system.CAN_DELETE_OPEN_FILES else ():
             with contextlib.suppress(OSError):
                 self._descriptors[name] = os.open(self._folder / name, system.READ_BYTES)
                 weakref.finalize(self, os.close, self._descriptors[name])

@@ -121,7 +121,7 @@ def space_of_model(model: Model, given: GivenViews, observed: bool | None = None
     if observed is None:
         observed = config.reads_signals or not given.views.keys().isdisjoint(config.needed)
     similarity = _similarity(model, observed)
-    checksum = model.config.checksum
+    checksum = model.config.unadapted_checksum
     widths = {view: scaler.width for view, (_, scaler) in sorted(similarity.views.items())}
     views = {view: {"sha256": checksum, "share": similarity.weights[view]} for view in widths}
 

@@ -289,7 +289,17 @@ class EventSegmenter:
                     arrays[_PRESENCE] = in_any_view(presences, len(times_T))
             yield EncodedChunk(arrays, reason)
 
-    def _encoded_video(self, chunks: Sequence[Video], at_once: int) -> Iterator[EncodedChunk]:
+    def features_of_subject(self, chunks: Sequence[Video], at_once: int) -> Iterator[EncodedChunk]:
+        """Yield each chunk's features before their projection, (N, D), at the N steps that show a subject."""
+        for arrays, reason in self._encoded_video(chunks, at_once, project=False):
+            if arrays:
+                is_seen_T = arrays[_PRESENCE] != ABSENT
+                arrays = {name: arrays[name][is_seen_T] for name in self._video_features}
+            yield EncodedChunk(arrays, reason)
+
+    def _encoded_video(
+        self, chunks: Sequence[Video], at_once: int, *, project: bool = True
+    ) -> Iterator[EncodedChunk]:
         """Yield the chunks in the views of the recordings' own videos."""
         projections = self.classifier.projections
         step = self.classifier.step
@@ -304,10 +314,10 @@ class EventSegmenter:
                 elif np.isnan(times := next(iter(shards.values())).times(chunk.id)).any():
                     yield EncodedChunk({}, "it has neither timestamps nor a frame rate")
                 else:
-                    components = {
-                        name: projections[name](self.features.of_steps(view, shards, chunk.id, clip, step))
-                        for name, (view, clip) in sources.items()
-                    }
+                    components = {}
+                    for name, (view, clip) in sources.items():
+                        x_TD = self.features.of_steps(view, shards, chunk.id, clip, step)
+                        components[name] = projections[name](x_TD) if project else x_TD
                     arrays = components | self._scene(shards, chunk.id, step_times(times, step))
                     differences = self.features.reference.about_pictures(shards, chunk.id)
                     yield EncodedChunk(arrays, joined_clauses(status.reason, *differences))

@@ -35,6 +35,8 @@ _JPEG_START = b"\xff\xd8\xff"
 _PICTURES_IN_PHOTOGRAPH = 5
 #: Among the rates by name, that of the videos themselves.
 _VIDEO = "video"
+#: The id of a video in memory begins with this.
+IN_MEMORY = "<video "
 
 
 class Listed(NamedTuple):
@@ -74,7 +76,7 @@ def as_files(
     listed: list[Video] = []
     if keep_frames and all(map(_is_frames, given)):
         for number, video in enumerate(given, 1):
-            name = f"<video {number}>"
+            name = f"{IN_MEMORY}{number}>"
             pictures, fps = _checked(video, fps)
             listed.append(GivenFrames(name, name, "", "", {}, pictures=pictures, fps=fps))
         yield Listed(listed, _without_frame_rate(rate))
@@ -87,7 +89,7 @@ def as_files(
                     _write(path, video, fps)
                 if _is_motion_jpeg(path):  # except for this one
                     path = path.rename(path.with_suffix(".mjpeg"))
-                listed.append(Video(f"<video {number}>", path, "", "", {}))
+                listed.append(Video(f"{IN_MEMORY}{number}>", path, "", "", {}))
             else:
                 listed += listed_videos([video])
         if any(map(_is_frames, given)) and not any(video.path.is_dir() for video in listed):

@@ -4,19 +4,23 @@ Axes: W windows, F frames, D features, C classes, P numbers of consecutive windo
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import islice
 
 import numpy as np
 
+from cocon.classifiers.clips.novelty import Novelty
+from cocon.config.schema import Clip
 from cocon.data.windows import stride_of
 from cocon.datasets.chunks import chunks_of, extent_of
 from cocon.datasets.manifest import OK, Video
 from cocon.errors import ConfigError
+from cocon.inference.outputs.result import UNFAMILIAR
 from cocon.inference.timeline import WindowScores
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, reasons_of, resumed_chunks
 from cocon.inference.views.windows import Windows
+from cocon.text.words import joined_clauses
 
 #: The windows of a timeline span at least this many stored frames.
 _FEWEST_FRAMES = 6
@@ -42,6 +46,7 @@ class Labeller:
         threshold: the score below which a timeline says "none of the classes".
         typical_frames: the number of stored frames in a typical training video, or 0 if unknown.
         kept: holds the finished chunks of long recordings, so that a stopped command resumes.
+        novelty: tells which videos are unlike those that the classifier knows.
     """
 
     features: FeatureExtractor
@@ -51,12 +56,29 @@ class Labeller:
     threshold: float
     typical_frames: int = 0
     kept: KeptChunks | None = None
+    novelty: Novelty = field(default_factory=Novelty)
+
+    @property
+    def timeline_clip(self) -> Clip:
+        """The settings of a timeline's windows."""
+        clip = self.features.clip
+        if not self.typical_frames:
+            return clip
+        # Training videos that were shorter than a window were stretched to fill it. So are these windows.
+        stride = stride_of(max(self.typical_frames, _FEWEST_FRAMES), clip)
+        return clip.model_copy(update={"stride": stride})
 
     def predict(self, videos: Sequence[Video]) -> Iterator[tuple[Windows, np.ndarray]]:
         """Yield every video with its class probabilities, (C,), which are empty if it cannot be read."""
         for video in self.features.of_videos(videos, self.views):
+            if not video.usable:
+                yield video, np.zeros(0)
+                continue
             video = self.features.with_doubt_about_length(video, self.typical_frames)
-            yield video, self.probabilities(video.mean())[0] if video.usable else np.zeros(0)
+            x = video.mean()
+            if self.novelty.is_unfamiliar(x)[0]:
+                video = replace(video, reason=joined_clauses(video.reason, UNFAMILIAR))
+            yield video, self.probabilities(x)[0]
 
     def scores(self, videos: Sequence[Video]) -> Iterator[tuple[WindowScores | None, str]]:
         """Yield each video's window scores, or None if it is unreadable, and what is wrong with it.
@@ -88,12 +110,7 @@ class Labeller:
 
     def _encoded(self, chunks: Sequence[Video], at_once: int) -> Iterator[EncodedChunk]:
         """Yield the features and times of each chunk's windows, extracting ``at_once`` chunks together."""
-        clip = self.features.clip
-        if self.typical_frames:
-            # Training videos that were shorter than a window were stretched to fill it. So are these windows.
-            stride = stride_of(max(self.typical_frames, _FEWEST_FRAMES), clip)
-            clip = clip.model_copy(update={"stride": stride})
-        for video in self.features.of_videos(chunks, self.views, clip, at_once):
+        for video in self.features.of_videos(chunks, self.views, self.timeline_clip, at_once):
             if not video.usable:
                 yield EncodedChunk({}, video.reason)
             elif np.isnan(video.frames).any():
@@ -114,7 +131,9 @@ class Labeller:
         times = [video.times]
         waiting = video.features
         scored = []
+        unfamiliar = [self._unfamiliar_clips(video)]
         for chunk in following:
+            unfamiliar.append(self._unfamiliar_clips(chunk))
             if chunk.frames[0, 0] - frames[-1][-1, 1] < _SEAM:
                 frames[-1][-1, 1] = chunk.frames[0, 0]
             frames.append(chunk.frames.copy())
@@ -122,13 +141,25 @@ class Labeller:
             p_PWC = self._pooled(waiting, max_pooled)
             ready = max(p_PWC.shape[1] - max_pooled + 1, 0)  # later windows wait for the next chunk
             scored.append(p_PWC[:, :ready])
-            waiting = {view: x_WD[ready:] for view, x_WD in _concatenated(waiting, chunk.features).items()}
+            waiting = {view: x_WD[ready:] for view, x_WD in concatenated(waiting, chunk.features).items()}
         p_PWC = np.concatenate([*scored, self._pooled(waiting, max_pooled)], axis=1)
         times_W2 = np.concatenate(times)
         frames_F2 = np.concatenate(frames)
+        pooled_PWC = p_PWC[1 : len(times_W2)]
+        warnings = (UNFAMILIAR,) if np.concatenate(unfamiliar).mean() > 0.5 else ()
         return WindowScores(
-            self.classes, times_W2, p_PWC[0], frames_F2, p_PWC[1 : len(times_W2)], self.threshold
+            self.classes, times_W2, p_PWC[0], frames_F2, pooled_PWC, self.threshold, warnings=warnings
         )
+
+    def clips_in(self, video: Windows) -> dict[str, np.ndarray]:
+        """Cut the windows of a timeline into N clips of the training's length, and return (N, D) by view."""
+        window_count = len(video.times)
+        clip_count = round(len(video.frames) / max(self.typical_frames, _FEWEST_FRAMES))
+        runs = np.array_split(np.arange(window_count), np.clip(clip_count, 1, window_count))
+        return concatenated(*(video.mean(slice(run[0], run[-1] + 1)) for run in runs))
+
+    def _unfamiliar_clips(self, video: Windows) -> np.ndarray:
+        return self.novelty.is_unfamiliar(self.clips_in(video))
 
     def _pooled(self, features: Mapping[str, np.ndarray], max_pooled: int) -> np.ndarray:
         """Classify the mean features of runs of windows, and return (P, W, C).
@@ -148,7 +179,7 @@ class Labeller:
         return p_PWC
 
 
-def _concatenated(*chunks: Mapping[str, np.ndarray]) -> dict[str, np.ndarray]:
+def concatenated(*chunks: Mapping[str, np.ndarray]) -> dict[str, np.ndarray]:
     """Join the features of consecutive chunks. An observed view is NaN in those that it does not reach."""
     widths = {view: x_WD.shape[1] for chunk in chunks for view, x_WD in chunk.items()}
 

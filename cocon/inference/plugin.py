@@ -5,6 +5,9 @@ from cocon.registry.commands import COMMANDS, DAILY_USE, DATA_AND_HARDWARE, WORK
 COMMANDS["predict"] = Command(
     "cocon.inference.commands.predict", DAILY_USE, "label new videos; with --timeline, what happens when"
 )
+COMMANDS["adapt"] = Command(
+    "cocon.inference.commands.adapt", DAILY_USE, "adapt a model to another camera or place, without labels"
+)
 COMMANDS["search"] = Command(
     "cocon.inference.commands.search", DAILY_USE, "find moments in videos by an example or a text"
 )

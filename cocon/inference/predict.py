@@ -13,6 +13,7 @@ from cocon.inference.outputs.result import Result
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.kept_chunks import KeptChunks
 from cocon.shards.format import FileState
+from cocon.text.words import joined_clauses
 from cocon.timelines.prediction.scores import Scores, Segmenter
 
 _GROWING = "the file was still being written during the prediction, so its end may be missing"
@@ -39,8 +40,19 @@ def predictor(
             return partial(_predict_timelines, replace(model, kept=kept))
         return partial(_predict_labels, model)
     if timeline:
-        return partial(_predict_timelines, model.segmenter(fast, kept))
-    return partial(_predict_labels, model.fast_labeller if fast else model.labeller)
+        predict = partial(_predict_timelines, model.segmenter(fast, kept))
+    else:
+        predict = partial(_predict_labels, model.fast_labeller if fast else model.labeller)
+    if adaptation := model.config.adaptation:
+        return lambda videos: (_without_remarks(result, adaptation.remarks) for result in predict(videos))
+    return predict
+
+
+def _without_remarks(result: Result, remarks: tuple[str, ...]) -> Result:
+    """Drop the differences from the training that a model was adapted to, such as grey frames."""
+    # In a long video, a clause begins with its time.
+    clauses = [clause for clause in result.reason.split("; ") if not clause.endswith(remarks)]
+    return replace(result, reason=joined_clauses(*clauses))
 
 
 def _predict_labels(labeller: Labeller | EventSegmenter, videos: Sequence[Video]) -> Iterator[Result]:

@@ -95,3 +95,8 @@ def size_in_words(size: float) -> str:
     if size < 1e8:
         return f"{size / 1e6:.0f} MB"
     return f"{size / 1e9:,.{1 if size < 1e10 else 0}f} GB"
+
+
+def escaped_markdown(text: str) -> str:
+    """Return :func:`printable` text, escaped so that Markdown shows it as it is."""
+    return re.sub(r"([\\`*_\[\]<>|&#])", r"\\\1", printable(text))

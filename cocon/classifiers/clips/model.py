@@ -8,6 +8,7 @@ from typing import Self
 import numpy as np
 
 from cocon.classifiers.clips.fitted import LinearEnsemble
+from cocon.classifiers.clips.novelty import Novelty
 from cocon.classifiers.clips.self_training import sample_of, unlabelled_ids
 from cocon.classifiers.clips.training_set import TrainingSet
 from cocon.classifiers.clips.view_choice import choose_views
@@ -15,11 +16,13 @@ from cocon.classifiers.costs import DELIVERED, FAST
 from cocon.config.schema.evaluation import ClassifierSwitches
 from cocon.datasets.manifest import TRAIN, Video, splits_of
 from cocon.datasets.own.equal_files import counted_once
-from cocon.features.clips.table import Features
+from cocon.features.clips.table import Features, in_all
 from cocon.files import fingerprint
 
 #: The threshold is chosen as if this fraction of a recording showed none of the classes.
 _UNKNOWN_FRACTION = 0.25
+#: A sample of so many videos tells which new ones are unfamiliar.
+_FAMILIAR_VIDEOS = 1000
 
 
 @dataclass(frozen=True)
@@ -93,6 +96,13 @@ class Examples:
         labels_N = np.array([self.labels[video] for video in classifier.held_out], int)
         weights_N = 1 / np.bincount(labels_N)[labels_N] if balanced else None
         return choose_threshold(held_out_NC, labels_N, weights_N)
+
+    def novelty_of(self, classifier: LinearEnsemble, features: Mapping[str, Features]) -> Novelty:
+        """Return the test for videos that are unlike these examples, in the views of their classifier."""
+        groups = {**self.groups, **self.unlabelled_groups}
+        ids = sorted(in_all(features, list(groups)), key=fingerprint)[:_FAMILIAR_VIDEOS]
+        x = {view: features[view].vectors(ids) for view in classifier.weights}
+        return Novelty.fit(x, [groups[video] or video for video in ids])
 
 
 def fit_weighted(

@@ -70,10 +70,10 @@ def pseudo_labels(kernel_NN: np.ndarray, labels_L: np.ndarray, *, balanced: bool
         predicted_K = np.bincount(scores_UK.argmax(1), minlength=class_count) + 1
         trust = counts_K.mean() / (counts_K.mean() + TRUSTED_LABELS)
         frequencies_K = (1 - trust) * frequencies_K + trust * predicted_K / predicted_K.sum()
-    soft_UK = _with_frequencies(scores_UK, frequencies_K)
+    soft_UK = with_frequencies(scores_UK, frequencies_K)
     for _ in range(SOFT_ROUNDS - 1):
         scores_UK = scores_after_fitting(np.r_[labels_LK, soft_UK])
-        soft_UK = _with_frequencies(scores_UK, frequencies_K)
+        soft_UK = with_frequencies(scores_UK, frequencies_K)
     return soft_UK
 
 
@@ -140,14 +140,17 @@ def _frequencies_of_labels(counts_K: np.ndarray) -> np.ndarray:
     return np.asarray(evened_K / counts_K.sum())
 
 
-def _with_frequencies(scores_UK: np.ndarray, frequencies_K: np.ndarray) -> np.ndarray:
+def with_frequencies(
+    scores_UK: np.ndarray, frequencies_K: np.ndarray, weights_U: np.ndarray | None = None
+) -> np.ndarray:
     """Return a softmax of the scores whose class totals are pulled towards these frequencies.
 
     This is Sinkhorn's iteration for unbalanced transport (Chizat et al. 2018, arXiv 1607.05816).
+    The videos count by their ``weights_U``, by default equally.
     """
     odds_UK = softmax(SHARPNESS * scores_UK / max(scores_UK.std(), 1e-6)) + 1e-12
     factors_K = np.ones(len(frequencies_K))
     for _ in range(15):
         soft_UK = odds_UK * factors_K / (odds_UK @ factors_K)[:, None]
-        factors_K = (factors_K * frequencies_K / soft_UK.mean(0)) ** FIRMNESS
+        factors_K = (factors_K * frequencies_K / np.average(soft_UK, 0, weights_U)) ** FIRMNESS
     return np.asarray(soft_UK)

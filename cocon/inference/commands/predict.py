@@ -1,7 +1,7 @@
 """Label videos with a model, or by the names of classes without any training.
 
-Every video gets a row: video, label, score, and the reason if it is damaged or cannot be read (the exit
-status is then 3). With --output, the same command resumes after a stop.
+Every video gets a row: video, label, score, and a reason if it is unlike the training, is damaged, or cannot
+be read (the exit status is then 3). With --output, the same command resumes after a stop.
 """
 
 from __future__ import annotations
@@ -327,7 +327,8 @@ def _from_kept_scores(args: argparse.Namespace) -> Iterator[tuple[Results, TrueL
 def _deliver(args: argparse.Namespace, results: Results, true: TrueLabels) -> None:
     """Write the results to the outputs or the terminal, followed by their summary and warnings."""
     from cocon.files.written import replacing
-    from cocon.inference.outputs.results import KEPT, as_text, log_warnings, write_table
+    from cocon.inference.outputs.remarks import log_warnings
+    from cocon.inference.outputs.results import KEPT, as_text, write_table
     from cocon.inference.outputs.summary import fixed_columns
 
     for path in args.output:

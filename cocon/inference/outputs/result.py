@@ -8,6 +8,9 @@ from typing import Any, Self
 from cocon.signals.clock import SignalFile
 from cocon.timelines.prediction.scores import Scores, Segment
 
+#: The remark on a video whose features lie far from those that a model of clips has learned from.
+UNFAMILIAR = "it is unlike the training clips"
+
 
 @dataclass(frozen=True)
 class Result:

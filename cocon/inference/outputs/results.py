@@ -1,6 +1,5 @@
 """The predictions for several videos, with the tables and files that Python and the command line share."""
 
-import logging
 import os
 from collections.abc import Iterable, Sequence
 from pathlib import Path
@@ -17,8 +16,6 @@ from cocon.inference.outputs.timeline_files import write_elan, write_label_studi
 from cocon.text.terminal import aligned, printable
 from cocon.timelines.prediction.scores import NONE, check_decoding
 from cocon.video import Footage
-
-log = logging.getLogger(__name__)
 
 #: The suffix of a file that keeps all scores.
 KEPT = ".npz"
@@ -194,14 +191,6 @@ def _check_annotation_format(path: Path, video: Video | Result) -> None:
         raise ConfigError(f"{path} cannot hold a recording of several files", "write .csv or .html")
     if footage.region and is_label_studio:
         raise ConfigError(f"{path} cannot hold a region of a video", "write .csv, .eaf or .html")
-
-
-def log_warnings(results: Iterable[Result]) -> None:
-    """Log the warnings of the videos that have an answer."""
-    for result in results:
-        if result.usable:
-            for warning in result.warnings:
-                log.warning("%s", printable(f"{result.video}: {warning}"))
 
 
 def as_text(rows: Sequence[Row]) -> str:

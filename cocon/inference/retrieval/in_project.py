@@ -77,7 +77,7 @@ def rank_project(
             [(row.id, row.crc32) for row in shard_set.videos.values()] for shard_set in stored.values()
         ]
         ids = _searched_ids(model, stored)
-        key = fingerprint([model.config.checksum, contents])
+        key = fingerprint([model.config.unadapted_checksum, contents])
         windows = partial(model.features.of_shards, folder, ids, views, shard_count)
         index = kept_index(_index_path(project, kind, key), key, len(ids), windows, embed)
     if rank:

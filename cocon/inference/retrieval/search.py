@@ -65,7 +65,7 @@ def search(
     project = _project_of(place)
     with Model(model_folder(project), machine) as project_model:
         given = Model(model, machine) if isinstance(model, Path) else model
-        if given and given.config.checksum != project_model.config.checksum:
+        if given and given.config.unadapted_checksum != project_model.config.unadapted_checksum:
             raise ConfigError(
                 f"{project} has a different model from {given.folder}", "search it with its own"
             )

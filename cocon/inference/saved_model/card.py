@@ -1,6 +1,5 @@
 """The card of a model, in Markdown."""
 
-import re
 from collections.abc import Mapping, Sequence
 from statistics import mean
 from typing import Any
@@ -30,7 +29,7 @@ from cocon.registry.views import (
     shards_of,
     view_named,
 )
-from cocon.text.terminal import printable
+from cocon.text.terminal import escaped_markdown as _text
 from cocon.text.words import counted
 from cocon.timelines.evaluation.result import Evaluation
 from cocon.timelines.evaluation.summary import (
@@ -138,6 +137,7 @@ def model_card(
     predicted_from = config.views if marks_events else list(dict.fromkeys([*weights, *fast]))
     networks = networks_of(config.extraction, stored_views(predicted_from, config.clip))
     labelled = "A video, and each segment of its timeline," if config.finetuned else "A whole video"
+    adapting = " See `cocon adapt --help`." if config.classes and not config.finetuned else ""
     versions = ", ".join(f"{program} {version}" for program, version in config.made_with.items())
     return f"""\
 ---
@@ -170,7 +170,7 @@ import cocon
 
 ## Limits
 
-- It may not tell apart what the training videos did not show: other people, places or cameras.
+- It may not tell apart what the training videos did not show: other people, places or cameras.{adapting}
 - {labelled} always gets one of the classes, unless you give a `--threshold`.
 - Whether it serves all groups of people equally well has not been examined.
 """
@@ -396,8 +396,3 @@ def _speed(config: ModelConfig, weights: Mapping[str, float], fast: Sequence[str
         top1 = f"{100 * tested[name].top1:.1f} %" if tested else "not measured"
         lines.append(f"| {TRADEOFFS[name]} | {', '.join(classifier_views)} | {cost:.2f} | {top1} |")
     return "\n".join(["\n## Accuracy against cost\n", *lines, f"\n{COST_IN_WORDS}\n"])
-
-
-def _text(text: str) -> str:
-    """Escape text, so that Markdown shows it as it is."""
-    return re.sub(r"([\\`*_\[\]<>|&#])", r"\\\1", printable(text))

@@ -36,6 +36,8 @@ LEARNED = "learned.json"
 FAST_CLASSIFIER = "classifier_fast.npz"
 #: The whole network of the view mobilenet, taught or not.
 STUDENT = "mobilenet.onnx"
+#: An adapted model keeps each file that it has changed, with this in front of its name.
+UNADAPTED = "unadapted_"
 FORMAT: Final = "cocon-model"
 #: The latest format version. A model gets the lowest one that can hold it, see :func:`version_of`.
 VERSION = 10
@@ -53,6 +55,21 @@ class Finetuned(Section):
     shares: dict[str, float] = Field(description="weight of each view's probabilities; their sum is 1")
     geometric: bool = Field(description="whether the views are joined by their geometric mean")
     whole_height: tuple[str, ...] = Field(description="views whose crop is the largest square of a frame")
+
+
+class Adaptation(Section):
+    """What a model was adapted to. Its accuracies are still those of the place of its training."""
+
+    model: str = Field(description="checksum of the unadapted model")
+    footage: str = Field(description="the folder or the file of the new camera")
+    is_new_place: bool = Field(description="whether its features differed clearly from the training's")
+    clips: int = Field(0, description="number of clips that it gave")
+    labelled_clips: int = Field(0, description="those of them that had a label")
+    seconds: float = Field(0, description="for a model of recordings: how long a subject was seen in it")
+    remarks: tuple[str, ...] = Field(
+        (), description="what most of it differs in; predictions do not repeat it"
+    )
+    thresholds: dict[str, float] = Field({}, description="those of the adapted classifiers, by their files")
 
 
 class ModelConfig(Section):
@@ -76,6 +93,7 @@ class ModelConfig(Section):
     pseudo_labelled_videos: int = Field(0, ge=0, description="videos that self-training has labelled")
     accuracy: list[dict[str, Any]] = Field(description="rows of summary.json")
     finetuned: Finetuned | None = Field(None, description="of a model that classifies by fine-tuned networks")
+    adaptation: Adaptation | None = Field(None, description="of a model that `cocon adapt` has written")
     timelines: dict[str, Any] = Field({}, description="of a model of recordings: its held-out figures")
     subject: Subject | None = Field(None, description="of a model of recordings: how its subject looked")
     observed: dict[ObservedName, ObservedConfig] = Field({}, description="second videos, tracks and sensors")
@@ -88,6 +106,11 @@ class ModelConfig(Section):
     files: dict[str, str] = Field(description="sha256 by name")
     made_with: dict[str, str] = Field(description="versions, and git revision if known")
     checksum: str = Field("", description="of all other keys; identifies the model")
+
+    @property
+    def unadapted_checksum(self) -> str:
+        """Identifies its features, embeddings and search, none of which an adaptation changes."""
+        return self.adaptation.model if self.adaptation else self.checksum
 
     @property
     def extraction_as_read(self) -> dict[str, dict[str, Any]]:
@@ -147,9 +170,10 @@ def version_of(
     has_encoders: bool = True,
     calibrates_labels: bool = False,
     cuts_borders: bool = False,
+    is_adapted: bool = False,
 ) -> int:
     """Return the format version of a model with these ``views``, so that no earlier release misreads it."""
-    if cuts_borders:
+    if cuts_borders or is_adapted:
         return 10
     if has_student or calibrates_labels or not has_encoders:
         return 9
@@ -179,7 +203,8 @@ def observed_file(name: str) -> str:
 
 def write_config(folder: Path, config: ModelConfig) -> None:
     """Write ``model.json`` with its checksum."""
-    later_keys = ("table", "subject", "observed", "finetuned")  # earlier releases refuse unknown keys
+    # Earlier releases refuse unknown keys.
+    later_keys = ("table", "subject", "observed", "finetuned", "adaptation")
     left_out = {"checksum", *(key for key in later_keys if not getattr(config, key))}
     document = config.model_dump(mode="json", by_alias=True, exclude=left_out)
     for view in document.get("observed", {}).values():
@@ -210,6 +235,7 @@ def read_config(folder: Path) -> ModelConfig:
         needed.append(STUDENT)
     optional = CLASSIFIER, FAST_CLASSIFIER, EVENTS, FAST_EVENTS, OBSERVED_SIMILARITY, REFERENCE, LEARNED
     needed += [name for name in optional if name in config.files]
+    needed += [name for name in config.files if name.startswith(UNADAPTED)]
     if config.finetuned:
         needed += map(classifier_file, config.finetuned.shares)
     elif config.classes and CLASSIFIER not in config.files and EVENTS not in config.files:

@@ -86,6 +86,13 @@ class Learned(BaseModel):
         # The order of the table would reveal the classes.
         return cls(files=dict(sorted(files.items())), unknown=len(unknown))
 
+    def with_videos(self, videos: Iterable[Video]) -> Self:
+        """Return a copy that also has these videos or ranges."""
+        added = self.of([(video.path, video.span) for video in videos], {})
+        hashes = sorted({*self.files, *added.files})
+        files = {key: [*self.files.get(key, ()), *added.files.get(key, ())] for key in hashes}
+        return self.model_copy(update={"files": files, "unknown": self.unknown + added.unknown})
+
     def among(self, videos: Sequence[Video]) -> list[bool]:
         """Return for each video or range whether the model has learned it, or a part of it."""
         time_in = cache(self._time_in)  # many ranges share a file

@@ -11,6 +11,7 @@ from typing import Self, TypeVar
 import numpy as np
 
 from cocon.classifiers.clips.fitted import LinearEnsemble, Similarity
+from cocon.classifiers.clips.novelty import Novelty
 from cocon.datasets.manifest import Video
 from cocon.errors import CheckpointError, ConfigError
 from cocon.files.checked import read_npz, reading
@@ -19,6 +20,7 @@ from cocon.files.held import HeldFiles
 from cocon.inference.events import EventSegmenter
 from cocon.inference.labeller import Labeller
 from cocon.inference.saved_model.config import (
+    CARD,
     CLASSIFIER,
     COPY_AGAIN,
     FAST_CLASSIFIER,
@@ -72,7 +74,9 @@ def _opened(folder: Path) -> tuple[ModelConfig, dict[Encodes, Mapping[str, Path]
         for kind in Encodes
     }
     all_onnx_names = [name for names in onnx_names.values() for name in names.values()]
-    files = HeldFiles(folder, [*config.files, *all_onnx_names])
+    indices = [kind.index for kind, names in onnx_names.items() if names]
+    card = [CARD] if (folder / CARD).is_file() else []
+    files = HeldFiles(folder, [*config.files, *all_onnx_names, *indices, *card])
     return config, {kind: files.paths(names) for kind, names in onnx_names.items()}, files
 
 
@@ -103,6 +107,7 @@ class Model:
         self.config = config
         warn_of_changed_plugins(folder, config.made_with, extraction_code(config.extraction, readers=True))
         self.folder = folder.absolute()
+        self.origin = origin or self.folder
         encoded_views = [view for view in config.views if view_named(view).is_encoded]
         networks = {view: encoder_file(view) for view in encoded_views}
         if config.has_student:
@@ -123,7 +128,7 @@ class Model:
             reference,
             self.observed,
             self.untrimmed,
-            origin or self.folder,
+            self.origin,
         )
 
     def __enter__(self) -> Self:
@@ -135,6 +140,15 @@ class Model:
     def close(self) -> None:
         """End the processes of the extraction."""
         self.features.close()
+
+    @property
+    def file_names(self) -> list[str]:
+        """The names of its files, except ``model.json`` and the networks of a bundle."""
+        return self._files.names
+
+    def file(self, name: str) -> Path:
+        """Return a path at which one of these files can be read now."""
+        return self._files.path(name)
 
     @property
     def untrimmed(self) -> bool:
@@ -243,10 +257,27 @@ class Model:
                 "it embeds and searches; to predict, train on a folder per class, "
                 "or use --labels in place of --model",
             )
+        classifier, novelty = self.classifier_in(name)
+        if config.adaptation:
+            threshold = config.adaptation.thresholds.get(name, threshold)
+        return Labeller(
+            self.features,
+            config.classes,
+            list(classifier.weights),
+            classifier.probabilities,
+            threshold,
+            config.typical_frames,
+            novelty=novelty,
+        )
+
+    def classifier_in(self, name: str) -> tuple[LinearEnsemble, Novelty]:
+        """Return the classifier of clips in the file of this name, and its test for unfamiliar clips."""
         classifier = self._read(name, LinearEnsemble.from_arrays)
-        views = list(classifier.weights)
-        probabilities = classifier.probabilities
-        return Labeller(self.features, config.classes, views, probabilities, threshold, config.typical_frames)
+        if self.untrimmed:  # it has learned only the marked ranges, so all other time would be unfamiliar
+            return classifier, Novelty()
+        training_clips = self.config.labelled_videos + self.config.pseudo_labelled_videos
+        novelty = self._read(name, Novelty.from_arrays) or Novelty.of_classifier(classifier, training_clips)
+        return classifier, novelty
 
     def _finetuned_labeller(self, finetuned: Finetuned) -> Labeller:
         """Return the classifier that averages the probabilities of windows, and then those of the views."""

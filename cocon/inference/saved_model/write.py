@@ -12,6 +12,7 @@ from pydantic import Field
 from cocon.classifiers.clips.direction import direction_matters
 from cocon.classifiers.clips.fitted import LinearEnsemble, Similarity
 from cocon.classifiers.clips.model import Examples, fit_weighted
+from cocon.classifiers.clips.novelty import Novelty
 from cocon.config.schema import Clip, Linear, PositiveInt, Retrieval
 from cocon.config.schema.evaluation import NO_HEADS, ClassifierSwitches, EnsembleViews
 from cocon.datasets.labelled_split import dataset_name
@@ -193,7 +194,8 @@ def write_model(
         for name, observed in ingredients.observed.items():
             np.savez(folder / observed_file(name), allow_pickle=False, **observed.arrays())
         for name, classifier in classifiers.items():
-            np.savez(folder / name, allow_pickle=False, **classifier.arrays())
+            novelty = Novelty() if step_result else examples.novelty_of(classifier, tables)
+            np.savez(folder / name, allow_pickle=False, **classifier.arrays(), **novelty.arrays())
         config = ModelConfig(
             version=version_of(
                 ingredients.views,

@@ -18,7 +18,7 @@ from cocon.shards.format import FileState
 from cocon.video.footage import decoding_key
 
 #: This many chunks of long recordings are extracted together, while the previous ones are encoded.
-_CHUNKS_AT_ONCE = 2
+CHUNKS_AT_ONCE = 2
 
 
 class EncodedChunk(NamedTuple):
@@ -96,7 +96,7 @@ def resumed_chunks(
         if chunk.id not in cached_ids:
             by_decoding.setdefault(decoding_key(chunk.id, chunk.path, chunk.span), []).append(chunk)
     order = [chunk for regions in by_decoding.values() for chunk in regions]
-    computed = zip(order, compute(order, _CHUNKS_AT_ONCE if cacheable_ids else AT_ONCE), strict=True)
+    computed = zip(order, compute(order, CHUNKS_AT_ONCE if cacheable_ids else AT_ONCE), strict=True)
     with tempfile.TemporaryDirectory(prefix="cocon-regions-") as folder:
         # Chunks that are computed before their turn wait on disk, because they could fill the memory.
         spill = KeptChunks(Path(folder), None)

@@ -21,6 +21,8 @@ from cocon.signals.missing import describe_missing
 from cocon.signals.signal import Signal
 from cocon.student.features import Pictures
 
+#: Begins each sentence on a difference in one view.
+IN_VIEW = "in its view"
 #: So many training videos are described, and so many signatures of a view are kept.
 _VIDEOS = 500
 _SIGNATURES = 100
@@ -322,4 +324,4 @@ def _name_of(view: str) -> str:
 
 
 def _sentences(name: str, clauses: Iterable[str]) -> list[str]:
-    return [f"in its view {name}, {clause}" for clause in clauses]
+    return [f"{IN_VIEW} {name}, {clause}" for clause in clauses]

@@ -1,0 +1,50 @@
+"""Logs why the answers of a prediction may be wrong. What many videos share is said once."""
+
+import logging
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+
+from cocon.inference.outputs.result import UNFAMILIAR, Result
+from cocon.text.terminal import printable
+from cocon.text.words import joined_clauses
+
+log = logging.getLogger(__name__)
+
+#: A remark gets a line for each video that has it, up to so many.
+_MAX_LINES = 5
+#: Fewer unfamiliar videos than this share occur in the place of the training too.
+_SHARE_ELSEWHERE = 0.2
+
+
+def log_warnings(results: Iterable[Result]) -> None:
+    """Log the warnings of the videos that have an answer."""
+    answered = [result for result in results if result.usable]
+    videos_by_remark = defaultdict(list)
+    for result in answered:
+        for warning in result.warnings:
+            for remark in warning.split("; "):
+                videos_by_remark[remark].append(result.video)
+    unfamiliar = videos_by_remark.pop(UNFAMILIAR, [])
+    frequent = {remark: videos for remark, videos in videos_by_remark.items() if len(videos) > _MAX_LINES}
+
+    said_once = {UNFAMILIAR, *frequent}
+    for result in answered:
+        for warning in result.warnings:
+            if own := [remark for remark in warning.split("; ") if remark not in said_once]:
+                log.warning("%s", printable(f"{result.video}: {joined_clauses(*own)}"))
+    for remark, videos in frequent.items():
+        log.warning("%s", printable(f"{videos[0]} and {len(videos) - 1:,} more: {remark}"))
+    if unfamiliar:
+        log.warning("%s", printable(_about_unfamiliar(unfamiliar, len(answered))))
+
+
+def _about_unfamiliar(unfamiliar: Sequence[str], video_count: int) -> str:
+    subject = f"{unfamiliar[0]} is"
+    if len(unfamiliar) > 1:
+        subject = f"{len(unfamiliar):,} of {video_count:,} videos are"
+    sentence = f"{subject} unlike the training clips, so even a high score may be wrong"
+    if len(unfamiliar) < _SHARE_ELSEWHERE * video_count:
+        return sentence
+    return (
+        f"{sentence}; for another camera or place, run `cocon adapt VIDEOS --model MODEL --output NEW_MODEL`"
+    )
