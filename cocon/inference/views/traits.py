@@ -78,7 +78,8 @@ def clip_traits(pictures: Pictures, aspect: float) -> Traits:
         aspect: the width of the video over its height.
     """
     traits = picture_traits(pictures)
-    traits.values["aspect", ""] = aspect
+    if not traits.values["bars", ""]:  # with them, the frame has another shape than the picture
+        traits.values["aspect", ""] = aspect
     if pictures.frames > 1:
         numbers_T = np.linspace(0, pictures.frames - 1, _MOVEMENT_FRAMES).astype(int)
         size = (_MOVEMENT_SIDE, _MOVEMENT_SIDE)

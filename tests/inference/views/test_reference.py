@@ -132,6 +132,10 @@ def test_one_such_training_clip_does_not_silence_a_remark_but_many_do(frames, cl
     assert not about_clip(frames, [PICTURE] * 8 + [frames] * 4)
 
 
+def test_a_wide_picture_in_a_phone_does_not_lie_on_its_side():
+    assert "side" not in about_clip(PHONE, [PICTURE] * 8)
+
+
 def test_an_earlier_model_names_the_bars_of_a_phone_but_not_those_of_a_film():
     assert Reference().about_frames("rgb", traits_of(PHONE))
     assert Reference().about_frames("rgb", traits_of(barred(PICTURE, columns=(11, 11))))
