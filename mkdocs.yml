@@ -20,6 +20,7 @@ nav:
       - Rare classes and unknown actions: classes.md
       - Improve a result: improve.md
       - Label fewer videos: few_labels.md
+      - Use a model on another camera: another_camera.md
       - Your own recordings: own_recordings.md
       - Other modalities: own_signals.md
       - A model of RGB alone: rgb_alone.md

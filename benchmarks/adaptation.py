@@ -179,7 +179,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser.add_argument("--pairs", nargs="+", required=True, metavar="TRAINED:USED")
     parser.add_argument("--views", nargs="+", default=[], help="default: all of the model")
     parser.add_argument(
-        "--seeds", nargs="+", type=int, default=[10, 11, 12], help="of the halves and the draws"
+        "--seeds", nargs="+", type=int, default=[20, 21, 22], help="of the halves and the draws"
     )
     parser.add_argument("--time", action="store_true", help="also time both commands on the first pair")
     args = parser.parse_args(arguments)

@@ -37,6 +37,8 @@ UNLABELLED = -1
 #: Unless every class has a label, it takes so many clips in all, and so many per class.
 _MIN_CLIPS = 8
 _MIN_CLIPS_PER_CLASS = 2
+#: If a larger share of the clips is unfamiliar, the place is new, even if a class could explain its shift.
+_UNFAMILIAR_AT_HOME = 0.8
 #: Clips that have less than this share of the training's variance all show the same.
 _MIN_VARIANCE = 0.1
 #: A view with less is constant, as the poses are if nobody is found.
@@ -95,7 +97,7 @@ def adapt_classifiers(
     probes = _probes_for(classifiers[0], x)
     weights_N = matching_weights(probes, x)
     shift = largest_shift(probes, x, weights_N)
-    if shift.excess <= 0 and novelty.is_unfamiliar(x).mean() <= 0.5:
+    if shift.excess <= 0 and novelty.is_unfamiliar(x).mean() <= _UNFAMILIAR_AT_HOME:
         corrected = [_corrected_at_home(classifier, x, labels_N) for classifier in classifiers]
         return Adapted(corrected, is_new_place=False)
 

@@ -18,11 +18,11 @@ from cocon.registry.views import by_origin
 from cocon.training.class_similarity import unit_rows
 
 #: Draws the weights of the clips towards equal ones, relative to the variance of the features.
-_WEIGHT_PENALTY = 0.025
+_WEIGHT_PENALTY = 0.1
 #: New persons in the same place cause a shift of up to this size.
 _SHIFT_AT_HOME = 0.15
-#: Clips of one class cause a shift of up to so many times its cosine with the direction of that class.
-_SHIFT_OF_CLASS = 2.0
+#: Clips of one class cause a shift of up to so many times its squared cosine with that class's direction.
+_SHIFT_OF_CLASS = 14.0
 #: A feature's squared shift counts as so much variance, which damps the features that show the place.
 _DAMPING = 2.0
 
@@ -86,7 +86,7 @@ def _shift_of(probe: Probe, x_ND: np.ndarray, weights_N: np.ndarray) -> Shift:
     direction_1D = unit_rows(unit_rows(z_ND).mean(0, keepdims=True))
     classes_CD = unit_rows(class_directions(probe)[: z_ND.shape[1]].T)
     cosine = (direction_1D @ classes_CD.T).max()
-    return Shift(size, max(_SHIFT_AT_HOME, _SHIFT_OF_CLASS * cosine))
+    return Shift(size, max(_SHIFT_AT_HOME, _SHIFT_OF_CLASS * cosine**2))
 
 
 def class_directions(probe: Probe) -> np.ndarray:

@@ -22,6 +22,10 @@ _FALSE_ALARMS = 0.03
 _LOWEST_LIMIT = 0.5
 #: The limit of a model that has stored none, before an allowance for few training clips.
 _USUAL_LIMIT = 0.6
+#: Holding out one of fewer groups loses much of their variety, and gives too high a limit. It is then at most
+#: this, before the same allowance.
+_MANY_GROUPS = 6
+_LIMIT_OF_FEW_GROUPS = 0.7
 #: Fewer clips do not tell how much a feature varies.
 _MIN_CLIPS = 8
 _FOLDS = 10
@@ -72,6 +76,8 @@ class Novelty:
             others = cls({view: Scaler.fit(x_ND[~held_out_N]) for view, x_ND in x.items()})
             distances_N[held_out_N] = others.distances({view: x_ND[held_out_N] for view, x_ND in x.items()})
         limit = max(float(np.quantile(distances_N, 1 - _FALSE_ALARMS)), _LOWEST_LIMIT)
+        if len(np.unique(folds_N)) < _MANY_GROUPS:
+            limit = min(limit, _LIMIT_OF_FEW_GROUPS + _expected_distance(len(groups)))
         return cls({view: Scaler.fit(x_ND) for view, x_ND in x.items()}, limit)
 
     @classmethod
@@ -80,9 +86,7 @@ class Novelty:
         if training_clips < _MIN_CLIPS:
             return cls()
         scalers = {view: classifier.probes[view].scaler for view in _compared_views(classifier.probes)}
-        # The expected square of a new z-score, if mean and deviation come from so many normal samples.
-        expected_square = (training_clips + 1) / (training_clips - 3)
-        return cls(scalers, _USUAL_LIMIT + math.log(expected_square))
+        return cls(scalers, _USUAL_LIMIT + _expected_distance(training_clips))
 
     def distances(self, x: ByView) -> np.ndarray:
         """Return the distance of each clip, (N,), given the features (N, D) of each view."""
@@ -114,6 +118,11 @@ class Novelty:
         names = [name for name in arrays if name.endswith(".novelty")]
         scalers = {name.removesuffix(".novelty"): Scaler(*arrays[name]) for name in names}
         return cls(scalers, float(arrays[_LIMIT_KEY][0]))
+
+
+def _expected_distance(clip_count: int) -> float:
+    """Return the distance of a new clip, if mean and deviation come from so many normal samples."""
+    return math.log((clip_count + 1) / (clip_count - 3))
 
 
 def _compared_views(views: Iterable[str]) -> list[str]:

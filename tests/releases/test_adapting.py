@@ -1,0 +1,62 @@
+"""Every kind of model of earlier releases is adapted, or is told why not."""
+
+from pathlib import Path
+
+import cv2
+import numpy as np
+import pytest
+
+from cocon import load
+from cocon.inference.in_memory import write_losslessly
+from cocon.inference.saved_model.config import read_config
+from tests.inference.project import cocon
+from tests.releases.archives import oldest_and_newest, unpacked
+
+pytestmark = pytest.mark.usefixtures("warm_python")
+
+
+def write_negatives(source: str) -> None:
+    """Write a folder's videos into ``there`` as another camera: with inverted colours, and upside down."""
+    for path in Path(source).rglob("*.mp4"):
+        capture = cv2.VideoCapture(str(path))
+        frames = []
+        while (frame := capture.read()[1]) is not None:
+            frames.append(255 - frame[::-1])
+        negative = "there" / path.relative_to(source).with_suffix(".mov")
+        negative.parent.mkdir(parents=True, exist_ok=True)
+        write_losslessly(negative, np.array(frames), capture.get(cv2.CAP_PROP_FPS))
+
+
+@pytest.mark.parametrize("release", oldest_and_newest(["0.5.0", "0.13.0", "0.15.0"]))
+def test_a_model_of_clips_learns_the_labels_of_another_camera(
+    release: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(unpacked(release, tmp_path))
+    write_negatives("clips")
+    assert cocon("adapt", "there", "--model", "results/clips", "--output", "adapted", "--threads", 1) == 0
+    assert read_config(Path("adapted")).adaptation.labelled_clips >= 8
+    with load("adapted") as adapted:
+        assert adapted.evaluate("there")["accuracy"] == 1
+
+
+@pytest.mark.parametrize("release", [pytest.param("0.6.0", marks=pytest.mark.thorough), "0.12.0"])
+def test_a_model_of_recordings_is_centred_on_another_camera_and_not_on_its_own(
+    release: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(unpacked(release, tmp_path))
+    write_negatives("rec")
+    video = min(Path("there").glob("*.mov"))
+    with load("results/rec") as model, model.adapt("there") as adapted, adapted.adapt("rec") as back:
+        before, after = (each.annotate(video, timeline=True)[0].over_time for each in (model, adapted))
+        assert np.abs(before.probabilities - after.probabilities).max() > 0.05
+        assert not read_config(back.folder_).adaptation.is_new_place
+        with np.load(back.folder_ / "events.npz") as now, np.load(model.folder_ / "events.npz") as then:
+            np.testing.assert_equal(dict(now), dict(then))
+
+
+def test_a_model_of_tracks_is_told_to_train_again(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.chdir(unpacked("0.12.0", tmp_path))
+    assert cocon("adapt", "tracks", "--model", "results/tracks", "--output", "adapted") != 0
+    assert "cannot be adapted, since it reads only measurements" in capfd.readouterr().err
