@@ -149,6 +149,6 @@ def verify_all(paths: Sequence[Path]) -> None:
     if bad:
         raise ShardError(
             f"{bad} of {len(paths)} shards are bad",
-            "delete them and run the workflow again; it extracts them again",
+            "delete them, and run the workflow again with their paths as the targets",
         )
     say(f"{counted(len(paths), 'shard')}, all whole")

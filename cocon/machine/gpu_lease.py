@@ -12,6 +12,7 @@ import shlex
 import tempfile
 import time
 from collections.abc import Mapping, Sequence
+from itertools import takewhile
 from pathlib import Path
 from typing import NoReturn
 
@@ -23,6 +24,7 @@ log = logging.getLogger(__name__)
 #: seconds between two attempts while all devices are taken
 _PATIENCE = 0.5
 _DEVICE_FILES = Path("/dev")
+_DEVICE_NAME = re.compile(r"\d|GPU-|MIG-")
 #: tells the processes of a job step, by node, the positions of their devices among the visible ones
 _OF_STEP = "COCON_STEP_GPUS"
 
@@ -41,8 +43,8 @@ def visible_devices(environment: Mapping[str, str] = os.environ) -> list[str]:
         files = [path for path in _DEVICE_FILES.glob("nvidia*") if re.fullmatch(r"nvidia\d+", path.name)]
         return [str(number) for number in range(len(files))]
     names = [name.strip() for name in named.split(",")]
-    # CUDA ignores everything from the first invalid name on; -1 is the usual way to write none.
-    return names[: names.index("-1")] if "-1" in names else [name for name in names if name]
+    # CUDA ignores everything from the first invalid name on, such as -1, none or SLURM's NoDevFiles.
+    return list(takewhile(_DEVICE_NAME.match, filter(None, names)))
 
 
 def device_order() -> dict[str, str]:

@@ -7,9 +7,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from cocon import system
-from cocon.errors import ConfigError
 from cocon.files import write_text
-from cocon.files.locks import hold
 from cocon.machine.gpu_lease import visible_devices
 
 _IMPORTED_IN = os.getpid()
@@ -95,18 +93,3 @@ def environment_for_others(scratch: Path) -> dict[str, str]:
     """Return this process's environment, with :func:`code_for_others` on ``PYTHONPATH``."""
     path = filter(None, [os.path.abspath(code_for_others(scratch)), os.environ.get("PYTHONPATH")])
     return os.environ | {"PYTHONPATH": os.pathsep.join(path)}
-
-
-def keep_to_ourselves(folder: Path) -> None:
-    """Keep other runs out of a working folder until this process ends, in whatever way it ends.
-
-    Snakemake's own lock outlives a killed process and then requires ``--unlock``; this one ends with its
-    process. If the folder's file system has no locks, a warning states which runs are kept out.
-
-    Raises:
-        ConfigError: when another process works in the folder.
-    """
-    path = folder / ".snakemake" / "cocon.lock"
-    path.parent.mkdir(exist_ok=True)
-    if hold(path, wait=False) is None:  # its file is closed, and thereby released, by the end of the process
-        raise ConfigError(f"another run is using {folder.resolve()}", "wait until it is done, or stop it")

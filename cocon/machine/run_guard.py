@@ -19,6 +19,8 @@ from cocon.machine.exit_status import SIGNALS
 
 #: Held while there is a guard. A workflow may use ours twice as a module, and each would send a signal.
 _guarding = threading.Lock()
+#: Set from the moment in which a signal stops the run, for threads that start or watch jobs.
+stopping = threading.Event()
 
 
 @contextlib.contextmanager
@@ -72,12 +74,11 @@ def _watchdog(mark: str) -> Iterator[Callable[[int], None]]:
 @contextlib.contextmanager
 def _signals_passed_to(stop_jobs: Callable[[int], None]) -> Iterator[None]:
     former_handlers = {int(number): signal.getsignal(number) for number in SIGNALS}
-    is_stopping = False
+    stopping.clear()
 
     def stop(number: int, frame: FrameType | None) -> None:
-        nonlocal is_stopping
-        is_first = not is_stopping
-        is_stopping = True
+        is_first = not stopping.is_set()
+        stopping.set()
         if not is_first and number == signal.SIGTERM:
             return  # a program that calls us may follow up Ctrl-C with it; only a second Ctrl-C is impatient
         handler = former_handlers[number]

@@ -1,20 +1,22 @@
-"""Calls SLURM's commands to start job steps, requeue jobs and cancel orphaned ones."""
+"""Calls SLURM's commands to start and stop job steps, and to requeue jobs."""
 
 import logging
 import os
 import shlex
 import shutil
+import signal
 import subprocess
 import sys
-import time
 from collections.abc import Sequence
 from pathlib import Path
+from types import FrameType
 
 from cocon.errors import CoConError
 from cocon.files import write_text
+from cocon.machine.exit_status import SIGNALS
 from cocon.machine.gpu_lease import take_for_step, visible_devices
 from cocon.machine.process_group import PATIENCE
-from cocon.system import ignore_unsupported
+from cocon.system import WARNING_SIGNALS, end_with_parent, ignore_unsupported
 from cocon.text import messages
 
 log = logging.getLogger(__name__)
@@ -43,7 +45,10 @@ def ask(*command: str) -> str:
         CoConError: with the command's error message.
     """
     try:
-        done = subprocess.run(command, capture_output=True, text=True, timeout=_TIMEOUT, check=True)
+        # In its own session, an scancel outlasts a second Ctrl-C.
+        done = subprocess.run(
+            command, capture_output=True, text=True, timeout=_TIMEOUT, check=True, start_new_session=True
+        )
     except FileNotFoundError as error:
         raise CoConError(f"there is no '{command[0]}'", "run this on a machine of the cluster") from error
     except subprocess.TimeoutExpired as error:
@@ -137,11 +142,13 @@ def port_of_step() -> int:
 def run_step(job: str, command: Sequence[str]) -> int:
     """Run a :func:`step` and return its exit status.
 
-    If it stopped with its state saved, the job goes back into the queue and starts again under the same
+    If SLURM stopped it and its state is saved, the job is requeued and starts again under the same
     number. A job that is being cancelled stays so, and SLURM may refuse (JobRequeue, sbatch --no-requeue).
     """
     log.debug("running %s", shlex.join(command))
-    status = subprocess.call(command)
+    status, was_stopped_here = _run_srun(command)
+    if was_stopped_here:
+        return status
     try:
         if status == _TRY_AGAIN and ask("squeue", "--noheader", "--jobs", job, "--format", "%T") == "RUNNING":
             ask("scontrol", "requeue", job)
@@ -150,36 +157,24 @@ def run_step(job: str, command: Sequence[str]) -> int:
     return status
 
 
-def cancel_orphans(folder: Path) -> list[str]:
-    """Cancel the SLURM jobs that a killed run has left behind for its working folder, and wait for their end.
+def _run_srun(command: Sequence[str]) -> tuple[int, bool]:
+    """Return srun's exit status, and whether this process got Ctrl-C or SIGTERM meanwhile.
 
-    They are identified by their working folder and by the comment that Snakemake's executor gives to a job,
-    ``rule_<name>...``. Two runs that write the same files would be worse than the minutes that are lost:
-    extraction resumes at the video, training at the checkpoint that it writes when it is cancelled.
-
-    Returns:
-        the numbers of the jobs.
-
-    Raises:
-        CoConError: they do not end.
+    srun ignores a first Ctrl-C, and kills its tasks at SIGTERM. So it is kept from both, and gets SIGUSR1 in
+    their place, which it passes on.
     """
-    home = folder.resolve()
+    received: list[int] = []
+    srun = subprocess.Popen(command, start_new_session=True, preexec_fn=end_with_parent)
 
-    def left() -> list[str]:
-        rows = ask("squeue", "--me", "--noheader", "--format", "%i|%k|%Z").splitlines()
-        jobs = (row.split("|", 2) for row in rows)
-        return [
-            number for number, comment, where in jobs if comment.startswith("rule_") and Path(where) == home
-        ]
+    def stop(number: int, frame: FrameType | None) -> None:
+        if not received:
+            srun.send_signal(WARNING_SIGNALS[0])
+        elif number == signal.SIGINT and number in received:
+            srun.terminate()
+        received.append(number)
 
-    orphans = left()
-    if orphans:
-        ask("scancel", *orphans)
-    deadline = time.monotonic() + 300
-    while orphans and left():
-        if time.monotonic() > deadline:
-            raise CoConError(
-                f"jobs of an earlier run are still running: {' '.join(orphans)}", "see squeue --me"
-            )
-        time.sleep(1)
-    return orphans
+    for number in SIGNALS:
+        if signal.getsignal(number) is not signal.SIG_IGN:
+            signal.signal(number, stop)
+    status = srun.wait()
+    return status, bool(received)

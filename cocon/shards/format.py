@@ -47,14 +47,13 @@ _SHA256 = re.compile(r"[0-9a-fA-F]{64}")
 _MAX_TIME_NS = 2**63 - 1
 _SECOND_NS = 1_000_000_000
 _ROUNDING_NS = 1_000
+_REBUILD = "delete it, and run the workflow again with its path as the target"
 
 
 class DamagedShardError(ShardError):
     """A damaged shard, which has to be made again."""
 
-    def __init__(
-        self, message: str, hint: str = "delete the file and run the workflow again; it rebuilds the shard"
-    ) -> None:
+    def __init__(self, message: str, hint: str = _REBUILD) -> None:
         super().__init__(message, hint)
 
 
@@ -255,13 +254,15 @@ def shard_of(video_id: str, shards: int) -> int:
 
 
 def shard_hash(path: Path) -> str:
-    """Return a hash of a shard's content, or "" if the file is no shard or cannot be read.
+    """Return a hash of a shard's content, or "" if the file is no shard, is cut off or cannot be read.
 
     Only the header is read, whose checksum covers those of all frames.
     """
     with suppress(OSError), path.open("rb") as file:
         header = file.read(_FIELDS.size)
-        if header.startswith(_MAGIC):
+        if len(header) < _FIELDS.size or not header.startswith(_MAGIC):
+            return ""
+        if ShardHeader(*_FIELDS.unpack(header)[1:]).file_size == os.fstat(file.fileno()).st_size:
             return header.removeprefix(_MAGIC).hex()
     return ""
 
@@ -348,7 +349,7 @@ class ShardHeader(NamedTuple):
             )
             raise ShardError(
                 f"{path} is {what}",
-                "give shards only; if this file should be one, delete the file and run the workflow again",
+                f"give shards only; if this file should be one, {_REBUILD}",
             )
         if len(block) < USER_BLOCK:
             raise DamagedShardError(f"{path} is cut off")

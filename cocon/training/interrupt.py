@@ -21,21 +21,23 @@ class TrainingInterruptedError(CoConError):
 
 @contextlib.contextmanager
 def stop_requests() -> Iterator[list[signal.Signals]]:
-    """Put the first signal into a list instead of exiting; a second one has its usual effect."""
-    received: list[signal.Signals] = []
-    previous: dict[signal.Signals, Any] = {}
+    """Put signals into a list instead of exiting. After one, Ctrl-C and a second SIGTERM act as usual.
 
-    def restore() -> None:
-        for number, handler in previous.items():
-            signal.signal(number, handler)
+    SIGUSR1 and SIGTERM are one request: SLURM and the run may each send their own.
+    """
+    received: list[signal.Signals] = []
+    previous: dict[int, Any] = {}
 
     def note(number: int, frame: FrameType | None) -> None:
         received.append(signal.Signals(number))
-        restore()
+        if number not in system.WARNING_SIGNALS:
+            signal.signal(number, previous[number])
+        signal.signal(signal.SIGINT, previous[signal.SIGINT])
 
     for number in SIGNALS:
         previous[number] = signal.signal(number, note)
     try:
         yield received
     finally:
-        restore()
+        for number in SIGNALS:
+            signal.signal(number, previous[number])

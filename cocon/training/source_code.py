@@ -101,6 +101,18 @@ def edited_folders(recorded: Mapping[str, str], current: Mapping[str, str]) -> l
     return _differing(recorded, current)
 
 
+def upgraded(recorded: Mapping[str, str], current: Mapping[str, str]) -> CodeVersion:
+    """Return a recorded version as one of today's release: our code counts as unedited, and plugins stay."""
+    former = {_without_file(name): value for name, value in recorded.items()}
+    code = dict(current)
+    if recorded.get("release") == "0.12.0":  # its fingerprints of plugins were of other statements
+        return code
+    for name, value in current.items():
+        if name != "release" and not name.startswith("cocon/"):
+            code[name] = former.get(_without_file(name), value)
+    return code
+
+
 def warn_of_changed_plugins(stored: Path, recorded: Mapping[str, str], current: Mapping[str, str]) -> None:
     """Warn if a stored file or folder was made with another version of a plugin, in whichever release."""
     if changed := _differing(recorded, current):

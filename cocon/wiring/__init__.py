@@ -1,8 +1,8 @@
 """Connects the plain functions of :mod:`cocon.workflow` with Snakemake.
 
-Begin at ``session``, which says what happens before and after the jobs of a run. ``bindings`` turns functions
-into the inputs, parameters and resources of rules, ``reruns`` decides which jobs are repeated,
-``finished`` keeps their former results meanwhile, and ``notes`` stores what later runs know the files by.
+Begin at ``session``, the life cycle of a run. ``bindings`` turns functions into the inputs, parameters and
+resources of rules, ``reruns`` decides which jobs are repeated, ``finished`` keeps their former results
+meanwhile, ``notes`` stores what later runs know the files by, and ``repairs`` deals with damaged ones.
 These modules read Snakemake's objects; they change its internals only through :mod:`cocon.wiring.patches`.
 """
 

@@ -83,14 +83,14 @@ class Bindings:
         return with_signature(files_of)
 
     def rerun_marker(self, function: Callable[..., Job], **fixed: Any) -> RuleFunction:
-        """Return the input function that repeats a job whose record is out of date."""
+        """Return the input function that repeats a job whose results are out of date or damaged."""
         job_function = self._job_function(function, **fixed)
 
         def marker(wildcards: Any) -> list[str]:
             job = job_function(wildcards)
             unnamed = {kind for kind, files in job.inputs.items() if files} - self._named_inputs[function]
             assert not unnamed, f"the rule {function.__name__} must name its inputs {unnamed}"
-            return self._session.reruns.marker_if_changed(job)
+            return self._session.reruns.marker_if_changed(job) or self._session.repairs.marker_of_job(job)
 
         return with_signature(marker)
 

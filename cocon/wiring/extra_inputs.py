@@ -16,12 +16,22 @@ def lost_videos(session: Session, dataset: str) -> list[str]:
     return session.reruns.marker() if is_lacking(session.config.datasets[dataset]) else []
 
 
+def damaged_encoder(session: Session, dataset: str, run: str, pretraining: str, view: str) -> list[str]:
+    """Return the input that copies an encoder of stage 2 again, if its copy is damaged or missing."""
+    copy = f"{session.project.paths.run(dataset, run)}pretrain/{pretraining}/{view}.safetensors"
+    return session.repairs.marker(dataset, [copy], is_cheap=True)
+
+
 @cache
 def _passes(session: Session, dataset: str) -> dict[str, one_pass.Pass]:
     """Return the passes over several views by shard. There are only any on one machine."""
     asked = session.workflow.dag_settings
     is_asked_for = "extract_in_one_pass" in {session.own_name(str(name)) for name in asked.until}
-    if (session.is_partial and not is_asked_for) or asked.allowed_rules or session.machine.is_cluster():
+    if (
+        (session.request.is_partial and not is_asked_for)
+        or asked.allowed_rules
+        or session.machine.is_cluster()
+    ):
         return {}
     cores = session.workflow.resource_settings.cores or 1
     views = _needed_views(session, dataset)
@@ -32,7 +42,7 @@ def _needed_views(session: Session, dataset: str) -> list[str]:
     """Return the views of a data set that the targets are sure to read, if only to pretrain on them."""
     config = session.config
     needed: set[str] = set()
-    for goal in session.goals:
+    for goal in session.request.goals:
         if goal.verb in ("extract", "eval", "model") and config.owner_of_shards(goal.dataset) == dataset:
             needed.update(config.views_of(goal.dataset), config.published_views_of(goal.dataset))
         source = goal.pretrained_on(config)

@@ -23,7 +23,7 @@ from cocon.wiring.patches import outputs, planning
 from cocon.wiring.reruns import Reruns
 from cocon.workflow.jobs import Job
 from cocon.workflow.records import backups
-from cocon.workflow.records.store import Records, read
+from cocon.workflow.records.store import Records, read, without_contents
 
 
 class FinishedResults:
@@ -58,15 +58,31 @@ class FinishedResults:
             if job.is_training or not all(map(_can_stay, node.output)):
                 backups.back_up(self._records, job, [Path(file) for file in node.output])
 
+    def has_finished(self, node: Any) -> bool:
+        """Return whether a job has finished in this run, even if Snakemake has not learned of that."""
+        if self._workflow.dag.finished(node):
+            return True
+        # An output in a bucket is only uploaded after the record is written.
+        are_in_place = all(os.path.exists(file) and not file.is_storage for file in node.output)
+        return are_in_place and self._has_new_record(node)
+
+    def _has_new_record(self, node: Any) -> bool:
+        if node not in self._records_at_start:
+            return False
+        _, job = next(self._reruns.with_jobs([node]))
+        record = self._record_of(job)
+        return bool(record) and not record.get("pending") and record != self._records_at_start[node]
+
     def after_jobs(self) -> None:
-        """Put back what has a backup and was not replaced, and keep unfinished jobs planned."""
+        """Put back what has a backup and was not replaced, and keep only unfinished jobs planned."""
         for dataset in self._reruns.datasets:
             self.settle(dataset)
-        # If a run is stopped just as a job ends, Snakemake deletes its outputs, but it has a new record.
         for node, job in self._reruns.with_jobs(self._records_at_start):
-            if self._workflow.dag.finished(node) or self._is_guarded_by_node.get(node):
+            if self._workflow.dag.finished(node):
                 continue
-            if self._record_of(job) != self._records_at_start[node]:
+            if self.has_finished(node):
+                planning.forget_interruption(self._workflow, map(Path, node.output))
+            elif self._has_new_record(node):  # it was stopped as it ended, and Snakemake deleted its outputs
                 self._records.mark_pending(job)
         self._records.save()
 
@@ -99,7 +115,7 @@ class FinishedResults:
         return list(filter(_can_stay, node.output))
 
     def _record_of(self, job: Job) -> dict[str, Any]:
-        return read(self._records.path(job.results[0]))
+        return without_contents(read(self._records.path(job.results[0])))
 
 
 def _can_stay(output: str) -> bool:

@@ -120,7 +120,7 @@ class Machine:
             return
         allowed = self._limit_of("mem_mb")
         if allowed is None:
-            allowed = memory_mb() * allocated_nodes()
+            allowed = memory_mb()  # of this node: only trainings can leave it, and they need not
             self._workflow.register_resource("mem_mb", allowed)
         self.memory_mb = allowed
 

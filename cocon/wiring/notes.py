@@ -5,22 +5,24 @@ finished.
 """
 
 import math
-import os
 from collections import defaultdict
-from collections.abc import Collection, Iterable
+from collections.abc import Callable, Collection, Iterable
+from graphlib import TopologicalSorter
 from pathlib import Path
 from typing import Any
 
 from cocon.datasets.shard_lists import remove_shard_lists, write_shard_lists
 from cocon.shards.writer import forget
 from cocon.wiring.patches import planning
+from cocon.wiring.repairs import Repairs
 from cocon.wiring.reruns import MARKER, Reruns
 from cocon.workflow.compat.records import keep_former_release, take_over
 from cocon.workflow.project import Project
-from cocon.workflow.records.leeway import Leeway, forget_pretrained_clips
 from cocon.workflow.records.moved import keep_frames
 
 _SNAKEMAKE_METADATA = Path(".snakemake/metadata")
+#: the data set of results that combine several
+_COMBINED = ""
 
 
 class Notes:
@@ -56,23 +58,21 @@ class Notes:
             self._project.records.save()
             self._project.times.read_new_records()
 
-    def save(self) -> None:
-        """Store what the jobs and later runs need to recognise the videos and the results of the plan."""
+    def save(self, free_datasets: Collection[str]) -> None:
+        """Store what the jobs and later runs need to recognise the videos and the results of the plan.
+
+        Args:
+            free_datasets: those that no other run is using.
+        """
         project = self._project
         dag = self._workflow.dag
         nodes = set(dag.needrun_jobs()) - self._planned_nodes
         self._planned_nodes |= nodes
         for dataset in sorted(self._reruns.datasets):
-            if not os.path.exists(project.paths.training_videos(dataset)):
-                # Deleting this table asks for a new pretraining, also if the run is interrupted.
-                forget_pretrained_clips(project.config.results / dataset)
             if project.config.original_of(dataset) in project.lists.identified:
                 project.lists.note_files(dataset, project.times)
-        for node, job in self._reruns.with_jobs(dag.jobs):
-            if isinstance(job.leeway, Leeway):
-                job.leeway.note(project.records.settings(job), will_run=dag.needrun(node))
         self._list_shards(nodes)
-        project.times.save()
+        project.times.save([*free_datasets, _COMBINED])
         project.times.will_be_replaced(file for node in nodes for file in node.output)
 
     def _list_shards(self, nodes: Iterable[Any]) -> None:
@@ -94,15 +94,21 @@ class Notes:
                 if result.startswith(f"{job.dataset}/shards/") and job.caches:
                     keep_frames(self._project.config.results / result, are_irreplaceable=bool(job.gone))
 
-    def after_jobs(self) -> None:
+    def after_jobs(self, has_finished: Callable[[Any], bool], repairs: Repairs) -> None:
         """Note the results of the jobs that have finished."""
-        if not self._planned_nodes:
-            return
-        finished = list(filter(self._workflow.dag.finished, self._planned_nodes))
-        self._planned_nodes.clear()
-        outputs = [file for node in finished for file in node.output]
-        inputs = {file for node in finished for file in node.input}
-        self._project.times.note_finished_jobs(outputs, inputs)
+        times = self._project.times
+        finished = set(filter(has_finished, self._planned_nodes)) - repairs.skipped
+        repaired = set(filter(repairs.has_same_inputs, finished))
+        # A training may outlast its inputs, and its record identifies them.
+        trainings = {node for node, job in self._reruns.with_jobs(finished) if job.is_training}
+        times.accept_edits({file for node in finished for file in node.input})
+        times.read_new_records()
+        for node in TopologicalSorter(self._workflow.dag.dependencies).static_order():
+            if node in finished:
+                times.note_job(
+                    node.output, () if node in trainings else node.input, is_repair=node in repaired
+                )
+        times.save([*self._reruns.datasets, _COMBINED])
         self.forget_shards(self._reruns.datasets)
 
     def forget_shards(self, datasets: Iterable[str]) -> None:

@@ -1,7 +1,7 @@
 """Decides which jobs Snakemake repeats, says why, and keeps an interrupted run from leaving stale results.
 
-Snakemake itself only compares the times of files. A job whose record names other settings than the
-configuration gets one more input, a marker file that is newer than every result.
+For our rules, records replace Snakemake's rerun triggers, except for the times of files. A job whose record
+names other settings than the configuration gets one more input, a marker that is newer than every result.
 
 In this module, a ``node`` is a job in Snakemake's graph, and a ``job`` is our description of it.
 """
@@ -23,7 +23,6 @@ from cocon.wiring.patches import options, planning
 from cocon.workflow.checks.stored_frames import check_extractions
 from cocon.workflow.jobs import Job
 from cocon.workflow.project import Project
-from cocon.workflow.records.leeway import Leeway
 from cocon.workflow.records.moved import without_frames
 from cocon.workflow.stages import given_encoders
 
@@ -67,6 +66,7 @@ class Reruns:
         self._prepared_nodes: set[Any] = set()
         self._forced_rules: set[Any] = set()
         self._forced_files: set[str] = set()
+        self._changed_results: set[tuple[str, ...]] = set()
         self._said: set[str] = set()
         self._named_files: dict[tuple[str, str], str] = {}
         self._wants_to_ignore_settings = False
@@ -131,11 +131,12 @@ class Reruns:
         if reasons:
             self._explain(job, reasons)
         elif returned := self._returned_videos(job):
-            self._say_once(f"{job.title}: it lacks {named(returned)}, whose file is back")
+            self.say_once(f"{job.title}: the source file of {named(returned)} exists again")
         elif self._records.is_pending(job):
-            self._say_once(f"{job.dataset}: a rerun was interrupted, and is continued; --touch cancels it")
+            self.say_once(f"{job.dataset}: a rerun was interrupted, and is continued; --touch cancels it")
         else:
             return []
+        self._changed_results.add(job.results)
         return self.marker()
 
     def _returned_videos(self, job: Job) -> list[str]:
@@ -164,10 +165,9 @@ class Reruns:
                 given_encoders.refuse_to_overwrite(self._project, job)
         if not self._workflow.touch:
             planned = list(self.with_jobs(dag.needrun_jobs()))
-            check_extractions(self._project, [(job, self._starts_afresh(node, job)) for node, job in planned])
+            check_extractions(self._project, [(job, self.starts_afresh(node, job)) for node, job in planned])
             self._explain_trainings(planned)
         self._warn_of_edited_code()
-        self._say_whether_encoders_stay()
 
     def _explain_trainings(self, planned: Iterable[tuple[Any, Job]]) -> None:
         """Say why each finished training runs again, where its record has not, and name the files."""
@@ -182,22 +182,7 @@ class Reruns:
                 words, files = cause
                 causes[job.title, words].update(files)
         for (title, words), files in sorted(causes.items()):
-            self._say_once(f"{title}: {words} {named(sorted(files))}".strip())
-
-    def _say_whether_encoders_stay(self) -> None:
-        """After a change of the clips, say whether the encoders are pretrained again, and why."""
-        dag = self._workflow.dag
-        if self._workflow.touch or not any(dag.needrun_jobs()):
-            return
-        trainings = defaultdict(list)
-        for node, job in self.with_jobs(dag.jobs):
-            if isinstance(job.leeway, Leeway) and (drift := job.leeway.drift(self._records.settings(job))):
-                trainings[job.dataset].append((drift, node))
-        for _, drifts in sorted(trainings.items()):
-            drift = max((drift for drift, _ in drifts), key=lambda drift: drift.share)
-            kept_rules = [node.rule.name for _, node in drifts if not dag.needrun(node)]
-            if line := drift.decision(min(kept_rules, default="")):
-                logger.info(line, extra={"decision": True})
+            self.say_once(f"{title}: {words} {named(sorted(files))}".strip())
 
     def _warn_of_edited_code(self) -> None:
         """Name the rules whose results stay, though their source code has changed."""
@@ -226,16 +211,22 @@ class Reruns:
             self._records.mark_pending(job)
         self._records.save()
         for node, job in self.with_jobs(nodes):
-            if self._starts_afresh(node, job):
+            if self.starts_afresh(node, job):
                 for cache in job.caches:
                     cache.unlink(missing_ok=True)
-            elif job.take_over and self._records.has_only_other_videos(job):
-                job.take_over()
 
-    def _starts_afresh(self, node: Any, job: Job) -> bool:
+    def starts_afresh(self, node: Any, job: Job) -> bool:
         """Return whether a job must not take over any of its former work."""
-        is_forced = node.rule in self._forced_rules or not self._forced_files.isdisjoint(node.output)
-        return is_forced or bool(self._records.edited_code(job))
+        return self._is_node_forced(node) or bool(self._records.edited_code(job))
+
+    def _is_node_forced(self, node: Any) -> bool:
+        return node.rule in self._forced_rules or not self._forced_files.isdisjoint(node.output)
+
+    def is_asked_for(self, node: Any) -> bool:
+        """Return whether the command line or its record repeats a node, whatever becomes of its inputs."""
+        if self._is_node_forced(node) or self._is_repeated_for_code(node):
+            return True
+        return any(job.results in self._changed_results for _, job in self.with_jobs([node]))
 
     def with_jobs(self, nodes: Iterable[Any]) -> Iterator[tuple[Any, Job]]:
         """Yield the nodes that keep a record, each with its job."""
@@ -263,7 +254,7 @@ class Reruns:
     def _explain(self, job: Job, reasons: list[str]) -> None:
         if not job.names_videos and self._records.has_only_other_videos(job):
             return  # the table of videos says it once for all shards and views
-        self._say_once(f"{job.title}: {', '.join(reasons)}")
+        self.say_once(f"{job.title}: {', '.join(reasons)}")
         if "videos" in job.depends:
             self._name_files(f"files of {job.dataset}", job.dataset)
         if self._wants_to_ignore_settings:
@@ -276,10 +267,11 @@ class Reruns:
             return
         files = self._project.lists.changed_files(dataset, table)
         if files and files not in self._named_files.values():
-            self._say_once(f"{title}: {files}")
+            self.say_once(f"{title}: {files}")
         self._named_files[dataset, table] = files
 
-    def _say_once(self, line: str) -> None:
+    def say_once(self, line: str) -> None:
+        """Tell the user why something is repeated."""
         if line not in self._said:
             self._said.add(line)
             logger.info(printable(line), extra={"why_again": True})

@@ -19,7 +19,7 @@ def before_extraction(session: Session, dataset: str, shard: str, view: str = "p
     awaited = before_all_views(session, dataset)
     if not awaited or not backend_check.needs_extraction(session.project, dataset, shard, view):
         return []
-    if not session.goals and any("/" in target for target in session.targets):
+    if not session.request.goals and any("/" in target for target in session.request.targets):
         checks = _pending_checks(session, dataset)
         return [checks[view]] if view in checks else []
     return awaited
@@ -34,7 +34,7 @@ def before_all_views(session: Session, dataset: str) -> list[str]:
         and _planned_rules(session)
         and trial.long_extractions(session.project, dataset)
     ):
-        readers = {goal.dataset for goal in session.goals if dataset in goal.datasets(session.config)}
+        readers = {goal.dataset for goal in session.request.goals if dataset in goal.datasets(session.config)}
         files += [trial.summary_file(session.project, reader) for reader in sorted(readers)]
     return files
 
@@ -61,7 +61,7 @@ def checks(session: Session, dataset: str) -> list[str]:
 
 def estimate_options(session: Session, dataset: str) -> list[str]:
     """Return the options of ``cocon trial estimate``."""
-    verbs = {goal.verb for goal in session.goals if goal.dataset == dataset}
+    verbs = {goal.verb for goal in session.request.goals if goal.dataset == dataset}
     verb = "eval"
     if verbs == {"extract"}:
         verb = "extract"
@@ -77,7 +77,7 @@ def estimate_options(session: Session, dataset: str) -> list[str]:
 
 def _goals(session: Session, dataset: str) -> list[trial.Goal]:
     """Return the goals of a data set, once their videos are there. Alone, its trial tries the evaluation."""
-    goals = [goal for goal in session.goals if goal.dataset == dataset]
+    goals = [goal for goal in session.request.goals if goal.dataset == dataset]
     goals = goals or trial.goals_of(session.config, [f"eval_{dataset}"])
     for goal in goals:
         session.downloads.wait(goal.verb, goal.dataset)

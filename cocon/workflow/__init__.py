@@ -4,7 +4,7 @@
 rules, and ``records`` notes what they have made. They share the ``project``.
 
 **A job** is one run of a rule, such as the extraction of one shard. A function, usually of the rule's name,
-takes the rule's wildcards and returns a :class:`~cocon.workflow.jobs.Job`. That has three things: ``inputs``,
+takes the rule's wildcards and returns a :class:`~cocon.workflow.jobs.Job`. Its core is ``inputs``,
 the files that it reads; ``depends``, the settings and fingerprints that decide its result; and ``options``,
 the arguments of its command. Options never repeat a job: the device is only an option, while a learning rate
 is also in ``depends``. The stages are ``extraction``, ``encoders``, ``export``, ``evaluation``, ``model``,

@@ -37,14 +37,12 @@ slurm-requeue: true
 rerun-incomplete: true
 keep-going: true
 
-# ---- How the status of jobs is queried: squeue works everywhere; sacct is easier on a large cluster's controller,
-# but only where slurmdbd runs (without it, it waits for ever).
+# ---- How the status of jobs is queried: squeue works everywhere; sacct needs slurmdbd, and remembers jobs for longer.
 slurm-status-command: squeue
 # seconds until the first status query; the interval then grows to 3 minutes
 slurm-init-seconds-before-status-checks: 20
-# If the controller is down: one query every 10 s, for an hour. After the last one the executor would forget its jobs.
-max-status-checks-per-second: 0.1
-slurm-status-attempts: 360
+# If the controller is down, the next query is soon enough.
+slurm-status-attempts: 1
 # seconds to wait for a file that another node has written
 latency-wait: 60
 

@@ -13,7 +13,7 @@ from cocon.errors import CoConError, ConfigError
 from cocon.files import file_lock, locks
 from cocon.files.locks import hold
 from cocon.machine import gpu_lease
-from cocon.machine.host import keep_to_ourselves
+from cocon.workflow.checks.locks import SHARED, RunLocks
 
 NUMBERS = (errno.ENOSYS, errno.ENOLCK, errno.EOPNOTSUPP)
 
@@ -73,9 +73,10 @@ def test_without_flock_the_machine_keeps_its_processes_apart(
 
 
 def test_without_flock_a_workflow_runs(lustre: Path) -> None:
-    keep_to_ourselves(lustre)
+    (lustre / ".snakemake").mkdir()
+    RunLocks(lustre).lock(SHARED)
     with pytest.raises(ConfigError, match="another run is using"):
-        keep_to_ourselves(lustre)
+        RunLocks(lustre).lock(SHARED)
 
 
 def test_without_flock_no_device_is_given_twice(lustre: Path) -> None:

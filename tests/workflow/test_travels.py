@@ -275,6 +275,6 @@ def test_a_purged_video_keeps_its_frames_and_gets_new_ones_when_it_is_back(tmp_p
     assert stored_frames() == 0
     assert project.plan("extract_ucf101") == {}
     purged.write_bytes(content)
-    assert "whose file is back" in project.run("extract_ucf101")
+    assert "exists again" in project.run("extract_ucf101")
     assert stored_frames() == frames
     assert project.plan("extract_ucf101") == {}

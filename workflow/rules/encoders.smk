@@ -100,7 +100,8 @@ rule pretrain_stage2:
 
 rule encoder:
     input:
-        f"{RUN}pretrain/{{pretraining}}/together",
+        encoders=f"{RUN}pretrain/{{pretraining}}/together",
+        damaged=bind_wildcards(extra_inputs.damaged_encoder),
     output:
         f"{RUN}pretrain/{{pretraining}}/{{view}}.safetensors",
     log:
@@ -118,7 +119,7 @@ rule encoder:
     message:
         "Saving the encoder {wildcards.pretraining}/{wildcards.view}"
     shell:
-        "cp {input:q}/{wildcards.view}.safetensors {output:q}.part > {log:q} 2>&1"
+        "cp {input.encoders:q}/{wildcards.view}.safetensors {output:q}.part > {log:q} 2>&1"
         " && mv {output:q}.part {output:q}"
 
 

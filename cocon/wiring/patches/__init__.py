@@ -3,10 +3,11 @@
 * ``planning``: hooks around the planning, and reruns by our records and times in the place of Snakemake's.
 * ``options``: command-line options that would otherwise fail before a download, or leave files behind.
 * ``outputs``: finished results stay while their jobs are repeated.
-* ``scheduler``: the speed and order of local jobs, and the end of a run at SIGTERM.
+* ``scheduler``: a hook around all jobs, the order of local ones, and those that turn out to be needless.
 * ``benchmarks``: the time and memory of jobs that are forked from a server.
 * ``conda``: environments from their own channels alone.
 * ``cluster``: options, time limits and errors of SLURM jobs.
+* ``job_ends``: SLURM jobs that the executor would await for ever, or leave in the queue.
 * ``rule_names``: former and changed names of rules, and rules that share the resources of others.
 
 Any release of Snakemake may drop an internal, so patches reach them through :func:`internal` and

@@ -4,6 +4,7 @@ import re
 from collections.abc import Callable, Iterable
 from typing import Any
 
+from cocon.machine.run_guard import stopping
 from cocon.wiring.patches import internal, optional, replace
 
 #: the resource with the options for sbatch that a rule cannot do without
@@ -55,6 +56,8 @@ def supervise(executor: Any, minutes: int, tell: Callable[[str], object]) -> Non
     submit = internal(executor, "run_job")
 
     def run_job(job: Any) -> None:
+        if stopping.is_set():
+            return
         try:
             if job.is_group() and (total := job.resources.get("runtime")):
                 allowed = max(minutes, *(member.resources.get("runtime", 0) for member in job))

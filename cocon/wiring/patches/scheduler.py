@@ -1,11 +1,11 @@
 """Patches of Snakemake's scheduler."""
 
 import inspect
-import signal
 from collections.abc import Callable, Collection
-from contextlib import ExitStack
-from functools import cache
+from functools import cache, partial
 from typing import Any
+
+from snakemake import jobs
 
 from cocon.registry.rules import rule_named
 from cocon.wiring.patches import internal, optional, replace
@@ -16,30 +16,49 @@ _GPU_PREFERENCE = 0.5
 _PREFERENCE_PER_TRAINING = 0.1
 
 
-@optional()
-def remove_rate_limit(workflow: Any) -> None:
-    """Switch off the limit of submissions per second, which local jobs do not need.
+def around_jobs(workflow: Any, run_jobs: Callable[[Callable[[], bool]], bool]) -> None:
+    """Let a function run the jobs, by calling the one that it is given, which tells whether all succeeded.
 
-    Snakemake 9 keeps the limit with timers. Every round of scheduling starts another round a second later,
-    and every finished job adds one. After a hundred jobs, it looks at all input files of all waiting jobs a
-    hundred times a second.
-    """
-    replace(internal(workflow, "scheduler"), "job_rate_limiter", None)
-
-
-@optional()
-def keep_handler_of_sigterm(workflow: Any, until: ExitStack) -> None:
-    """Let the present handler of SIGTERM stay, until a stack is closed.
-
-    The scheduler installs its own, which silently waits for the running jobs, though they may take days.
+    Snakemake's handlers would not do: it calls none with ``--no-hooks``, in a module, or after an exception.
     """
     module = inspect.getmodule(workflow)
     scheduler_class = internal(module, "JobScheduler")
-    waiting_handler = internal(scheduler_class, "exit_gracefully")
-    handler = signal.getsignal(signal.SIGTERM)
-    if callable(handler):
-        replace(scheduler_class, "exit_gracefully", staticmethod(handler))
-        until.callback(replace, scheduler_class, "exit_gracefully", waiting_handler)
+    schedule = internal(scheduler_class, "schedule")
+
+    def schedule_within(scheduler: Any) -> Any:
+        if scheduler.workflow is not workflow:
+            return schedule(scheduler)
+        return run_jobs(partial(schedule, scheduler))
+
+    replace(scheduler_class, "schedule", schedule_within)
+
+
+@optional()
+def skip_jobs(workflow: Any, skip: Callable[[list[Any]], bool]) -> None:
+    """Count a planned job or group as done if ``skip``, given its jobs, says so when its turn comes."""
+    scheduler = internal(workflow, "scheduler")
+    run = internal(scheduler, "run")
+    job_class = internal(jobs, "Job")
+    touch_outputs = internal(job_class, "postprocess")
+    skipped: set[Any] = set()
+
+    def run_others(selected: Collection[Any], **named: Any) -> None:
+        others = []
+        for job in selected:
+            members = list(job) if job.is_group() else [job]
+            if skip(members):
+                skipped.update(members)
+                scheduler.finish_callback(job)
+            else:
+                others.append(job)
+        run(others, **named)
+
+    async def postprocess(job: Any, *arguments: Any, **named: Any) -> None:
+        if job not in skipped:
+            await touch_outputs(job, *arguments, **named)
+
+    replace(scheduler, "run", run_others)
+    replace(job_class, "postprocess", postprocess)
 
 
 @optional()

@@ -3,11 +3,15 @@
 Snakemake's own locks outlive a killed process and then require ``--unlock``. These end with their process.
 """
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 from cocon.errors import ConfigError
 from cocon.files.locks import hold
-from cocon.machine.host import keep_to_ourselves
+
+#: in the place of a data set, what all share: downloaded videos, conda environments, and a cluster's jobs
+SHARED = ""
 
 
 class RunLocks:
@@ -15,40 +19,39 @@ class RunLocks:
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
-        self._locked_datasets: set[str] = set()
-        self._has_shared_files = False
+        self._locked: set[str] = set()
 
-    def lock_dataset(self, dataset: str) -> None:
-        """Reserve the results of a data set until this process ends.
-
-        Raises:
-            ConfigError: another run has reserved them.
-        """
-        if dataset not in self._locked_datasets and hold(self._file(dataset), wait=False) is None:
-            raise ConfigError(
-                f"another run is using the dataset {dataset} in {self._folder}",
-                "wait until it is done, or stop it",
-            )
-        self._locked_datasets.add(dataset)
-
-    def lock_shared_files(self) -> None:
-        """Reserve what data sets share: downloaded videos, conda environments, and the jobs on a cluster.
+    def lock(self, dataset: str) -> None:
+        """Reserve the results of a data set, or what is :data:`SHARED`, until this process ends.
 
         Raises:
             ConfigError: another run has reserved them.
         """
-        if not self._has_shared_files:
-            keep_to_ourselves(self._folder)
-        self._has_shared_files = True
+        if dataset not in self._locked and hold(self._file(dataset), wait=False) is None:
+            what = self._folder if dataset == SHARED else f"the dataset {dataset} in {self._folder}"
+            raise ConfigError(f"another run is using {what}", "wait until it is done, or stop it")
+        self._locked.add(dataset)
+
+    @contextmanager
+    def locked_if_free(self, dataset: str) -> Iterator[bool]:
+        """Hold a lock within a block, unless another run has it. Yield whether this run has it."""
+        if dataset in self._locked:
+            yield True
+            return
+        lock = hold(self._file(dataset), wait=False)
+        try:
+            yield lock is not None
+        finally:
+            if lock is not None:
+                lock.release()
 
     def is_in_use(self, dataset: str) -> bool:
         """Return whether another run has reserved a data set."""
-        if dataset in self._locked_datasets or not self._file(dataset).exists():
+        if not self._file(dataset).exists():
             return False
-        lock = hold(self._file(dataset), wait=False)
-        if lock is not None:
-            lock.release()
-        return lock is None
+        with self.locked_if_free(dataset) as is_free:
+            return not is_free
 
     def _file(self, dataset: str) -> Path:
-        return self._folder / ".snakemake" / f"cocon.{dataset}.lock"
+        name = "cocon.lock" if dataset == SHARED else f"cocon.{dataset}.lock"
+        return self._folder / ".snakemake" / name

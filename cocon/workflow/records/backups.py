@@ -15,7 +15,7 @@ from pathlib import Path
 from cocon.files import fingerprint, write_json
 from cocon.system import copy_file, ignore_unsupported
 from cocon.workflow.jobs import Job
-from cocon.workflow.records.store import Records, read, write_record
+from cocon.workflow.records.store import Records, read, without_contents, write_record
 
 log = logging.getLogger(__name__)
 
@@ -48,6 +48,11 @@ def exists(records: Records, job: Job) -> bool:
     return (_folder_of(records, job) / _INDEX).exists()
 
 
+def are_left(records: Records, dataset: str) -> bool:
+    """Return whether a data set has backups that no run has settled yet."""
+    return (records.root / dataset / _FOLDER).exists()
+
+
 def _folder_of(records: Records, job: Job) -> Path:
     return records.root / job.dataset / _FOLDER / fingerprint(job.results[0])
 
@@ -76,7 +81,7 @@ def _restore_unless_replaced(records: Records, backup: Path) -> list[Path]:
     record_path = records.path(index["result"])
     if all(path.exists() for path in outputs):
         # A job writes its record last.
-        was_replaced = read(record_path) not in ({}, index["record"])
+        was_replaced = without_contents(read(record_path)) not in ({}, without_contents(index["record"]))
         never_started = all(path.stat().st_mtime == (backup / path.name).stat().st_mtime for path in outputs)
         if was_replaced or never_started:
             return []

@@ -4,6 +4,7 @@
 
 * ``with``: the settings that the result depends on. If the user changes one, the job runs again.
 * ``files`` and ``at``: the outputs, and when they were made; see :mod:`cocon.workflow.records.times`.
+* ``contents``: the hashes of the outputs, which a run adds; see :mod:`cocon.workflow.records.outputs`.
 * ``gone``: the videos of a shard whose files were gone when it was written.
 * ``code``: the version of the source code, for results of neural networks.
 * ``pending``: true if a rerun of the job has been asked for, and has not finished.
@@ -24,10 +25,11 @@ from cocon.config.compat.defaults import unrecorded
 from cocon.config.compat.releases import release_of
 from cocon.config.keys_read import Document, differences
 from cocon.files import full_disk_named
-from cocon.training.source_code import edited_folders
+from cocon.training.source_code import edited_folders, upgraded
 from cocon.workflow.jobs import GIVEN_ENCODERS, Job
 
 FOLDER = "made"
+_BEFORE_FEATURES = ("received", "downloads/", "manifest", "shards/", "pretrain")
 
 
 class Records:
@@ -164,13 +166,27 @@ class Records:
             return
         recorded = self.settings(job)
         if not recorded or ("videos" in job.depends and "videos" not in recorded):
+            is_cut_short = not self._record(job.results[0]) and self.path(job.results[0]).exists()
+            if is_cut_short and not job.is_training and not is_costly(job.results[0]):
+                self.note(job.results, {"pending": True})  # nothing tells which run has made its results
             self.note(job.results, {"with": merged(job.read_provenance(), recorded) or job.depends})
-        if job.code and self._record(job.results[0]).get("code", {}).get("release") != job.code["release"]:
-            self.note(job.results, {"code": job.code})  # an upgrade is no edit, but edits after it are
+        code = self._record(job.results[0]).get("code", {})
+        if job.code and code.get("release") != job.code["release"]:
+            self.note(job.results, {"code": upgraded(code, job.code)})
 
     def _read_defaults(self, dataset: str) -> Mapping[str, Any]:
         """Return the values of the settings that the records of a data set leave out, by dotted key."""
         return unrecorded(release_of(self.root / dataset))
+
+
+def is_costly(result: str) -> bool:
+    """Return whether a result is downloaded, extracted or trained, or is read by a training.
+
+    Args:
+        result: its path from the folder of all results.
+    """
+    name = result.partition("/")[2]
+    return name.startswith(_BEFORE_FEATURES) or name.endswith((".safetensors", ".onnx", ".jsonl"))
 
 
 def read(path: Path) -> dict[str, Any]:
@@ -180,6 +196,11 @@ def read(path: Path) -> dict[str, Any]:
     except (OSError, ValueError):
         return {}
     return record if isinstance(record, dict) else {}
+
+
+def without_contents(record: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the entries of a record that tell one run of its job from another."""
+    return {key: value for key, value in record.items() if key != "contents"}
 
 
 def write_record(path: Path, record: Mapping[str, Any]) -> None:

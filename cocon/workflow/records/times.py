@@ -1,55 +1,68 @@
-"""Gives each result the time at which its content was made, whatever time a copy has given its file.
+"""Compares each result with its record, and gives it the time at which its content was made.
 
 Snakemake repeats a job whose inputs are newer than its outputs, and compares these times in the place of
-those on the disk. ``<results>/<data set>/result_times.json`` has a note on each output that a record names. A
+those on the disk, which a copy changes. ``<results>/<data set>/result_times.json`` has a note on each file. A
 file is only read if it has another size or time than its note. No file is ever given another time.
 """
 
 import json
 import os
 import time
-from collections.abc import Collection, Iterable, Iterator
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from enum import StrEnum
 from pathlib import Path
 from typing import NamedTuple
 
 from cocon.errors import CoConError
 from cocon.files import write_text
-from cocon.files.sampled_hash import whole_hash
-from cocon.shards.format import shard_hash
-from cocon.workflow.records.store import FOLDER, read
+from cocon.workflow.records.damage import is_cut_short, is_editable
+from cocon.workflow.records.outputs import (
+    Content,
+    Output,
+    Sources,
+    add_contents,
+    hash_of,
+    members_of,
+    prefix_of,
+    recorded_outputs,
+)
+from cocon.workflow.records.store import read
 from cocon.workflow.records.undated import was_written_after_its_job
 
 _FILE = "result_times.json"
-#: The rule ``encoder`` copies the files of this folder beside it, and keeps no record.
-_ENCODERS = "together"
+#: Snakemake puts this into a folder that a job has made.
+_TIMESTAMP = ".snakemake_timestamp"
+#: So many former versions of a file are recognised.
+_VERSIONS = 16
 
 
-class _Output(NamedTuple):
-    """A file or folder that a job has made.
+class State(StrEnum):
+    """How an output compares with its record, in the words of messages."""
 
-    Attributes:
-        name: its path from the folder of its notes.
-        record: the record of its job.
-        ended: when that job ended, in whole seconds.
-        is_copy: whether it is the copy of an encoder, which is made after the job.
-    """
+    INTACT = "intact"
+    EDITED = "edited"
+    MISSING = "missing"
+    INCOMPLETE = "incomplete"
+    FOREIGN = "from another run"
 
-    name: str
-    record: Path
-    ended: float
-    is_copy: bool = False
+    @property
+    def is_damaged(self) -> bool:
+        """Whether the output exists, but must not be used."""
+        return self in (State.INCOMPLETE, State.FOREIGN)
 
 
 class _Note(NamedTuple):
-    """An output as a run has seen it.
+    """A file as a run has seen it.
 
     Attributes:
         size: its size in bytes.
         modified: its time on the disk, ns since 1970.
-        digest: a hash of its content; empty for a folder.
+        digest: a hash of its content. Release 0.16.0 has also noted folders, without one.
         time: the one that it counts with, seconds since 1970.
-        ended: that of its :class:`_Output`. It shows whether the job has run again since.
+        ended: that of its ``Output``. It shows whether the job has run again since.
+        former: the hashes that other runs of the job have given it.
     """
 
     size: int
@@ -57,151 +70,284 @@ class _Note(NamedTuple):
     digest: str
     time: float
     ended: float
+    former: Sequence[str] = ()
+
+
+class _Verdict(NamedTuple):
+    """The state of an output, and the content that it should have."""
+
+    state: State
+    content: Content
 
 
 class ResultTimes:
-    """The times of all results below a ``root`` folder. A data set's notes are read on first use."""
+    """The states and times of all results below a ``root`` folder. A data set is read on first use."""
 
     def __init__(self, root: Path) -> None:
         self._root = root
-        self._prefix = "" if root == Path() else os.path.join(os.path.normpath(root), "")
+        self._prefix = prefix_of(root)
         #: the time of what this run makes or finds edited, which is later than that of any other result
         self._now = time.time()
-        self._outputs: dict[str, tuple[str, _Output]] = {}
-        self._stored: dict[str, dict[str, _Note]] = {}
-        self._judged: dict[str, _Note | None] = {}
-        self._edited: set[str] = set()
+        self._outputs: dict[str, Output] = {}
+        self._outputs_by_record: dict[Path, dict[str, Output]] = defaultdict(dict)
+        self._notes: dict[str, dict[str, _Note]] = {}
+        self._verdicts: dict[str, _Verdict] = {}
+        self._hashes: dict[tuple[str, int, int], str] = {}
         self._replaced: set[str] = set()
+        self._accepted_edits: set[str] = set()
+
+    def load(self, dataset: str) -> None:
+        """Read the records and notes of a data set. Other methods do, except for the videos of a demo."""
+        if dataset in self._notes:
+            return
+        self._notes[dataset] = {}
+        with suppress(TypeError):
+            stored = read(self._root / dataset / _FILE)
+            self._notes[dataset] = {name: _Note(*row) for name, row in stored.items()}
+        times = [note.time for note in self._notes[dataset].values()]
+        times += [output.content.time if output.content else output.ended for output in self._read(dataset)]
+        self._now = max(self._now, max(times, default=0) + 1e-3)  # another machine's clock may be ahead
+
+    def read_new_records(self) -> None:
+        """Take in the records that were written after :meth:`load`."""
+        self._outputs.clear()
+        self._outputs_by_record.clear()
+        for dataset in self._notes:
+            self._read(dataset)
+
+    def _read(self, dataset: str) -> list[Output]:
+        # Mask and pose have a record each, which describes both. The later one counts.
+        outputs = sorted(recorded_outputs(self._root, dataset), key=lambda pair: pair[1].ended)
+        for path, output in outputs:
+            self._outputs[path] = output
+            self._outputs_by_record[output.record][path] = output
+        return [output for _, output in outputs]
+
+    def outputs_of(self, dataset: str, record: Path | None = None) -> list[str]:
+        """Return the recorded outputs of a data set, or those of the job with this record."""
+        self.load(dataset)
+        if record is None:
+            return [path for path, output in self._outputs.items() if output.dataset == dataset]
+        return [path for path, output in self._outputs_by_record[record].items() if not output.is_copy]
+
+    def is_copy(self, path: str) -> bool:
+        """Return whether one of :meth:`outputs_of` is only the copy of an encoder."""
+        return self._outputs[path].is_copy
 
     def of(self, path: str) -> float | None:
         """Return the time that a file counts with, or None if that is its own or if it is missing."""
         path = os.path.normpath(path)
-        if path in self._replaced:
+        verdict = None if path in self._replaced else self._verdict(path)
+        if verdict is None or verdict.state is State.MISSING:
             return None
+        is_edited_file = verdict.state is State.EDITED and not os.path.isdir(path)
+        return self._now if is_edited_file else verdict.content.time
+
+    def state_of(self, path: str) -> State | None:
+        """Return the state of an output before this run's jobs, or None if no record names it."""
+        verdict = self._verdict(os.path.normpath(path))
+        return verdict.state if verdict else None
+
+    def recorded_time(self, path: str) -> float | None:
+        """Return when the content was made that an output should have, or None if no record names it."""
+        verdict = self._verdict(os.path.normpath(path))
+        return verdict.content.time if verdict else None
+
+    def is_as_before(self, path: str) -> bool:
+        """Return whether an output that this run has made again has its former content."""
+        path = os.path.normpath(path)
+        verdict = self._verdict(path)
+        return (
+            verdict is not None and os.path.exists(path) and verdict.content.hashes == self._hashes_of(path)
+        )
+
+    def _output(self, path: str) -> Output | None:
         if path.startswith(self._prefix):
             dataset, separator, _ = path.removeprefix(self._prefix).partition(os.sep)
             self.load(dataset if separator else "")
-        note = self._today(path)
-        return note.time if note else None
+        return self._outputs.get(path)
 
-    def load(self, dataset: str) -> None:
-        """Read the records and notes of a data set. :meth:`of` does, except for the videos of a demo."""
-        if dataset in self._stored:
-            return
-        self._stored[dataset] = {}
-        with suppress(TypeError):
-            stored = read(self._root / dataset / _FILE)
-            self._stored[dataset] = {name: _Note(*row) for name, row in stored.items()}
-        for path, output in self._outputs_of(dataset):
-            self._outputs[path] = dataset, output
-            self._now = max(self._now, output.ended)
-        for note in self._stored[dataset].values():
-            self._now = max(self._now, note.time + 1e-3)  # the clock of another machine may have been ahead
+    def _verdict(self, path: str) -> _Verdict | None:
+        if path not in self._verdicts and (output := self._output(path)):
+            with suppress(OSError):
+                content = self._expected(path, output)
+                self._verdicts[path] = _Verdict(self._compare(path, output, content), content)
+        return self._verdicts.get(path)
 
-    def read_new_records(self) -> None:
-        """Take in the records that were written after :meth:`load`."""
-        for dataset in self._stored:
-            self._outputs |= {path: (dataset, output) for path, output in self._outputs_of(dataset)}
-
-    def _outputs_of(self, dataset: str) -> Iterator[tuple[str, _Output]]:
-        """Yield the outputs that the records of a data set name, each with today's path."""
-        records = self._root / dataset / FOLDER
-        folder = os.path.join(self._prefix, dataset, "")
-        for file in records.rglob("*.json"):
-            record = read(file)
-            if "at" not in record:
-                continue
-            paths = [os.path.normpath(path) for path in record.get("files", ())]
-            result = str(file.relative_to(records)).removesuffix(".json")
-            # The folder of all results may have had another path.
-            ending = os.path.join(dataset, result)
-            former = next((path.removesuffix(result) for path in paths if path.endswith(ending)), folder)
-            for path in paths:
-                name = path.removeprefix(former)
-                today = folder + name if path.startswith(former) else path
-                yield today, _Output(name, file, record["at"])
-                if os.path.basename(today) == _ENCODERS:
-                    for copy in map(str, Path(today).parent.glob("*.safetensors")):
-                        yield copy, _Output(copy.removeprefix(folder), file, record["at"], is_copy=True)
-
-    def _today(self, path: str) -> _Note | None:
-        if path not in self._judged and path in self._outputs:
-            try:
-                self._judged[path] = self._judge(path)
-            except OSError:
-                self._judged[path] = None
-        return self._judged.get(path)
-
-    def _judge(self, path: str) -> _Note:
-        """Return today's note on an output. One that no run has noted is not read, and gets no hash."""
-        dataset, output = self._outputs[path]
-        state = os.stat(path)
-        seen = _Note(state.st_size, state.st_mtime_ns, "", output.ended, output.ended)
-        note = self._stored[dataset].get(output.name)
-        if note and (note.ended == output.ended or output.is_copy):
-            is_untouched = (note.size, note.modified) == (seen.size, seen.modified)
-            digest = note.digest if is_untouched else _digest(path)
-            if digest == note.digest:
-                return seen._replace(digest=digest, time=note.time)
-            if note.ended == output.ended:
-                self._edited.add(path)
-                return seen._replace(digest=digest, time=self._now)
-        marker = os.path.join(path, ".snakemake_timestamp") if os.path.isdir(path) else path
+    def _expected(self, path: str, output: Output) -> Content:
+        """Return what an output should hold. Records of killed runs and early releases lack it."""
+        if output.content:
+            return output.content
+        if note := self._notes[output.dataset].get(output.name):
+            # An equal shard or copy is the same result, whichever run has made it.
+            may_be_equal = (output.is_copy or output.name.startswith("shards/")) and os.path.exists(path)
+            if note.ended == output.ended or (may_be_equal and self._hash(path, note) == note.digest):
+                return Content(note.time, {"": note.digest} if note.digest else {}, {})
+        marker = os.path.join(path, _TIMESTAMP) if os.path.isdir(path) else path
         if os.path.exists(marker) and was_written_after_its_job(marker, output.record, output.ended):
-            return seen._replace(time=os.path.getmtime(marker))
-        return seen
+            return Content(os.path.getmtime(marker), {}, {})
+        return Content(output.ended, {}, {})
+
+    def _compare(self, path: str, output: Output, content: Content) -> State:
+        if not os.path.exists(path):
+            return State.MISSING
+        if not content.hashes:
+            is_cut = any(is_cut_short(Path(path + member)) for member in members_of(path))
+            return State.INCOMPLETE if is_cut else State.INTACT
+        notes = self._notes[output.dataset]
+        # Snakemake's timestamp is lost if a user saves a folder anew, in which any file may then differ.
+        is_saved_anew = "" not in content.hashes and not os.path.exists(os.path.join(path, _TIMESTAMP))
+        states = {
+            self._compare_file(path + member, digest, notes.get(output.name + member), is_saved_anew)
+            for member, digest in content.hashes.items()
+        }
+        if is_saved_anew and State.EDITED in states and State.INCOMPLETE not in states:
+            return State.EDITED
+        if states & {State.INCOMPLETE, State.MISSING}:
+            return State.INCOMPLETE
+        if State.FOREIGN in states or self._is_from_later_inputs(content):
+            return State.FOREIGN
+        return State.EDITED if State.EDITED in states else State.INTACT
+
+    def _compare_file(self, file: str, expected: str, note: _Note | None, is_saved_anew: bool) -> State:
+        try:
+            digest = self._hash(file, note)
+        except FileNotFoundError:
+            return State.MISSING
+        if digest == expected:
+            return State.INTACT
+        if is_cut_short(Path(file)):
+            return State.INCOMPLETE
+        if note and digest in (note.digest, *note.former):
+            return State.FOREIGN
+        return State.EDITED if is_saved_anew or is_editable(Path(file)) else State.FOREIGN
+
+    def _is_from_later_inputs(self, content: Content) -> bool:
+        """Return whether a copy has brought a result, but not yet the inputs that it was made from."""
+        for name, (made_at, hashes) in content.sources.items():
+            source = self._output(self._prefix + name)
+            present = source.content if source else None
+            if present and present.time < made_at and present.hashes != hashes:
+                return True
+        return False
+
+    def _hash(self, file: str, note: _Note | None = None) -> str:
+        state = os.stat(file)
+        if note and (note.size, note.modified) == (state.st_size, state.st_mtime_ns):
+            return note.digest
+        version = (file, state.st_size, state.st_mtime_ns)
+        if version not in self._hashes:
+            self._hashes[version] = hash_of(file)
+        return self._hashes[version]
+
+    def _hashes_of(self, path: str) -> dict[str, str]:
+        return {member: self._hash(path + member) for member in members_of(path)}
 
     def will_be_replaced(self, paths: Iterable[str]) -> None:
         """Let the outputs of the planned jobs count with their own times, until they are noted."""
-        self._replaced.update(map(os.path.normpath, paths))
+        for path in map(os.path.normpath, paths):
+            self._verdict(path)  # it must be that of the former output
+            self._replaced.add(path)
 
     @contextmanager
     def kept(self, file: Path) -> Iterator[None]:
         """Let an output keep the time that it counts with, although a block corrects it."""
         path = os.path.normpath(file)
-        is_known = self.of(path) is not None
+        verdict = self._verdict(path)
         yield
-        if is_known and (note := self._judged[path]):
-            state = file.stat()
-            self._judged[path] = note._replace(size=state.st_size, modified=state.st_mtime_ns, digest="")
+        if verdict and verdict.state is State.INTACT:
+            content = verdict.content._replace(hashes={"": hash_of(path)})
+            self._verdicts[path] = _Verdict(State.INTACT, content)
+            # Its size and time may be the same, so it must be read again.
+            self._hashes.clear()
+            output = self._outputs[path]
+            if note := self._notes[output.dataset].get(output.name):
+                self._notes[output.dataset][output.name] = note._replace(modified=-1)
 
-    def note_finished_jobs(self, outputs: Collection[str], inputs: Collection[str]) -> None:
-        """Store the times of the ``outputs`` that jobs have made, and accept edits of their ``inputs``."""
-        for path in self._replaced:
-            self._judged.pop(path, None)
-        self._replaced.clear()
-        self.read_new_records()
+    def accept_edits(self, paths: Iterable[str]) -> None:
+        """Let edited outputs count as results from now on, since a job has used them."""
+        for path in map(os.path.normpath, paths):
+            if self.state_of(path) is State.EDITED and (edited_at := self.of(path)):
+                self._verdicts[path] = _Verdict(State.INTACT, Content(edited_at, {}, {}))
+                self._accepted_edits.add(path)
+
+    def note_job(self, outputs: Iterable[str], inputs: Iterable[str], *, is_repair: bool = False) -> None:
+        """Note a finished job, after those that have made its inputs and after :meth:`read_new_records`.
+
+        Args:
+            outputs: what it has made.
+            inputs: the files of which no earlier version may go with these outputs.
+            is_repair: whether it had the settings and inputs of its last run. An equal output keeps its time.
+        """
+        sources = self._newest_of_each_folder(inputs)
+        earliest = max([self._now, *(made_at for made_at, _ in sources.values())])  # clocks of nodes differ
         for path in self._outputs.keys() & map(os.path.normpath, outputs):
             with suppress(OSError):
-                state = os.stat(path)
-                made_at = max(state.st_mtime, self._now)
-                ended = self._outputs[path][1].ended
-                self._judged[path] = _Note(state.st_size, state.st_mtime_ns, "", made_at, ended)
-            self._edited.discard(path)
-        self._edited.difference_update(map(os.path.normpath, inputs))
-        self.save()
+                if is_repair and self.is_as_before(path):
+                    made_at = self._verdicts[path].content.time
+                else:
+                    made_at = max(os.path.getmtime(path), earliest)
+                self._verdicts[path] = _Verdict(State.INTACT, Content(made_at, {}, sources))
+                self._replaced.discard(path)
 
-    def save(self) -> None:
-        """Store today's notes, unless the results are read-only.
+    def _newest_of_each_folder(self, inputs: Iterable[str]) -> Sources:
+        """Choose the sources of a result. All shards would make its record large."""
+        paths = [path for path in map(os.path.normpath, inputs) if self.state_of(path) is State.INTACT]
+        paths.sort(key=lambda path: self._verdicts[path].content.time)
+        sources = {}
+        for path in {os.path.dirname(path): path for path in paths}.values():
+            with suppress(OSError):
+                content = self._with_hashes(path)
+                sources[path.removeprefix(self._prefix)] = (content.time, content.hashes)
+        return sources
 
-        An edited file keeps its former note until a job has used it: it may be a copy that is not finished.
+    def save(self, datasets: Collection[str]) -> None:
+        """Store the contents of the intact results of some data sets, unless these are read-only.
+
+        No other run may be using them. An edited file is left until a job has used it.
         """
-        today = {dataset: dict(notes) for dataset, notes in self._stored.items()}
-        for path, (dataset, output) in self._outputs.items():
-            note = self._today(path)
-            if note and path not in self._edited:
-                note = note._replace(digest=note.digest or _digest(path))
-                self._judged[path] = note
-                today[dataset][output.name] = note
-        for dataset, notes in today.items():
-            if notes != self._stored[dataset]:
-                self._stored[dataset] = notes
+        for dataset in self._notes.keys() & datasets:
+            contents = {}
+            notes = dict(self._notes[dataset])
+            for path in self.outputs_of(dataset):
+                if path not in self._replaced and self.state_of(path) is State.INTACT:
+                    with suppress(OSError):
+                        contents[path] = self._with_hashes(path)
+                        notes |= self._notes_on(path, contents[path])
+            self._complete_records(contents)
+            if notes != self._notes[dataset]:
+                self._notes[dataset] = notes
                 with suppress(CoConError, OSError):
                     write_text(self._root / dataset / _FILE, json.dumps(notes) + "\n")
 
+    def _with_hashes(self, path: str) -> Content:
+        content = self._verdicts[path].content
+        if not content.hashes:
+            content = content._replace(hashes=self._hashes_of(path))
+            self._verdicts[path] = _Verdict(State.INTACT, content)
+        return content
 
-def _digest(path: str) -> str:
-    """Return a hash of an output's content, or "" for a folder, whose files are not compared."""
-    if os.path.isdir(path):
-        return ""
-    return shard_hash(Path(path)) or whole_hash([Path(path)])
+    def _notes_on(self, path: str, content: Content) -> dict[str, _Note]:
+        output = self._outputs[path]
+        notes = {}
+        for member, digest in content.hashes.items():
+            note = self._notes[output.dataset].get(output.name + member)
+            former = list(note.former) if note else []
+            if note and note.digest != digest and path not in self._accepted_edits:  # an edit may be undone
+                former = [*former, note.digest][-_VERSIONS:]
+            state = os.stat(path + member)
+            if self._hash(path + member, note) == digest:  # it may have changed while the jobs ran
+                notes[output.name + member] = _Note(
+                    state.st_size, state.st_mtime_ns, digest, content.time, output.ended, former
+                )
+        return notes
+
+    def _complete_records(self, contents: dict[str, Content]) -> None:
+        for record, outputs in self._outputs_by_record.items():
+            lacking = {}
+            for path, output in outputs.items():
+                is_of_this_job = path in contents and output.ended == self._outputs[path].ended
+                if is_of_this_job and output.content != contents[path]:
+                    lacking[output.name] = contents[path]
+            if lacking:
+                add_contents(record, next(iter(outputs.values())).ended, lacking)

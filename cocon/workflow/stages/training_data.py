@@ -88,6 +88,9 @@ class TrainingData:
         recorded = records.settings(training)
         if _RELISTED in recorded or self._newer(self.table):
             return True
+        table_state = self.project.times.state_of(self.table)
+        if table_state and table_state.is_damaged:  # written again, it would have today's labels and paths
+            return True
         if not any(map(records.reasons, self._listing_jobs())):
             return False
         records.note(training.results, {"with": recorded | {_RELISTED: True}})  # the list may be changed back

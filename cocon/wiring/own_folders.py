@@ -1,0 +1,98 @@
+"""Lets a run follow a user's folder, whose clips are added, moved and deleted between runs.
+
+Nothing here has an effect on a public data set.
+"""
+
+import os
+from collections import defaultdict
+from typing import Any
+
+from snakemake.logging import logger
+
+from cocon.config.schema import FolderDataset
+from cocon.datasets.known.refusals import refuse_likely_mistakes
+from cocon.datasets.own.followed_table import TableUpdate
+from cocon.datasets.own.following import is_followed
+from cocon.text.terminal import printable
+from cocon.wiring.reruns import Reruns
+from cocon.workflow.checks.locks import RunLocks
+from cocon.workflow.project import Project
+from cocon.workflow.records.leeway import Leeway, forget_pretrained_clips
+
+
+class OwnFolders:
+    """The changes of a ``project``'s folders in one run of Snakemake's ``workflow``."""
+
+    def __init__(self, workflow: Any, project: Project, reruns: Reruns, locks: RunLocks) -> None:
+        self._workflow = workflow
+        self._project = project
+        self._config = project.config
+        self._reruns = reruns
+        self._locks = locks
+        self._prepared_nodes: set[Any] = set()
+
+    def check(self) -> None:
+        """Stop at changes of the files that are seldom meant, unless the user has forced their listing."""
+        for dataset, comparison in sorted(self._project.lists.comparisons.items()):
+            is_meant = self._reruns.is_forced(["index"], [self._project.paths.manifest(dataset)])
+            if dataset in self._reruns.datasets and not is_meant:
+                refuse_likely_mistakes(comparison)
+
+    def after_planning(self, *, is_real_run: bool) -> None:
+        """Say what follows from the changes, and update the tables."""
+        self._say_whether_encoders_stay()
+        self._update_tables(is_real_run)
+
+    def _say_whether_encoders_stay(self) -> None:
+        """After a change of the clips, say whether the encoders are pretrained again, and why."""
+        dag = self._workflow.dag
+        if self._workflow.touch or not any(dag.needrun_jobs()):
+            return
+        trainings = defaultdict(list)
+        for node, job in self._reruns.with_jobs(dag.jobs):
+            if isinstance(job.leeway, Leeway) and (
+                drift := job.leeway.drift(self._project.records.settings(job))
+            ):
+                trainings[job.dataset].append((drift, node))
+        for _, drifts in sorted(trainings.items()):
+            drift = max((drift for drift, _ in drifts), key=lambda drift: drift.share)
+            kept_rules = [node.rule.name for _, node in drifts if not dag.needrun(node)]
+            if line := drift.decision(min(kept_rules, default="")):
+                logger.info(line, extra={"decision": True})
+
+    def _update_tables(self, is_real_run: bool) -> None:
+        """Write the tables that follow their folders, as the plan has read them. A dry run only warns."""
+        for dataset in sorted(self._reruns.datasets):
+            section = self._config.datasets[dataset]
+            if not isinstance(section, FolderDataset) or not is_followed(section):
+                continue
+            update = TableUpdate(section)
+            if update.is_needed and is_real_run:
+                self._locks.lock(dataset)
+                update.write()
+            if update.changes_rows and is_real_run:
+                line = f"{section.table} is updated from the folders; your edits are kept."
+                logger.info(printable(line), extra={"decision": True})
+            for notice in update.notices:
+                logger.warning(printable(notice))
+
+    def before_jobs(self) -> None:
+        """Hand the stored frames of moved clips to the extractions of their new shards."""
+        nodes = [node for node in self._workflow.dag.needrun_jobs() if node not in self._prepared_nodes]
+        self._prepared_nodes.update(nodes)
+        for node, job in self._reruns.with_jobs(nodes):
+            if not job.take_over or self._reruns.starts_afresh(node, job):
+                continue
+            if self._project.records.has_only_other_videos(job):
+                job.take_over()
+
+    def save(self) -> None:
+        """Store which clips each pretraining has, so that later runs can tell how many have changed."""
+        dag = self._workflow.dag
+        for dataset in self._reruns.datasets:
+            if not os.path.exists(self._project.paths.training_videos(dataset)):
+                # Deleting this table asks for a new pretraining, also if the run is interrupted.
+                forget_pretrained_clips(self._config.results / dataset)
+        for node, job in self._reruns.with_jobs(dag.jobs):
+            if isinstance(job.leeway, Leeway):
+                job.leeway.note(self._project.records.settings(job), will_run=dag.needrun(node))

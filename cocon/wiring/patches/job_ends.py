@@ -1,0 +1,120 @@
+"""A patch of Snakemake's SLURM executor, by which every submitted job comes to an end.
+
+The executor waits for ever for a job that is not requeued after a pre-emption or the failure of a node, or
+that the controller has forgotten. It drops all jobs if its queries fail. At Ctrl-C it misses those that it is
+just asking about, submits those that it has lined up, and sleeps until its next query.
+"""
+
+import shutil
+from collections.abc import AsyncIterator, Callable
+from contextlib import suppress
+from typing import Any
+
+from snakemake.logging import logger
+from snakemake_interface_common.exceptions import WorkflowError
+
+from cocon.errors import CoConError
+from cocon.machine.run_guard import stopping
+from cocon.machine.slurm_queue import COMPLETED, FINAL_STATES, FORGOTTEN, HELD, job_states
+from cocon.wiring.patches import internal, replace
+
+#: A job may show a final state just before it is requeued. So it is looked at again, after so many seconds.
+_SECONDS_TO_CONFIRM = 10
+
+
+class JobEnds:
+    """Decides on the jobs that an ``executor`` leaves open.
+
+    Args:
+        executor: Snakemake's executor for SLURM.
+        has_finished: tells whether one of Snakemake's jobs has written all its results in this run.
+    """
+
+    def __init__(self, executor: Any, has_finished: Callable[[Any], bool]) -> None:
+        self._executor = executor
+        self._has_finished = has_finished
+        self._job_name = internal(executor, "run_uuid")
+        self._submissions = internal(executor, "_job_submission_executor")
+        self._other_clusters = internal(executor, "_submitted_job_clusters")
+        self._own_check = internal(executor, "check_active_jobs")
+        self._own_success = internal(executor, "report_job_success")
+        self._own_error = internal(executor, "report_job_error")
+        #: by their numbers, the jobs of the latest check whose end has not been reported
+        self._open_jobs: dict[str, Any] = {}
+        self._former_states: dict[str, str] = {}
+        self._is_controller_down = False
+
+    def install(self) -> None:
+        """Replace the executor's methods."""
+        executor = self._executor
+        replace(executor, "report_job_success", self._report_success)
+        replace(executor, "report_job_error", self._report_error)
+        replace(executor, "check_active_jobs", self._check)
+        replace(executor, "cancel", self._cancel)
+
+    def _report_success(self, submitted: Any) -> None:
+        self._open_jobs.pop(submitted.external_jobid, None)
+        self._own_success(submitted)
+
+    def _report_error(self, submitted: Any, msg: str | None = None, **named: Any) -> None:
+        """Have a job retried, unless it has done its work before SLURM ended it."""
+        self._open_jobs.pop(submitted.external_jobid, None)
+        members = list(submitted.job) if submitted.job.is_group() else [submitted.job]
+        if all(map(self._has_finished, members)):
+            for job in members:
+                if job.benchmark:  # Snakemake writes it after the command, and insists on it
+                    job.benchmark.touch_or_create()
+            self._own_success(submitted)
+        elif not stopping.is_set():
+            self._own_error(submitted, msg, **named)
+
+    async def _check(self, active_jobs: list[Any]) -> AsyncIterator[Any]:
+        """Report the jobs that have ended, and yield the others."""
+        self._open_jobs = {submitted.external_jobid: submitted for submitted in active_jobs}
+        async for _ in self._own_check(active_jobs):
+            pass
+        states = self._states_of_open_jobs()
+        for number, state in states.items():
+            self._follow(number, state)
+        self._former_states = states
+        for submitted in self._open_jobs.values():
+            yield submitted
+
+    def _states_of_open_jobs(self) -> dict[str, str]:
+        if not self._open_jobs or stopping.is_set():
+            return {}
+        try:
+            listed = job_states(self._job_name, on_all_clusters=bool(self._other_clusters))
+        except CoConError as error:
+            if not self._is_controller_down:
+                logger.warning(f"the run waits until SLURM answers again: {error.message}")
+            self._is_controller_down = True
+            return {}
+        self._is_controller_down = False
+        return {number: listed.get(number, FORGOTTEN) for number in self._open_jobs}
+
+    def _follow(self, number: str, state: str) -> None:
+        submitted = self._open_jobs[number]
+        title = f"SLURM job {number} ({submitted.job.name})"
+        former_state = self._former_states.get(number)
+        if state == HELD and former_state != HELD:
+            logger.warning(f"{title} is held\n  hint: `scontrol release {number}` lets it start")
+        if state not in FINAL_STATES:
+            return
+        if former_state not in FINAL_STATES:
+            self._executor.next_seconds_between_status_checks = _SECONDS_TO_CONFIRM
+        elif COMPLETED in (state, former_state):
+            self._report_success(submitted)
+        else:
+            end = "is no longer known to SLURM" if state == FORGOTTEN else f"has ended as {state}"
+            logger.warning(f"{title} {end}")
+            self._report_error(submitted)
+
+    def _cancel(self) -> None:
+        executor = self._executor
+        executor.wait = False  # ends its thread of queries, for which nothing need wait
+        self._submissions.shutdown(cancel_futures=True)
+        jobs = self._open_jobs | {submitted.external_jobid: submitted for submitted in executor.active_jobs}
+        with suppress(WorkflowError):  # the run looks at the queue afterwards
+            executor.cancel_jobs(list(jobs.values()))
+        shutil.rmtree(executor.tmpdir, ignore_errors=True)

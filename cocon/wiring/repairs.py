@@ -1,0 +1,184 @@
+"""Rebuilds or names the results that are not those of their records, as after a copy that has stopped.
+
+A damaged result is rebuilt, unless that takes a training. A missing one may have been deleted for its space,
+so it is rebuilt only if that is cheap or a job needs it. Snakemake plans all jobs after a rebuilt result, and
+they are skipped if it comes out the same.
+
+In this module, a ``node`` is a job in Snakemake's graph, and a ``job`` is our description of it.
+"""
+
+import os
+import shlex
+from collections.abc import Collection, Sequence
+from functools import cache
+from typing import Any
+
+from snakemake.logging import logger
+
+from cocon.config.advised_commands import run_command
+from cocon.datasets.findings import named
+from cocon.errors import OutputError
+from cocon.text.terminal import printable
+from cocon.wiring.reruns import MARKER, Reruns
+from cocon.workflow.jobs import Job
+from cocon.workflow.project import Project
+from cocon.workflow.records.store import is_costly
+from cocon.workflow.records.times import State
+
+
+class Repairs:
+    """The repairs of a ``project`` in one run of Snakemake's ``workflow``.
+
+    Attributes:
+        skipped: the planned nodes that did not have to run.
+    """
+
+    def __init__(self, workflow: Any, project: Project, reruns: Reruns) -> None:
+        self._workflow = workflow
+        self._project = project
+        self._times = project.times
+        self._reruns = reruns
+        self._lacks_costly_results = cache(self._find_costly_gap)
+        self._warn_once = cache(logger.warning)
+        self._producers: dict[str, Any] = {}
+        #: the planned nodes whose results were up to date by their records, each with its inputs
+        self._current_nodes: dict[Any, list[str]] = {}
+        self._has_same_inputs: dict[Any, bool] = {}
+        self.skipped: set[Any] = set()
+
+    def marker_of_job(self, job: Job) -> list[str]:
+        """Return the input that repeats a job, if one of its outputs is to be rebuilt."""
+        if not self._workflow.is_main_process or (job.is_training and not self._workflow.touch):
+            return []
+        outputs = self._times.outputs_of(job.dataset, self._project.records.path(job.results[0]))
+        is_cheap = not job.file and not is_costly(job.results[0])
+        return self.marker(job.dataset, outputs, is_cheap=is_cheap)
+
+    def marker(self, dataset: str, outputs: Sequence[str], *, is_cheap: bool) -> list[str]:
+        """Return the input that repeats a job, given its outputs. With ``--touch``, that accepts them."""
+        for path in outputs if self._workflow.is_main_process else ():
+            state = self._times.state_of(path)
+            if state is None or state is State.INTACT:
+                continue
+            if self._workflow.touch:
+                if state is not State.MISSING:
+                    return self._reruns.marker()
+            elif state.is_damaged or (
+                state is State.MISSING and is_cheap and not self._lacks_costly_results(dataset)
+            ):
+                self._reruns.say_once(
+                    f"{path} is {state}; what follows it runs only if it comes out different"
+                )
+                return self._reruns.marker()
+        return []
+
+    def _find_costly_gap(self, dataset: str) -> bool:
+        """Return whether a job of a data set could bring an extraction or a training into the plan."""
+        config = self._project.config
+        if dataset not in config.datasets:
+            return True
+        source = config.trained_on(dataset)
+        for name in {dataset, source, config.owner_of_shards(dataset), config.owner_of_shards(source)}:
+            for path in self._times.outputs_of(name):
+                is_missing = self._times.state_of(path) is State.MISSING
+                if (
+                    is_missing
+                    and not self._times.is_copy(path)
+                    and is_costly(os.path.relpath(path, config.results))
+                ):
+                    return True
+        return False
+
+    def check(self) -> None:
+        """Name the results that differ from their records, and that the plan does not rebuild.
+
+        Raises:
+            OutputError: a planned job would read a damaged one.
+        """
+        dag = self._workflow.dag
+        inputs = {file for node in dag.needrun_jobs() for file in node.input}
+        missing = []
+        for node in dag.jobs:
+            for file in () if dag.needrun(node) else node.output:
+                state = None if file.is_storage else self._times.state_of(file)
+                if state is State.MISSING:
+                    missing.append(str(file))
+                elif state and state is not State.INTACT:
+                    self._name_difference(str(file), state, is_read=file in inputs)
+        if missing:
+            self._name_missing(sorted(missing))
+
+    def _name_difference(self, path: str, state: State, *, is_read: bool) -> None:
+        command = run_command(f"{shlex.quote(path)} --force")
+        ways = f"`{command}` makes it again, and `--touch` accepts it"
+        if state is State.EDITED:
+            self._warn(f"{path} is not as its job wrote it, and is kept as your edit", ways)
+        elif is_read:
+            raise OutputError(f"{path} is {state}", f"copy it again; or {ways}")
+        else:
+            self._warn(f"{path} is {state}", f"copy it again; or {ways}")
+
+    def _name_missing(self, paths: Sequence[str]) -> None:
+        dataset, _, name = os.path.relpath(paths[-1], self._project.config.results).partition("/")
+        is_shard = name.startswith("shards/") and dataset not in self._project.config.variants
+        target = f"extract_{dataset}" if is_shard else shlex.quote(paths[-1])
+        self._warn(
+            f"results that this run does not need are missing: {named(paths)}",
+            f"name them as targets to make them again, as in `{run_command(target)}`",
+        )
+
+    def _warn(self, message: str, hint: str) -> None:
+        self._warn_once(f"{printable(message)}\n  hint: {printable(hint)}")
+
+    def before_jobs(self) -> None:
+        """Find the planned nodes that have no reason to run but a repair, their own or an earlier one."""
+        nodes = set(self._workflow.dag.needrun_jobs()).difference(self._producers.values())
+        self._producers |= {file: node for node in nodes for file in node.output}
+        for node in nodes:
+            times = [self._times.recorded_time(file) or 0 for file in node.output if not file.is_storage]
+            made_at = min(times, default=0)
+            if not made_at or self._reruns.is_asked_for(node):
+                continue
+            inputs = self._inputs_of(node)
+            if all(self._is_older(file, made_at) for file in inputs):
+                self._current_nodes[node] = inputs
+
+    def _inputs_of(self, node: Any) -> list[str]:
+        """Return the inputs that decide a node's results, unlike the checks that an extraction waits for."""
+        files = [file for file in node.input if not file.is_ancient and file != str(MARKER)]
+        if node.wildcards.get("shard"):
+            return [file for file in files if self._times.state_of(file)]
+        return files
+
+    def _is_older(self, file: str, time: float) -> bool:
+        made_at = self._times.of(file) or self._times.recorded_time(file)
+        if made_at is None:
+            return os.path.exists(file) and os.path.getmtime(file) <= time
+        return made_at <= time
+
+    def has_same_inputs(self, node: Any) -> bool:
+        """Return whether a node whose turn has come has the settings and inputs of its last run."""
+        if node not in self._has_same_inputs:
+            inputs = self._current_nodes.get(node)
+            self._has_same_inputs[node] = inputs is not None and all(map(self._is_unchanged, inputs))
+        return self._has_same_inputs[node]
+
+    def _is_unchanged(self, file: str) -> bool:
+        producer = self._producers.get(file)
+        if producer is None or producer in self.skipped:
+            return True
+        return self.has_same_inputs(producer) and self._times.is_as_before(file)
+
+    def skip(self, nodes: Collection[Any]) -> bool:
+        """Return whether the nodes of a job or group whose turn has come need not run, and note that."""
+        for node in nodes:
+            follows_another = any(file in self._producers for file in self._current_nodes.get(node, ()))
+            states = set(map(self._times.state_of, node.output))
+            if not follows_another or not states <= {State.INTACT, State.EDITED}:
+                return False
+        # What the nodes of a group hand to each other stays as it is if none of them runs.
+        inputs = (file for node in nodes for file in self._current_nodes[node])
+        if not all(self._is_unchanged(file) for file in inputs if self._producers.get(file) not in nodes):
+            return False
+        self.skipped.update(nodes)
+        return True
