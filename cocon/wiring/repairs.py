@@ -7,6 +7,7 @@ they are skipped if it comes out the same.
 In this module, a ``node`` is a job in Snakemake's graph, and a ``job`` is our description of it.
 """
 
+import fnmatch
 import os
 import shlex
 from collections.abc import Collection, Sequence
@@ -107,6 +108,16 @@ class Repairs:
                     self._name_difference(str(file), state, is_read=file in inputs)
         if missing:
             self._name_missing(sorted(missing))
+        self._name_damaged_tables()
+
+    def _name_damaged_tables(self) -> None:
+        """Name those of finished pretrainings, which leave them out of the plan."""
+        outputs = {file for node in self._workflow.dag.needrun_jobs() for file in node.output}
+        for dataset in sorted(self._reruns.datasets):
+            for path in fnmatch.filter(self._times.outputs_of(dataset), "*/pretraining*.csv"):
+                state = self._times.state_of(path)
+                if state and state.is_damaged and path not in outputs:
+                    self._warn(f"{path} is {state}", f"`{run_command(shlex.quote(path))}` makes it again")
 
     def _name_difference(self, path: str, state: State, *, is_read: bool) -> None:
         command = run_command(f"{shlex.quote(path)} --force")

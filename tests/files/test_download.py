@@ -104,6 +104,10 @@ def test_a_reply_that_is_not_the_file_leaves_what_has_arrived(
     with pytest.raises(AssetError, match=f"{url} {said}"):
         download([url], tmp_path / "a.rar", pin)
     assert {path.name: path.read_bytes() for path in tmp_path.iterdir()} == {"a.rar.part": CONTENT[:200_000]}
+    if said == "sent a different file":
+        (tmp_path / "a.rar.part").unlink()  # as the message advises
+        download([url], tmp_path / "a.rar", pin)
+        assert (tmp_path / "a.rar").read_bytes() == sent
 
 
 def test_so_does_a_server_that_starts_over_and_breaks_off(server: FileServer, tmp_path: Path) -> None:

@@ -165,8 +165,10 @@ def test_a_pinned_model_is_verified(hub: Hub, monkeypatch: pytest.MonkeyPatch) -
     assert files.source == "dinov2"
     assert {revision for _, revision in hub.fetched} == {PINNED["dinov2"].revision}
     Path(files.folder, "model.safetensors").write_bytes(b"changed")
-    with pytest.raises(AssetError, match="is not the pinned file"):
+    with pytest.raises(AssetError, match="is not the pinned file") as error:
         model_files("dinov2")
+    Path(error.value.hint.removeprefix("delete ").removesuffix(" and run again")).unlink()
+    assert Path(model_files("dinov2").folder, "model.safetensors").read_bytes() == b"weights"
 
 
 def test_a_folder_needs_safetensors_and_is_hashed_again_when_it_changes(hub: Hub, tmp_path: Path) -> None:

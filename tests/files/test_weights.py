@@ -61,9 +61,12 @@ def test_a_changed_file_is_refused_on_the_server_and_in_the_cache(server, toy):
     with pytest.raises(AssetError, match=f"not the pinned file: .*{hashlib.sha256(b'half').hexdigest()}"):
         resolve("toy")
     server.files[PATH] = CONTENT
-    resolve("toy").write_bytes(b"half")
+    cached = resolve("toy")
+    cached.write_bytes(b"half")
     with pytest.raises(AssetError, match=r"(?s)not the pinned file.*remove it"):
         resolve("toy")
+    cached.unlink()
+    assert resolve("toy").read_bytes() == CONTENT
 
 
 def test_without_a_network_the_error_names_file_source_place_and_hash(server, toy, tmp_path):

@@ -83,7 +83,8 @@ def test_without_a_gpu_or_for_none_the_command_runs_as_it_is(tmp_path):
 def test_devices_are_those_that_cuda_may_see():
     assert visible_devices({"CUDA_VISIBLE_DEVICES": "2, 0"}) == ["2", "0"]
     assert visible_devices({"CUDA_VISIBLE_DEVICES": "MIG-1,-1,3"}) == ["MIG-1"]
-    assert visible_devices({"CUDA_VISIBLE_DEVICES": ""}) == []
+    for no_device in ("", "none", "NoDevFiles", "-2,0"):
+        assert visible_devices({"CUDA_VISIBLE_DEVICES": no_device}) == []
 
 
 def test_devices_of_a_container_are_counted_from_zero(monkeypatch, tmp_path):

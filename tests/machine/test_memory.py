@@ -30,3 +30,20 @@ def test_the_lowest_limit_counts(
     for name, text in files.items():
         write_text(tmp_path / name, text)
     assert memory.memory_mb() == pytest.approx(expected or psutil.virtual_memory().total / 1e6, abs=1)
+
+
+@pytest.mark.parametrize(
+    "variables",
+    [
+        {"MEM_PER_NODE": "240", "JOB_NUM_NODES": "2"},
+        {"MEM_PER_CPU": "60", "CPUS_ON_NODE": "4", "JOB_CPUS_PER_NODE": "8,4"},
+        {"MEM_PER_CPU": "60", "JOB_CPUS_PER_NODE": "4(x2)"},
+        {"MEM_PER_GPU": "120", "GPUS_ON_NODE": "2"},
+    ],
+)
+def test_an_allocation_counts_without_cgroups(
+    monkeypatch: pytest.MonkeyPatch, variables: dict[str, str]
+) -> None:
+    for name, value in variables.items():
+        monkeypatch.setenv(f"SLURM_{name}", value)
+    assert memory.memory_mb() == 240

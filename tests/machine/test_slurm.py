@@ -6,7 +6,8 @@ import pytest
 
 from cocon.errors import CoConError
 from cocon.machine.gpu_lease import acquire
-from cocon.machine.slurm import ask, cancel_orphans, keep_configuration, port_of_step
+from cocon.machine.slurm import ask, keep_configuration, port_of_step
+from cocon.machine.slurm_queue import cancel_jobs
 from tests.machine.test_launch import cocon
 
 
@@ -38,9 +39,9 @@ def test_orphans_are_the_rules_of_this_folder(monkeypatch: pytest.MonkeyPatch, t
     (tmp_path / "queue").write_text("\n".join(queue))
     scancel = f"echo $* > {tmp_path}/cancelled; : > {tmp_path}/queue"
     pretend(tmp_path, monkeypatch, squeue=f"cat {tmp_path}/queue", scancel=scancel)
-    assert cancel_orphans(tmp_path / "link") == ["1", "4_1"]
+    assert cancel_jobs(tmp_path / "link") == ["1", "4_1"]
     assert (tmp_path / "cancelled").read_text() == "1 4_1\n"
-    assert cancel_orphans(folder) == []
+    assert cancel_jobs(folder) == []
 
 
 @pytest.mark.parametrize(("status", "state"), [(75, "RUNNING"), (75, "COMPLETING"), (1, "RUNNING")])
@@ -57,12 +58,22 @@ def test_a_step_that_has_saved_its_state_requeues_its_job_unless_that_is_cancell
     assert asked == ((status, state) == (75, "RUNNING"))
 
 
+def test_a_stopped_step_saves_its_state_and_is_not_requeued(
+    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    srun = "trap 'echo saved; exit 75' USR1; kill -TERM $PPID; while kill -0 $PPID; do sleep 0.1; done"
+    pretend(tmp_path, monkeypatch, srun=srun, squeue="echo RUNNING", scontrol=f"touch {tmp_path}/requeued")
+    done = cocon("launch", "--", "true", SLURM_JOB_ID="7")
+    assert (done.returncode, done.stdout) == (75, "saved\n")
+    assert not (tmp_path / "requeued").exists()
+
+
 def test_a_step_leaves_the_gpus_of_others_in_its_job(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    task = "CUDA_VISIBLE_DEVICES=a,b SLURM_PROCID=0 SLURM_LOCALID=0 SLURM_STEP_NUM_TASKS=1"
+    task = "CUDA_VISIBLE_DEVICES=5,6 SLURM_PROCID=0 SLURM_LOCALID=0 SLURM_STEP_NUM_TASKS=1"
     pretend(tmp_path, monkeypatch, srun=f'while [ "${{1#-}}" != "$1" ]; do shift; done; {task} "$@"')
     other = acquire(1, ["2", "3"], tmp_path / "cocon-gpus-7")["2"]
     job = {"SLURM_JOB_ID": "7", "CUDA_VISIBLE_DEVICES": "2,3", "TMPDIR": str(tmp_path)}
-    assert cocon("launch", "--gpus", "1", "--", "printenv", "CUDA_VISIBLE_DEVICES", **job).stdout == "b\n"
+    assert cocon("launch", "--gpus", "1", "--", "printenv", "CUDA_VISIBLE_DEVICES", **job).stdout == "6\n"
     other.release()
 
 

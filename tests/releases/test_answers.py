@@ -92,6 +92,7 @@ def test_fine_tuned_classifiers_give_the_same_labels(tmp_path: Path) -> None:
             ("0.13.0", "predict clips/ --model results/clips/model", "labels.csv"),
             ("0.14.0", "predict clips/squat clips/wave/1.mp4 --model results/clips/model", "labels.csv"),
             ("0.15.0", "predict clips/ --model results/clips/model", "labels.csv"),
+            ("0.16.0", "predict clips/ --model results/clips/model", "labels.csv"),
         ]
     ),
 )

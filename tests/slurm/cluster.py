@@ -47,6 +47,9 @@ GresTypes=gpu
 {nodes}
 PartitionName=cpu Nodes=ALL Default=YES MaxTime=INFINITE
 PartitionName=gpu Nodes=ALL MaxTime=INFINITE
+PartitionName=urgent Nodes=ALL MaxTime=INFINITE PriorityTier=2
+PreemptType=preempt/partition_prio
+PreemptMode=CANCEL
 """
 #: processes are found and held to their memory by the kernel; where it does not let us, by looking
 TRACKING = {

@@ -72,7 +72,13 @@ class Run:
         environment = {**self.cluster.environment, "GLOO_SOCKET_IFNAME": "lo"}
         with (self.folder / "snakemake.log").open("w") as log:
             process = subprocess.Popen(
-                command, cwd=self.folder, env=environment, text=True, stdout=log, stderr=subprocess.STDOUT
+                command,
+                cwd=self.folder,
+                env=environment,
+                text=True,
+                stdout=log,
+                stderr=subprocess.STDOUT,
+                start_new_session=True,
             )
         self.processes.append(process)
         return process

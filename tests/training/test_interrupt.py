@@ -22,3 +22,12 @@ def test_second_signal_has_its_usual_effect() -> None:
         with pytest.raises(KeyboardInterrupt):
             os.kill(os.getpid(), signal.SIGINT)
         assert stop == [signal.SIGTERM]
+
+
+def test_the_signals_of_slurm_and_of_the_run_do_not_cut_the_saving_short() -> None:
+    numbers = [signal.SIGUSR1, signal.SIGTERM, signal.SIGUSR1]
+    with stop_requests() as stop:
+        for number in numbers:
+            assert callable(signal.getsignal(number))
+            os.kill(os.getpid(), number)
+    assert stop == numbers

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cocon.training.source_code import edited_folders, training_code, without_comments
+from cocon.training.source_code import edited_folders, training_code, upgraded, without_comments
 
 SOURCE = '''def loss(x):
     """Return the loss, it's "small"."""
@@ -34,3 +34,10 @@ def test_other_code_of_another_release_is_no_edit() -> None:
     assert edited_folders(edited, current) == ["cocon/losses"]
     assert edited_folders(edited | {"release": "0.1.0"}, current) == []
     assert edited_folders({}, current) == []
+
+
+def test_an_upgrade_hides_no_edit_of_a_plugin() -> None:
+    names = ("cocon/losses", "the file weights.pt", "the term 'pull' of mine.py")
+    recorded = {"release": "0.15.0", **dict.fromkeys(names, "then")}
+    current = {"release": "0.17.0", **dict.fromkeys(names, "now")}
+    assert edited_folders(upgraded(recorded, current), current) == list(names[1:])

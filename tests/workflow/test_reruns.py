@@ -267,3 +267,26 @@ def test_given_encoders_are_evaluated_and_never_trained_over(project: Trained) -
     said = project.fail("eval_mine", "-n")
     assert "clip.stride 1 (here 2)" in said
     assert "only what it has" in said
+
+
+def test_nothing_runs_after_a_shard_that_is_rebuilt_equal(project: Trained) -> None:
+    shard = project.folder / STAGES["extract"][1]
+    content = shard.read_bytes()
+    before = project.files("results/mine/pretrain") | project.files("results/mine/features")
+    shard.write_bytes(content[: len(content) // 2])
+    assert "00000.h5 is incomplete" in project.run(TARGET)
+    assert shard.read_bytes() == content
+    assert project.files("results/mine/pretrain") | project.files("results/mine/features") == before
+    assert project.plan(TARGET) == {}
+
+
+@pytest.mark.thorough
+def test_the_jobs_run_after_a_rebuilt_result_that_differs(project: Trained) -> None:
+    encoder = project.folder / "results/mine/pretrain/cocon/flow.safetensors"
+    shutil.copy(project.folder / ENCODER, encoder)
+    project.run(TARGET, "--touch")
+    before = project.made_at("features")
+    encoder.write_bytes(b"")
+    project.run(TARGET)
+    assert project.made_at("features") != before
+    assert project.plan(TARGET) == {}

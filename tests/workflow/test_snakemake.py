@@ -21,7 +21,7 @@ from tests.workflow.conftest import (
 )
 from tests.workflow.test_hmdb51 import archives
 
-ALWAYS_NEEDED = {"_build_dag", "executor_plugin"}
+ALWAYS_NEEDED = {"_build_dag", "executor_plugin", "JobScheduler", "schedule"}
 #: the options with which a run that begins with a download needs an internal
 NEEDED_BY_OPTIONS = {
     "_build_dag": "",
@@ -45,7 +45,7 @@ OPTIONAL_IN_PATCH = {
     "log_missing_metadata_info": lambda other: planning.set_rerun_triggers(other, []),
     "code": lambda other: planning.command_was_edited(other, None, "result"),
     "targetrules": lambda other: options.redirect_target_files(other, print),
-    "job_rate_limiter": scheduler.remove_rate_limit,
+    "run": lambda other: scheduler.skip_jobs(other, bool),
     "priority": lambda other: scheduler.prefer_gpu_jobs(other, str),
     "job_selector": scheduler.reserve_for_gpu_jobs,
     "_open_jobs": scheduler.wait_in_short_steps,
@@ -126,7 +126,7 @@ def test_another_version_downloads_trains_and_reruns(before_download: Workflow) 
     assert jobs_in(output) == {"evaluate_features": 1, "audit": 1, "summary": 1}
 
 
-def test_a_local_run_needs_only_two_internals(two_videos: Workflow) -> None:
+def test_a_local_run_needs_only_four_internals(two_videos: Workflow) -> None:
     assert len(all_internals()) > 20
     take_away(two_videos, all_internals() - ALWAYS_NEEDED)
     two_videos.configure(document_with(FEW_VIDEOS, views=["rgb"]))
@@ -159,10 +159,12 @@ def test_an_optional_patch_is_left_out(name: str) -> None:
     assert not hasattr(other, name)
 
 
-def test_local_jobs_have_no_rate_limit() -> None:
-    workflow = SimpleNamespace(scheduler=SimpleNamespace(job_rate_limiter=object()))
-    scheduler.remove_rate_limit(workflow)
-    assert workflow.scheduler.job_rate_limiter is None
+def test_local_jobs_have_no_rate_limit(two_videos: Workflow) -> None:
+    two_videos.snakefile = two_videos.folder / "Snakefile"
+    handler = 'onstart:\n    print("limiter:", workflow.scheduler.job_rate_limiter)\n'
+    two_videos.snakefile.write_text(f'include: "{REPOSITORY}/Snakefile"\n{handler}')
+    two_videos.configure(document_with(FEW_VIDEOS, views=["rgb"]))
+    assert "limiter: None" in two_videos.run("results/mine/manifest.csv")
 
 
 def test_the_rules_leave_snakemake_s_workflow_alone(repository: Path) -> None:

@@ -1,6 +1,7 @@
 """A finished project is copied, purged and killed in any order, and computes only what has changed."""
 
 import contextlib
+import filecmp
 import os
 import random
 import shutil
@@ -56,6 +57,7 @@ class Travelling(Workflow):
         self.kind = kind
         self.target = f"eval_{kind}"
         self.results = "results"
+        self.regularisation = 1.0
 
     def document(self) -> dict[str, Any]:
         public = {"recipe": "r", "shards": 1, "splits": ["1"]}
@@ -65,13 +67,14 @@ class Travelling(Workflow):
         }
         datasets["hmdb51"]["pretrain_on"] = "ucf101"
         own = {"kind": "folder", "recipe": "r", "shards": 2, "videos": "videos", "table": "table.csv"}
+        evaluation = {"pretrainings": ["cpc"], "linear": {"inverse_regularisation": self.regularisation}}
         return {
             "device": "cpu",
             "views": ["rgb"],
             "results": self.results,
             "jobs": {"extract": {"trial": False}},
             "datasets": datasets if self.kind == "hmdb51" else {"mine": own},
-            "recipes": {"r": with_keys(RECIPE, FEW_VIDEOS | {"evaluation.pretrainings": ["cpc"]})},
+            "recipes": {"r": with_keys(RECIPE, FEW_VIDEOS | {"evaluation": evaluation})},
         }
 
     def start(self) -> None:
@@ -139,6 +142,7 @@ class Travels(RuleBasedStateMachine):
         source = self.project
         copy = Travelling(self.new_folder(), source.kind)
         copy.results = f"disk{dice}/results" if moves_results else source.results
+        copy.regularisation = source.regularisation
         copy.folder.mkdir()
         copy.configure(copy.document())
         files = [file for file in source.files() if file.name != "config.yaml"]
@@ -157,6 +161,34 @@ class Travels(RuleBasedStateMachine):
             if not (copy.folder / name).exists():  # as cp -n does
                 shutil.copyfile(file, copy.folder / name)
         self.project = copy
+
+    @rule(dice=NUMBERS, is_sorted=st.booleans())
+    def copy_a_later_state_back_and_stop(self, dice: int, is_sorted: bool) -> None:
+        """Another machine changes a setting. Its files come home, until one is cut short."""
+        home = self.project
+        away = Travelling(shutil.copytree(home.folder, self.new_folder()), home.kind)
+        away.results = home.results
+        away.regularisation = home.regularisation = home.regularisation / 2
+        away.configure(away.document())
+        away.run(away.target)
+        home.configure(home.document())
+        names = [file.relative_to(away.folder) for file in away.files(away.results)]
+        names = [name for name in names if not {"logs", "benchmarks"}.intersection(name.parts)]
+        _, changed, new = filecmp.cmpfiles(away.folder, home.folder, names, shallow=False)
+        queue = sorted(changed + new, key=lambda name: (len(name.parts), name))
+        chance = random.Random(dice)
+        if not is_sorted:
+            chance.shuffle(queue)
+        arrived = queue[: chance.randint(len(queue) // 2, len(queue))]
+        for name in arrived:
+            shutil.copy2(away.folder / name, home.folder / name)
+        os.truncate(home.folder / arrived[-1], (home.folder / arrived[-1]).stat().st_size // 2)
+
+        assert "Pretraining" not in home.run(home.target)
+        results = [name for name in names if "made" not in name.parts]
+        compared = [name for name in results if "evaluation" in name.parts or name.stem == "summary"]
+        assert filecmp.cmpfiles(away.folder, home.folder, compared, shallow=False)[0] == compared
+        assert "</html>" in (home.folder / home.results / home.kind / "report.html").read_text()
 
     @rule()
     def run(self) -> None:
@@ -233,6 +265,18 @@ def test_any_journey(kind: str, tmp_path: Path) -> None:
         suppress_health_check=list(HealthCheck),
     )
     run_state_machine_as_test(seed(0)(lambda: Travels(finished)), settings=options)
+
+
+@pytest.mark.thorough
+def test_copies_that_stop(tmp_path: Path) -> None:
+    finished = Travelling(tmp_path, "mine")
+    finished.start()
+    finished.run(finished.target)
+    travels = Travels(finished)
+    for dice in range(6):
+        travels.copy_a_later_state_back_and_stop(dice, is_sorted=dice == 0)
+        travels.nothing_is_to_be_done()
+    travels.teardown()
 
 
 def test_a_journey_without_jobs(tmp_path: Path) -> None:

@@ -139,6 +139,14 @@ def test_an_archive_put_in_place_is_used_and_kept(hmdb: Hmdb51Dataset, server: F
     assert archive.is_file()
 
 
+def test_a_damaged_archive_is_downloaded_once_it_is_removed(hmdb: Hmdb51Dataset) -> None:
+    archive = put(hmdb.videos.parent / "archives" / "hmdb51_org.rar", b"half")
+    with refusal("not the published archive", hint="remove it"):
+        get(hmdb)
+    archive.unlink()
+    assert get(hmdb)["videos"] == 6
+
+
 def test_another_archive_of_that_name_is_refused_but_can_be_forced(hmdb: Hmdb51Dataset) -> None:
     other = rar({name: b"another edition" for names in HMDB_NAMES.values() for name in names})
     archive = put(hmdb.videos.parent / "archives" / "hmdb51_org.rar", other)

@@ -1,0 +1,111 @@
+"""Each way in which SLURM ends a job has an outcome; tests/slurm has the real executor and daemons."""
+
+import asyncio
+from collections.abc import AsyncIterator
+from pathlib import Path
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+
+from cocon.errors import CoConError
+from cocon.machine.run_guard import stopping
+from cocon.wiring import cluster_jobs
+from cocon.wiring.patches import job_ends
+from tests.machine.test_slurm import pretend
+
+FAILURES = [
+    "BOOT_FAIL",
+    "CANCELLED",
+    "DEADLINE",
+    "FAILED",
+    "NODE_FAIL",
+    "OUT_OF_MEMORY",
+    "PREEMPTED",
+    "REVOKED",
+    "TIMEOUT",
+]
+#: what squeue does in the place of naming a state
+NO_STATE = {"forgotten": "true", "down": "exit 1"}
+
+
+class Watched:
+    """One job of an executor that decides nothing, and drops it at each check."""
+
+    def __init__(self, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        self.folder = folder
+        self.monkeypatch = monkeypatch
+        self.has_results = False
+        self.outcomes: list[str] = []
+        self.active = [Mock(external_jobid="7", job=Mock(is_group=lambda: False))]
+        self.executor = Mock(
+            run_uuid="run",
+            active_jobs=[],
+            tmpdir=folder / "scripts",
+            check_active_jobs=self.drop,
+            report_job_success=lambda job: self.outcomes.append("finished"),
+            report_job_error=lambda job, message: self.outcomes.append("retried"),
+        )
+        job_ends.JobEnds(self.executor, lambda job: self.has_results).install()
+
+    async def drop(self, jobs: list[Any]) -> AsyncIterator[Any]:
+        for job in jobs[:0]:
+            yield job
+
+    async def check(self) -> None:
+        self.active = [job async for job in self.executor.check_active_jobs(self.active)]
+
+    def outcome_of(self, *states: str) -> list[str]:
+        for state in states:
+            pretend(self.folder, self.monkeypatch, squeue=NO_STATE.get(state, f"echo '7|{state}'"))
+            asyncio.run(self.check())
+        return self.outcomes + ["awaited"] * len(self.active)
+
+
+@pytest.fixture
+def watched(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Watched:
+    stopping.clear()
+    return Watched(tmp_path, monkeypatch)
+
+
+@pytest.mark.parametrize("has_results", [False, True])
+@pytest.mark.parametrize("state", [*FAILURES, "forgotten"])
+def test_an_ended_job_is_retried_unless_it_has_its_results(
+    watched: Watched, state: str, has_results: bool
+) -> None:
+    watched.has_results = has_results
+    assert watched.outcome_of(state, state, state) == ["finished" if has_results else "retried"]
+
+
+def test_a_job_outlasts_a_requeue_and_an_outage(watched: Watched) -> None:
+    assert watched.outcome_of("PREEMPTED", "PENDING", "NODE_FAIL", "down", "down", "SUSPENDED") == ["awaited"]
+    assert watched.outcome_of("COMPLETED", "forgotten") == ["finished"]
+
+
+@pytest.mark.parametrize("state", ["SPECIAL_EXIT", "REQUEUE_HOLD", "PENDING|launch failed requeued held"])
+def test_a_held_job_is_named_once(watched: Watched, monkeypatch: pytest.MonkeyPatch, state: str) -> None:
+    warnings: list[str] = []
+    monkeypatch.setattr(job_ends, "logger", Mock(warning=warnings.append))
+    assert watched.outcome_of(state, state) == ["awaited"]
+    (warning,) = warnings
+    assert "`scontrol release 7`" in warning
+
+
+def test_ctrl_c_cancels_a_job_that_the_executor_is_asking_about(watched: Watched) -> None:
+    watched.outcome_of("RUNNING")
+    watched.executor.cancel()
+    watched.executor.cancel_jobs.assert_called_once_with(watched.active)
+
+
+def test_a_run_does_not_go_on_beside_jobs_that_it_cannot_cancel(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path(".snakemake").mkdir()
+    pretend(tmp_path, monkeypatch, squeue="true")
+    cluster_jobs.begin()
+    pretend(tmp_path, monkeypatch, squeue="exit 1")
+    with pytest.raises(CoConError, match="may be left on the cluster") as error:
+        cluster_jobs.cancel_orphans()
+    Path(error.value.hint.rpartition("delete ")[2]).unlink()
+    cluster_jobs.cancel_orphans()
