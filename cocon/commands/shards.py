@@ -10,7 +10,7 @@ from cocon.files import output_file
 from cocon.registry.views import view_named
 from cocon.shards import Shard
 from cocon.shards.describe import count_statuses, description_lines, document_of, status_lines
-from cocon.shards.format import DamagedShardError
+from cocon.shards.format import DamagedShardError, extraction_target
 from cocon.shards.reader import verify
 from cocon.text.terminal import printable, say
 from cocon.text.words import counted
@@ -149,6 +149,6 @@ def verify_all(paths: Sequence[Path]) -> None:
     if bad:
         raise ShardError(
             f"{bad} of {len(paths)} shards are bad",
-            "delete them, and run the workflow again with their paths as the targets",
+            f"delete them and run the workflow again, with the target {extraction_target(paths[0])}",
         )
     say(f"{counted(len(paths), 'shard')}, all whole")

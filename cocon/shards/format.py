@@ -47,14 +47,22 @@ _SHA256 = re.compile(r"[0-9a-fA-F]{64}")
 _MAX_TIME_NS = 2**63 - 1
 _SECOND_NS = 1_000_000_000
 _ROUNDING_NS = 1_000
-_REBUILD = "delete it, and run the workflow again with its path as the target"
 
 
 class DamagedShardError(ShardError):
     """A damaged shard, which has to be made again."""
 
-    def __init__(self, message: str, hint: str = _REBUILD) -> None:
-        super().__init__(message, hint)
+
+def extraction_target(shard: Path) -> str:
+    """Return the target that makes a shard, which lies in ``<data set>/shards/<view>/``."""
+    shards = shard.absolute().parent.parent
+    dataset = shards.parent.name if shards.name == "shards" else ""
+    return f"extract_{dataset or '<dataset>'}"
+
+
+def how_to_rebuild(shard: Path) -> str:
+    """Return the hint for a damaged shard. Other targets extract a missing one only if they need it."""
+    return f"delete the file and run the workflow again, with the target {extraction_target(shard)}"
 
 
 def name_in_size(path: Path) -> int:
@@ -349,10 +357,10 @@ class ShardHeader(NamedTuple):
             )
             raise ShardError(
                 f"{path} is {what}",
-                f"give shards only; if this file should be one, {_REBUILD}",
+                f"give shards only; if this file should be one, {how_to_rebuild(path)}",
             )
         if len(block) < USER_BLOCK:
-            raise DamagedShardError(f"{path} is cut off")
+            raise DamagedShardError(f"{path} is cut off", how_to_rebuild(path))
         header = cls(*_FIELDS.unpack_from(block)[1:])
         if header.version not in READABLE:
             raise ShardError(
@@ -360,13 +368,21 @@ class ShardHeader(NamedTuple):
                 "use the version of this program that wrote it, or extract it again",
             )
         if size != header.file_size:
-            raise DamagedShardError(f"{path} has {size} bytes instead of {header.file_size}")
+            raise DamagedShardError(
+                f"{path} has {size} bytes instead of {header.file_size}", how_to_rebuild(path)
+            )
         if not USER_BLOCK <= header.position <= header.position + header.size <= size:
-            raise DamagedShardError(f"{path} is damaged: its frames are outside the file")
+            raise DamagedShardError(
+                f"{path} is damaged: its frames are outside the file", how_to_rebuild(path)
+            )
         if size - header.size > _MAX_TABLE_BYTES:
-            raise DamagedShardError(f"{path} is damaged: {size - header.size} of its bytes are not frames")
+            raise DamagedShardError(
+                f"{path} is damaged: {size - header.size} of its bytes are not frames", how_to_rebuild(path)
+            )
         if header.checksum(file) != header.crc32:
-            raise DamagedShardError(f"{path} is damaged: the checksum of its tables is wrong")
+            raise DamagedShardError(
+                f"{path} is damaged: the checksum of its tables is wrong", how_to_rebuild(path)
+            )
         return header
 
     def checksum(self, file: ShardFile) -> int:

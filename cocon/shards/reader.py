@@ -38,7 +38,9 @@ from cocon.shards.format import (
     ShardFile,
     ShardHeader,
     VideoInfo,
+    extraction_target,
     frame_seconds,
+    how_to_rebuild,
 )
 from cocon.shards.ranges import Part, VideoTable, range_of
 from cocon.shards.tables import open_column, read_column, read_rows, read_times
@@ -82,7 +84,7 @@ class Shard:
             with h5py.File(path, "r", locking=False) as file:
                 self._read_tables(file, header)
         except _UNREADABLE as error:
-            raise DamagedShardError(f"{self.path} is damaged ({error})") from error
+            raise DamagedShardError(f"{self.path} is damaged ({error})", how_to_rebuild(self.path)) from error
 
     def _read_tables(self, file: h5py.File, header: ShardHeader) -> None:
         """Read everything but the frames; refuse what is inconsistent or refers to data outside the file."""
@@ -352,11 +354,9 @@ class ShardSet:
         counts = [f"{len(ids)} {description} (first: '{ids[0]}')" for ids, description in mismatches if ids]
         if counts:
             folder = self.shards[0].path.parent
-            parent = folder.absolute().parent  # the layout is <data set>/shards/<view>
-            dataset = parent.parent.name if parent.name == "shards" and parent.parent.name else "<dataset>"
             raise ShardError(
                 f"the shards in {folder} do not match the list of {len(listed)} videos: {', '.join(counts)}",
-                f"run the extraction again: cocon run extract_{dataset}; "
+                f"run the extraction again: cocon run {extraction_target(self.shards[0].path)}; "
                 "add --forceall if it finds nothing to do",
             )
 
@@ -447,5 +447,7 @@ def verify(path: Path) -> list[VideoInfo]:
         for data in shard._stored(row, range(row.frames), file):
             crc32 = zlib.crc32(data, crc32)
         if crc32 != row.crc32:
-            raise DamagedShardError(f"{path}: the checksum of video '{row.id}' is wrong")
+            raise DamagedShardError(
+                f"{path}: the checksum of video '{row.id}' is wrong", how_to_rebuild(path)
+            )
     return list(shard.videos.values())

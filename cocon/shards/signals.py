@@ -7,7 +7,7 @@ from pathlib import Path
 import numpy as np
 from pydantic import ValidationError
 
-from cocon.shards.format import DamagedShardError, FileState
+from cocon.shards.format import DamagedShardError, FileState, how_to_rebuild
 from cocon.shards.reader import Shard
 from cocon.shards.writer import ShardWriter, work_folder
 from cocon.signals.layout import Layout
@@ -86,7 +86,9 @@ class SignalShard(Shard):
         try:
             self.measures = Measures.model_validate(self.parameters)
         except ValidationError as error:
-            raise DamagedShardError(f"{self.path} holds no tracks and no channels") from error
+            raise DamagedShardError(
+                f"{self.path} holds no tracks and no channels", how_to_rebuild(self.path)
+            ) from error
 
     def signal(self, recording: str) -> Signal:
         """Return the samples of a recording, given its id."""

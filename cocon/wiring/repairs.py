@@ -117,10 +117,10 @@ class Repairs:
             for path in fnmatch.filter(self._times.outputs_of(dataset), "*/pretraining*.csv"):
                 state = self._times.state_of(path)
                 if state and state.is_damaged and path not in outputs:
-                    self._warn(f"{path} is {state}", f"`{run_command(shlex.quote(path))}` makes it again")
+                    self._warn(f"{path} is {state}", f"`{self._command_with(path)}` makes it again")
 
     def _name_difference(self, path: str, state: State, *, is_read: bool) -> None:
-        command = run_command(f"{shlex.quote(path)} --force")
+        command = self._command_with("--forcerun", path)
         ways = f"`{command}` makes it again, and `--touch` accepts it"
         if state is State.EDITED:
             self._warn(f"{path} is not as its job wrote it, and is kept as your edit", ways)
@@ -132,11 +132,16 @@ class Repairs:
     def _name_missing(self, paths: Sequence[str]) -> None:
         dataset, _, name = os.path.relpath(paths[-1], self._project.config.results).partition("/")
         is_shard = name.startswith("shards/") and dataset not in self._project.config.variants
-        target = f"extract_{dataset}" if is_shard else shlex.quote(paths[-1])
+        target = f"extract_{dataset}" if is_shard else paths[-1]
         self._warn(
             f"results that this run does not need are missing: {named(paths)}",
-            f"name them as targets to make them again, as in `{run_command(target)}`",
+            f"name them as targets to make them again, as in `{self._command_with(target)}`",
         )
+
+    def _command_with(self, *words: str) -> str:
+        """Return this run's command with further words. Its targets tell ``cocon run`` the settings."""
+        targets = sorted(map(str, self._workflow.dag_settings.targets))
+        return run_command(shlex.join([*targets, *words]))
 
     def _warn(self, message: str, hint: str) -> None:
         self._warn_once(f"{printable(message)}\n  hint: {printable(hint)}")

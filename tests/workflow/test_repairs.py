@@ -111,19 +111,19 @@ def test_deleting_a_damaged_result_and_running_again_mends_it(name: str, reader:
     assert_all_is_well()
 
 
-def test_a_shard_with_a_damaged_frame_is_deleted_and_named_as_the_target() -> None:
+def test_a_shard_with_a_damaged_frame_is_deleted_and_extracted_again() -> None:
     content = SHARD.read_bytes()
     SHARD.write_bytes(content.replace(b"\xff\xd8\xff", b"bad", 1))
-    assert "with their paths as the targets" in cocon(f"shards verify {SHARD}", fails=True)
+    assert "with the target extract_clips" in cocon(f"shards verify {SHARD}", fails=True)
     SHARD.unlink()
-    cocon(COMMAND.replace("clips/", str(SHARD)))
+    cocon(COMMAND.replace("clips/", "extract_clips"))
     assert SHARD.read_bytes() == content
     assert_all_is_well()
 
 
 def test_results_that_were_deleted_for_their_space_are_only_named() -> None:
     shutil.rmtree(RESULTS / "shards")
-    shutil.rmtree(RESULTS / "features")
+    shutil.rmtree(RESULTS / "evaluation")
     output = cocon(COMMAND)
     assert not jobs_done(output)
     assert set(jobs_done(follow_hint(output))) == {"Extracting"}
