@@ -16,7 +16,7 @@ from cocon.files import write_text
 from cocon.machine.exit_status import SIGNALS
 from cocon.machine.gpu_lease import take_for_step, visible_devices
 from cocon.machine.process_group import PATIENCE
-from cocon.system import WARNING_SIGNALS, end_with_parent, ignore_unsupported
+from cocon.system import WARNING_SIGNALS, ignore_unsupported
 from cocon.text import messages
 
 log = logging.getLogger(__name__)
@@ -164,7 +164,7 @@ def _run_srun(command: Sequence[str]) -> tuple[int, bool]:
     their place, which it passes on.
     """
     received: list[int] = []
-    srun = subprocess.Popen(command, start_new_session=True, preexec_fn=end_with_parent)
+    srun = subprocess.Popen(command, start_new_session=True)
 
     def stop(number: int, frame: FrameType | None) -> None:
         if not received:

@@ -86,8 +86,20 @@ def _kill(mark: str) -> None:
     """Kill the jobs, and those that they have started meanwhile."""
     killed: set[psutil.Process] = set()
     while jobs := _jobs(mark) - killed:
-        _send(signal.SIGKILL, jobs)
+        # The tasks of srun are not its children. At SIGTERM it has SLURM kill them.
+        steps = set(filter(_is_srun, jobs))
+        _send(signal.SIGTERM, steps)
+        _send(signal.SIGKILL, jobs - steps)
         killed |= jobs
+
+
+def _is_srun(job: psutil.Process) -> bool:
+    import psutil
+
+    try:
+        return bool(job.name() == "srun")
+    except psutil.Error:
+        return False
 
 
 def _jobs(mark: str) -> set[psutil.Process]:

@@ -4,6 +4,7 @@ import os
 import signal
 from pathlib import Path
 
+import psutil
 import pytest
 
 from tests.slurm.cluster import CPUS, NODES, Cluster, wait_until
@@ -21,7 +22,7 @@ IN_QUEUE = "pending,running,completing"
 def configure(run: Run, epochs: int) -> None:
     mine = {"kind": "folder", "recipe": "tiny", "shards": 1, "videos": "videos", "table": "table.csv"}
     recipe = with_keys(RECIPE, {"pretraining.stage1.epochs": epochs})
-    jobs = {"pretrain_stage1": {"threads": 1, "memory_mb": 2000}}
+    jobs = {"pretrain_stage1": {"threads": 1, "memory_mb": 2000, "checkpoint_every": 100_000}}
     run.configure(
         {
             "device": "cpu",
@@ -46,38 +47,37 @@ def trained(new_run, tmp_path_factory: pytest.TempPathFactory) -> Run:
 def run(trained: Run) -> Run:
     """A finished project, whose settings now ask for a training without an end."""
     configure(trained, epochs=100_000)
-    (trained.folder / LOG).write_text("")
+    (trained.folder / LOG).unlink(missing_ok=True)
     return trained
 
 
-def wait_for_log(run: Run, text: str) -> None:
-    def has_text() -> bool:
-        try:
-            return text in (run.folder / LOG).read_text()
-        except FileNotFoundError:
-            return False
+def checkpoints(run: Run) -> set[Path]:
+    """With these settings, a training writes one only when it is stopped."""
+    return set(run.folder.glob("results/mine/pretrain/.state/*/step_*.pt"))
 
-    wait_until(has_text, f"'{text}' in {run.folder / LOG}", 300)
+
+def wait_for_training(run: Run) -> set[Path]:
+    """Wait until a new job has resumed and done an epoch, and return the checkpoints of that time."""
+    log = run.folder / LOG
+    wait_until(lambda: log.exists() and "/100000" in log.read_text(), f"an epoch in {log}", 150)
+    assert "resuming" in log.read_text()
+    log.unlink()
+    return checkpoints(run)
 
 
 def test_pre_emption_and_scancel_are_resumed_and_ctrl_c_empties_the_queue(
     run: Run, cluster: Cluster, sbatch
 ) -> None:
     process = run.start(ENCODER)
-    wait_for_log(run, "/100000")
+    at_start = wait_for_training(run)
     sbatch("true", "--partition=urgent", f"--nodes={NODES}", f"--cpus-per-task={CPUS}")
-    for stop in (
-        lambda: cluster.ask("scancel", *cluster.jobs(state=IN_QUEUE)),
-        lambda: os.killpg(process.pid, signal.SIGINT),
-    ):
-        wait_for_log(run, "the state is saved")
-        (run.folder / LOG).unlink()
-        wait_for_log(run, "resuming")
-        wait_for_log(run, "/100000")
-        stop()
+    after_pre_emption = wait_for_training(run)
+    cluster.ask("scancel", *cluster.jobs(state=IN_QUEUE))
+    after_scancel = wait_for_training(run)
+    os.killpg(process.pid, signal.SIGINT)
     assert process.wait(120) == 1
     assert not cluster.jobs(state=IN_QUEUE)
-    assert "the state is saved" in (run.folder / LOG).read_text()
+    assert at_start != after_pre_emption != after_scancel != checkpoints(run)
     assert [job.state for job in run.sent("pretrain_stage1")[-3:]] == ["PREEMPTED", "CANCELLED", "CANCELLED"]
 
 
@@ -87,32 +87,38 @@ def test_a_mistaken_training_does_not_outlast_a_kill_and_a_local_run(
 ) -> None:
     former = (run.folder / ENCODER).read_bytes()
     process = run.start(ENCODER, "--no-hooks")
-    wait_for_log(run, "/100000")
+    before = wait_for_training(run)
     process.send_signal(number)
     process.wait(120)
     assert bool(cluster.jobs(state=IN_QUEUE)) == (number == signal.SIGKILL)
     configure(run, epochs=1)
     assert "Nothing to be done" in run.finish(run.start_here(ENCODER))
     assert not cluster.jobs(state=IN_QUEUE)
-    assert "the state is saved" in (run.folder / LOG).read_text()
+    assert checkpoints(run) - before
     assert (run.folder / ENCODER).read_bytes() == former
 
 
-@pytest.mark.parametrize("how", ["Ctrl-C", "kill"])
+@pytest.mark.parametrize("how", ["Ctrl-C", "kill", "kill -9"])
 def test_a_run_in_an_allocation_has_its_memory_and_saves_when_stopped(
     run: Run, cluster: Cluster, sbatch, tmp_path: Path, how: str
 ) -> None:
     snakemake = f"snakemake -s {run.repository}/Snakefile -d {run.folder} --cores 1 {ENCODER}"
-    job = sbatch(f"setsid --wait sh -c 'echo $$ > pid; exec {snakemake}'", "--nodes=2", "--mem=3000")
-    wait_for_log(run, "/100000")
+    job = sbatch(
+        f"setsid --wait sh -c 'echo $$ > pid; exec {snakemake}'; sleep 600", "--nodes=2", "--mem=1500"
+    )
+    before = wait_for_training(run)
     process = int((tmp_path / "pid").read_text())
-    if how == "kill":
-        os.kill(process, signal.SIGTERM)
-    else:
+    if how == "Ctrl-C":
         os.killpg(process, signal.SIGINT)
+    else:
+        os.kill(process, signal.SIGTERM if how == "kill" else signal.SIGKILL)
+    wait_until(lambda: not psutil.pid_exists(process), "the run's end")
+    assert bool(checkpoints(run) - before) == (how != "kill -9")
+    wait_until(lambda: f"{job}.0" not in cluster.ask("squeue", "--steps", "--format=%i"), "the step's end")
+    assert cluster.jobs(state="running") == [job], "the user's allocation is not requeued"
+    cluster.ask("scancel", job)
     wait_until(lambda: not cluster.jobs(state=IN_QUEUE), "the allocation's end")
-    assert "the state is saved" in (run.folder / LOG).read_text()
-    assert "mem_mb=3000" in (tmp_path / f"{job}.out").read_text()
+    assert "more than the 1.5 GB of memory" in (tmp_path / f"{job}.out").read_text()
 
 
 def test_a_training_that_has_ended_unnoticed_stays_finished(run: Run) -> None:
