@@ -36,6 +36,7 @@ def guarded_processes() -> Iterator[None]:
         return
     with contextlib.ExitStack() as stack:
         stack.callback(_guarding.release)
+        stack.callback(stopping.clear)
         mark = f"COCON_RUN_{secrets.token_hex(8)}"
         stop_jobs = stack.enter_context(_watchdog(mark))
         os.environ[mark] = "1"
@@ -74,7 +75,6 @@ def _watchdog(mark: str) -> Iterator[Callable[[int], None]]:
 @contextlib.contextmanager
 def _signals_passed_to(stop_jobs: Callable[[int], None]) -> Iterator[None]:
     former_handlers = {int(number): signal.getsignal(number) for number in SIGNALS}
-    stopping.clear()
 
     def stop(number: int, frame: FrameType | None) -> None:
         is_first = not stopping.is_set()

@@ -51,27 +51,33 @@ class Repairs:
         """Return the input that repeats a job, if one of its outputs is to be rebuilt."""
         if not self._workflow.is_main_process or (job.is_training and not self._workflow.touch):
             return []
+        if self._project.config.shard_storage and job.results[0].startswith(f"{job.dataset}/shards/"):
+            return []  # its record names a local copy, which Snakemake fetches and deletes
         outputs = self._times.outputs_of(job.dataset, self._project.records.path(job.results[0]))
         is_cheap = not job.file and not is_costly(job.results[0])
         return self.marker(job.dataset, outputs, is_cheap=is_cheap)
 
     def marker(self, dataset: str, outputs: Sequence[str], *, is_cheap: bool) -> list[str]:
         """Return the input that repeats a job, given its outputs. With ``--touch``, that accepts them."""
-        for path in outputs if self._workflow.is_main_process else ():
-            state = self._times.state_of(path)
-            if state is None or state is State.INTACT:
-                continue
-            if self._workflow.touch:
-                if state is not State.MISSING:
-                    return self._reruns.marker()
-            elif state.is_damaged or (
-                state is State.MISSING and is_cheap and not self._lacks_costly_results(dataset)
-            ):
-                self._reruns.say_once(
-                    f"{path} is {state}; what follows it runs only if it comes out different"
-                )
-                return self._reruns.marker()
-        return []
+        if not self._workflow.is_main_process:
+            return []
+        rebuilt = [path for path in outputs if self._is_rebuilt(dataset, path, is_cheap)]
+        return self._reruns.marker() if rebuilt else []
+
+    def _is_rebuilt(self, dataset: str, path: str, is_cheap: bool) -> bool:
+        state = self._times.state_of(path)
+        if state is None or state is State.INTACT:
+            return False
+        if self._workflow.touch:
+            return state is not State.MISSING
+        if state.is_damaged:
+            self._reruns.say_once(f"{path} is {state}")
+        elif state is State.MISSING and is_cheap and not self._lacks_costly_results(dataset):
+            self._reruns.say_once(f"{dataset}: results are missing")
+        else:
+            return False
+        self._reruns.say_once("the jobs after a rebuilt result are skipped if it comes out the same")
+        return True
 
     def _find_costly_gap(self, dataset: str) -> bool:
         """Return whether a job of a data set could bring an extraction or a training into the plan."""

@@ -11,6 +11,7 @@ from typing import Any, Literal, get_args, get_origin
 
 import pytest
 from pydantic import BaseModel
+from safetensors.numpy import save_file
 
 from cocon.config.keys_read import RUNNING
 from cocon.config.schema import Config, Recipe
@@ -481,7 +482,7 @@ def test_the_plan_names_the_files_that_changed(copied: Finished) -> None:
 
 def test_a_training_names_what_it_runs_again_for(copied: Finished) -> None:
     copied.run("--touch", "--force", "results/mine/pretrain/stage1/rgb.safetensors")
-    (copied.folder / "results/mine/pretrain/stage1/flow.safetensors").write_bytes(b"from elsewhere")
+    save_file({}, copied.folder / "results/mine/pretrain/stage1/flow.safetensors")
     said = copied.run("-n", "pretrain_mine")
     assert "encoders by cocon of mine: it is older than results/mine/pretrain/stage1/flow.safetensors" in said
     said = copied.run("-n", "pretrain_mine", "--forcerun", "results/mine/shards/rgb/00000.h5")

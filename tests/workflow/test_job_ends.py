@@ -9,7 +9,6 @@ from unittest.mock import Mock
 import pytest
 
 from cocon.errors import CoConError
-from cocon.machine.run_guard import stopping
 from cocon.wiring import cluster_jobs
 from cocon.wiring.patches import job_ends
 from tests.machine.test_slurm import pretend
@@ -64,7 +63,6 @@ class Watched:
 
 @pytest.fixture
 def watched(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Watched:
-    stopping.clear()
     return Watched(tmp_path, monkeypatch)
 
 

@@ -126,7 +126,7 @@ def test_results_that_were_deleted_for_their_space_are_only_named() -> None:
     shutil.rmtree(RESULTS / "evaluation")
     output = cocon(COMMAND)
     assert not jobs_done(output)
-    assert set(jobs_done(follow_hint(output))) == {"Extracting"}
+    assert set(jobs_done(follow_hint(output))) == {"Extracting", "Evaluating"}
     assert "Pretraining" not in jobs_done(cocon(COMMAND))
     assert_all_is_well()
 

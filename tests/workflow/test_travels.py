@@ -187,7 +187,8 @@ class Travels(RuleBasedStateMachine):
         assert "Pretraining" not in home.run(home.target)
         results = [name for name in names if "made" not in name.parts]
         compared = [name for name in results if "evaluation" in name.parts or name.stem == "summary"]
-        assert filecmp.cmpfiles(away.folder, home.folder, compared, shallow=False)[0] == compared
+        for name in compared:
+            assert (home.folder / name).read_bytes() == (away.folder / name).read_bytes(), (name, arrived)
         assert "</html>" in (home.folder / home.results / home.kind / "report.html").read_text()
 
     @rule()

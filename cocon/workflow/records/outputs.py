@@ -5,7 +5,7 @@ bring the settings of one run together with the hashes of another.
 """
 
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
@@ -17,6 +17,8 @@ from cocon.workflow.records.store import FOLDER, read, write_record
 
 #: The rule ``encoder`` copies the files of this folder beside it, and keeps no record.
 _ENCODERS = "together"
+#: About so many former versions of an output are recognised.
+_VERSIONS = 16
 
 Sources = dict[str, tuple[float, dict[str, str]]]
 
@@ -29,11 +31,19 @@ class Content(NamedTuple):
         hashes: that of each file, by what follows the output's path: "" for a file, "/name" in a folder.
             There are none until a run has read the output.
         sources: the time and the hashes of inputs that it was made from, by their paths among the results.
+        former: the hashes that its files had after earlier runs, which tell such a file from an edit.
     """
 
     time: float
     hashes: dict[str, str]
     sources: Sources
+    former: Sequence[str] = ()
+
+    @property
+    def history(self) -> list[str]:
+        """The ``former`` of the content that replaces this one."""
+        hashes = list(dict.fromkeys([*self.hashes.values(), *self.former]))
+        return hashes[: _VERSIONS * max(1, len(self.hashes))]
 
 
 class Output(NamedTuple):

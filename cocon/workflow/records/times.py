@@ -9,7 +9,7 @@ import json
 import os
 import time
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from enum import StrEnum
 from pathlib import Path
@@ -34,8 +34,6 @@ from cocon.workflow.records.undated import was_written_after_its_job
 _FILE = "result_times.json"
 #: Snakemake puts this into a folder that a job has made.
 _TIMESTAMP = ".snakemake_timestamp"
-#: So many former versions of a file are recognised.
-_VERSIONS = 16
 
 
 class State(StrEnum):
@@ -62,7 +60,6 @@ class _Note(NamedTuple):
         digest: a hash of its content. Release 0.16.0 has also noted folders, without one.
         time: the one that it counts with, seconds since 1970.
         ended: that of its ``Output``. It shows whether the job has run again since.
-        former: the hashes that other runs of the job have given it.
     """
 
     size: int
@@ -70,7 +67,6 @@ class _Note(NamedTuple):
     digest: str
     time: float
     ended: float
-    former: Sequence[str] = ()
 
 
 class _Verdict(NamedTuple):
@@ -94,7 +90,6 @@ class ResultTimes:
         self._verdicts: dict[str, _Verdict] = {}
         self._hashes: dict[tuple[str, int, int], str] = {}
         self._replaced: set[str] = set()
-        self._accepted_edits: set[str] = set()
 
     def load(self, dataset: str) -> None:
         """Read the records and notes of a data set. Other methods do, except for the videos of a demo."""
@@ -186,7 +181,7 @@ class ResultTimes:
         marker = os.path.join(path, _TIMESTAMP) if os.path.isdir(path) else path
         if os.path.exists(marker) and was_written_after_its_job(marker, output.record, output.ended):
             return Content(os.path.getmtime(marker), {}, {})
-        return Content(output.ended, {}, {})
+        return Content(output.ended, {}, {}, [note.digest] if note else [])
 
     def _compare(self, path: str, output: Output, content: Content) -> State:
         if not os.path.exists(path):
@@ -194,14 +189,8 @@ class ResultTimes:
         if not content.hashes:
             is_cut = any(is_cut_short(Path(path + member)) for member in members_of(path))
             return State.INCOMPLETE if is_cut else State.INTACT
-        notes = self._notes[output.dataset]
-        # Snakemake's timestamp is lost if a user saves a folder anew, in which any file may then differ.
-        is_saved_anew = "" not in content.hashes and not os.path.exists(os.path.join(path, _TIMESTAMP))
-        states = {
-            self._compare_file(path + member, digest, notes.get(output.name + member), is_saved_anew)
-            for member, digest in content.hashes.items()
-        }
-        if is_saved_anew and State.EDITED in states and State.INCOMPLETE not in states:
+        states = {self._compare_file(path, member, output, content) for member in content.hashes}
+        if State.EDITED in states and State.INCOMPLETE not in states and _is_saved_anew(path):
             return State.EDITED
         if states & {State.INCOMPLETE, State.MISSING}:
             return State.INCOMPLETE
@@ -209,18 +198,20 @@ class ResultTimes:
             return State.FOREIGN
         return State.EDITED if State.EDITED in states else State.INTACT
 
-    def _compare_file(self, file: str, expected: str, note: _Note | None, is_saved_anew: bool) -> State:
+    def _compare_file(self, path: str, member: str, output: Output, content: Content) -> State:
+        file = path + member
+        note = self._notes[output.dataset].get(output.name + member)
         try:
             digest = self._hash(file, note)
         except FileNotFoundError:
             return State.MISSING
-        if digest == expected:
+        if digest == content.hashes[member]:
             return State.INTACT
         if is_cut_short(Path(file)):
             return State.INCOMPLETE
-        if note and digest in (note.digest, *note.former):
+        if digest in content.former or (note and digest == note.digest):
             return State.FOREIGN
-        return State.EDITED if is_saved_anew or is_editable(Path(file)) else State.FOREIGN
+        return State.EDITED if is_editable(Path(file)) or _is_saved_anew(path) else State.FOREIGN
 
     def _is_from_later_inputs(self, content: Content) -> bool:
         """Return whether a copy has brought a result, but not yet the inputs that it was made from."""
@@ -256,20 +247,19 @@ class ResultTimes:
         verdict = self._verdict(path)
         yield
         if verdict and verdict.state is State.INTACT:
-            content = verdict.content._replace(hashes={"": hash_of(path)})
+            content = verdict.content._replace(hashes={"": hash_of(path)}, former=verdict.content.history)
             self._verdicts[path] = _Verdict(State.INTACT, content)
             # Its size and time may be the same, so it must be read again.
             self._hashes.clear()
             output = self._outputs[path]
-            if note := self._notes[output.dataset].get(output.name):
-                self._notes[output.dataset][output.name] = note._replace(modified=-1)
+            self._notes[output.dataset].pop(output.name, None)
 
     def accept_edits(self, paths: Iterable[str]) -> None:
         """Let edited outputs count as results from now on, since a job has used them."""
         for path in map(os.path.normpath, paths):
             if self.state_of(path) is State.EDITED and (edited_at := self.of(path)):
-                self._verdicts[path] = _Verdict(State.INTACT, Content(edited_at, {}, {}))
-                self._accepted_edits.add(path)
+                former = self._verdicts[path].content.former  # without its own hashes: an edit may be undone
+                self._verdicts[path] = _Verdict(State.INTACT, Content(edited_at, {}, {}, former))
 
     def note_job(self, outputs: Iterable[str], inputs: Iterable[str], *, is_repair: bool = False) -> None:
         """Note a finished job, after those that have made its inputs and after :meth:`read_new_records`.
@@ -287,7 +277,8 @@ class ResultTimes:
                     made_at = self._verdicts[path].content.time
                 else:
                     made_at = max(os.path.getmtime(path), earliest)
-                self._verdicts[path] = _Verdict(State.INTACT, Content(made_at, {}, sources))
+                former = self._verdicts[path].content.history if path in self._verdicts else []
+                self._verdicts[path] = _Verdict(State.INTACT, Content(made_at, {}, sources, former))
                 self._replaced.discard(path)
 
     def _newest_of_each_folder(self, inputs: Iterable[str]) -> Sources:
@@ -332,13 +323,10 @@ class ResultTimes:
         notes = {}
         for member, digest in content.hashes.items():
             note = self._notes[output.dataset].get(output.name + member)
-            former = list(note.former) if note else []
-            if note and note.digest != digest and path not in self._accepted_edits:  # an edit may be undone
-                former = [*former, note.digest][-_VERSIONS:]
             state = os.stat(path + member)
             if self._hash(path + member, note) == digest:  # it may have changed while the jobs ran
                 notes[output.name + member] = _Note(
-                    state.st_size, state.st_mtime_ns, digest, content.time, output.ended, former
+                    state.st_size, state.st_mtime_ns, digest, content.time, output.ended
                 )
         return notes
 
@@ -351,3 +339,8 @@ class ResultTimes:
                     lacking[output.name] = contents[path]
             if lacking:
                 add_contents(record, next(iter(outputs.values())).ended, lacking)
+
+
+def _is_saved_anew(path: str) -> bool:
+    """Return whether a user has replaced a whole folder, in which any file may then differ."""
+    return os.path.isdir(path) and not os.path.exists(os.path.join(path, _TIMESTAMP))

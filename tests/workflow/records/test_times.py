@@ -128,6 +128,13 @@ def test_a_copy_that_stops_is_noticed_whatever_has_arrived(
     assert state_of(MODEL) is (State.INTACT if has_file == has_record else State.FOREIGN)
 
 
+def test_a_former_table_is_no_edit_even_without_the_notes() -> None:
+    run((TABLE,), text="second")
+    Path(TABLE).write_text("first\n")
+    Path("results/mine/result_times.json").unlink()
+    assert state_of(TABLE) is State.FOREIGN
+
+
 def test_a_result_that_arrives_before_its_input_is_from_another_run() -> None:
     run()
     shutil.copytree("results/mine", "older")
