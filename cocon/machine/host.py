@@ -1,4 +1,4 @@
-"""What a run needs to know of its machine and its process: cores, GPUs, commands and a lock."""
+"""What a run needs to know of its machine and its process: cores, GPUs and commands."""
 
 import os
 import platform

@@ -105,9 +105,8 @@ class Notes:
         times.read_new_records()
         for node in TopologicalSorter(self._workflow.dag.dependencies).static_order():
             if node in finished:
-                times.note_job(
-                    node.output, () if node in trainings else node.input, is_repair=node in repaired
-                )
+                sources = () if node in trainings else node.input
+                times.note_job(node.output, sources, is_repair=node in repaired)
         times.save([*self._reruns.datasets, _COMBINED])
         self.forget_shards(self._reruns.datasets)
 

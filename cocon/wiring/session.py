@@ -198,10 +198,14 @@ class Session:
     def on_start(self) -> None:
         """Check the disk and the GPUs, and get the weights of the planned jobs."""
         self._execution.restore_sigterm()
-        if reason := why_no_room(self.config.results):
-            raise OutputError(reason)
-        self.downloads.check_room()
-        self._plan.check_prerequisites()
+        try:
+            if reason := why_no_room(self.config.results):
+                raise OutputError(reason)
+            self.downloads.check_room()
+            self._plan.check_prerequisites()
+        except BaseException:
+            self._process_guard.close()  # no job will run, and a program that has called us goes on
+            raise
 
     @checked
     def _run_jobs(self, schedule: Callable[[], bool]) -> bool:

@@ -12,7 +12,7 @@ def model_first(session: Session, dataset: str, pretraining: str) -> list[str]:
     project = session.project
     if pretraining == session.config.recipe_of(dataset).evaluation.delivered:
         return []
-    if f"model_{dataset}" not in session.targets:
+    if f"model_{dataset}" not in session.request.targets:
         return []
     if not session.reruns.marker_if_changed(events.index_events(project, dataset)):
         return []
