@@ -52,10 +52,17 @@ _ROUNDING_NS = 1_000
 class DamagedShardError(ShardError):
     """A damaged shard, which has to be made again."""
 
-    def __init__(
-        self, message: str, hint: str = "delete the file and run the workflow again; it rebuilds the shard"
-    ) -> None:
-        super().__init__(message, hint)
+
+def extraction_target(shard: Path) -> str:
+    """Return the target that makes a shard, which lies in ``<data set>/shards/<view>/``."""
+    shards = shard.absolute().parent.parent
+    dataset = shards.parent.name if shards.name == "shards" else ""
+    return f"extract_{dataset or '<dataset>'}"
+
+
+def how_to_rebuild(shard: Path) -> str:
+    """Return the hint for a damaged shard. Other targets extract a missing one only if they need it."""
+    return f"delete the file and run the workflow again, with the target {extraction_target(shard)}"
 
 
 def name_in_size(path: Path) -> int:
@@ -272,13 +279,15 @@ def shard_of(video_id: str, shards: int) -> int:
 
 
 def shard_hash(path: Path) -> str:
-    """Return a hash of a shard's content, or "" if the file is no shard or cannot be read.
+    """Return a hash of a shard's content, or "" if the file is no shard, is cut off or cannot be read.
 
     Only the header is read, whose checksum covers those of all frames.
     """
     with suppress(OSError), path.open("rb") as file:
         header = file.read(_FIELDS.size)
-        if header.startswith(_MAGIC):
+        if len(header) < _FIELDS.size or not header.startswith(_MAGIC):
+            return ""
+        if ShardHeader(*_FIELDS.unpack(header)[1:]).file_size == os.fstat(file.fileno()).st_size:
             return header.removeprefix(_MAGIC).hex()
     return ""
 
@@ -365,10 +374,10 @@ class ShardHeader(NamedTuple):
             )
             raise ShardError(
                 f"{path} is {what}",
-                "give shards only; if this file should be one, delete the file and run the workflow again",
+                f"give shards only; if this file should be one, {how_to_rebuild(path)}",
             )
         if len(block) < USER_BLOCK:
-            raise DamagedShardError(f"{path} is cut off")
+            raise DamagedShardError(f"{path} is cut off", how_to_rebuild(path))
         header = cls(*_FIELDS.unpack_from(block)[1:])
         if header.version not in READABLE:
             raise ShardError(
@@ -376,13 +385,21 @@ class ShardHeader(NamedTuple):
                 "use the version of this program that wrote it, or extract it again",
             )
         if size != header.file_size:
-            raise DamagedShardError(f"{path} has {size} bytes instead of {header.file_size}")
+            raise DamagedShardError(
+                f"{path} has {size} bytes instead of {header.file_size}", how_to_rebuild(path)
+            )
         if not USER_BLOCK <= header.position <= header.position + header.size <= size:
-            raise DamagedShardError(f"{path} is damaged: its frames are outside the file")
+            raise DamagedShardError(
+                f"{path} is damaged: its frames are outside the file", how_to_rebuild(path)
+            )
         if size - header.size > _MAX_TABLE_BYTES:
-            raise DamagedShardError(f"{path} is damaged: {size - header.size} of its bytes are not frames")
+            raise DamagedShardError(
+                f"{path} is damaged: {size - header.size} of its bytes are not frames", how_to_rebuild(path)
+            )
         if header.checksum(file) != header.crc32:
-            raise DamagedShardError(f"{path} is damaged: the checksum of its tables is wrong")
+            raise DamagedShardError(
+                f"{path} is damaged: the checksum of its tables is wrong", how_to_rebuild(path)
+            )
         return header
 
     def checksum(self, file: ShardFile) -> int:
