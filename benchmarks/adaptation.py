@@ -128,7 +128,10 @@ def measure(home: Clips, there: Clips, seeds: Sequence[int]) -> dict[str, float]
     for seed in seeds:
         random = np.random.default_rng(seed)
         for seen, test in halves(there, random):
-            classifier, novelty = fitted(home.rows(~np.isin(home.groups_N, test.groups_N)))
+            training = home.rows(~np.isin(home.groups_N, test.groups_N))
+            if len(np.unique(training.labels_N)) < len(classes):  # the test has all groups of a class
+                continue
+            classifier, novelty = fitted(training)
             unadapted_NC = classifier.probabilities(test.x)
             unfamiliar += novelty.is_unfamiliar(test.x).tolist()
             for title, given in cases(test if there is home else seen, random):

@@ -103,6 +103,16 @@ def test_one_uncut_video_is_enough_for_timelines() -> None:
     assert tuple(segment.label for segment in segments) == CLASSES[::-1]
 
 
+def test_a_difference_that_it_was_adapted_to_is_no_longer_remarked_on(folder: Path) -> None:
+    Path("night").mkdir()
+    for number in range(3):
+        grey = np.random.default_rng(number).integers(180, 256, (10, 32, 40, 1), np.uint8)
+        write_losslessly(Path(f"night/{number}.mov"), grey.repeat(3, 3) - 20 * number, FPS)
+    model = load(folder)
+    assert "the frames are grey" in model.annotate("night")[0].reason
+    assert "the frames are grey" not in model.adapt("night", CLASSES).annotate("night")[0].reason
+
+
 def test_at_home_the_answers_stay(project: Project, capfd: Capture) -> None:
     assert adapt(str(project.folder / "videos")) == 0
     assert "sees no clear difference from its training" in capfd.readouterr().err

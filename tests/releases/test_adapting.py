@@ -11,6 +11,8 @@ from cocon.inference.in_memory import write_losslessly
 from cocon.inference.saved_model.config import read_config
 from tests.inference.project import cocon
 from tests.releases.archives import oldest_and_newest, unpacked
+from tests.releases.test_answers import cocon as in_folder
+from tests.tables import read_csv
 
 pytestmark = pytest.mark.usefixtures("warm_python")
 
@@ -39,7 +41,7 @@ def test_a_model_of_clips_learns_the_labels_of_another_camera(
         assert adapted.evaluate("there")["accuracy"] == 1
 
 
-@pytest.mark.parametrize("release", [pytest.param("0.6.0", marks=pytest.mark.thorough), "0.12.0"])
+@pytest.mark.parametrize("release", [pytest.param("0.7.0", marks=pytest.mark.thorough), "0.12.0"])
 def test_a_model_of_recordings_is_centred_on_another_camera_and_not_on_its_own(
     release: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -54,9 +56,21 @@ def test_a_model_of_recordings_is_centred_on_another_camera_and_not_on_its_own(
             np.testing.assert_equal(dict(now), dict(then))
 
 
+@pytest.mark.thorough
+def test_a_model_of_paired_clips_is_adapted_to_exchanged_cameras(tmp_path: Path) -> None:
+    """The commands have processes of their own, since they load a plugin."""
+    folder = unpacked("0.12.0", tmp_path)
+    clips = "side/ --view side=paired/ --view imu=imu/ --plugin mine.py"
+    in_folder(folder, f"adapt {clips} --model results/paired/model --output adapted")
+    in_folder(folder, f"predict {clips} --model adapted --output today.csv")
+    rows = read_csv(folder / "today.csv")
+    assert len(rows) == 8
+    assert [row["label"] for row in rows] == [Path(row["video"]).parent.name for row in rows]
+
+
 def test_a_model_of_tracks_is_told_to_train_again(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(unpacked("0.12.0", tmp_path))
     assert cocon("adapt", "tracks", "--model", "results/tracks", "--output", "adapted") != 0
-    assert "cannot be adapted, since it reads only measurements" in capfd.readouterr().err
+    assert "cannot be adapted, since it reads only tracks, sensors" in capfd.readouterr().err

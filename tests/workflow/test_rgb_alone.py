@@ -13,6 +13,7 @@ import yaml
 
 import cocon
 from cocon.config import merged
+from cocon.errors import ConfigError
 from cocon.evaluation.by_class import ByClass, ClassMean
 from cocon.evaluation.intervals import Interval
 from cocon.evaluation.summary import read_summary
@@ -139,3 +140,5 @@ def test_a_finetuned_model_gives_the_scores_of_its_table_with_and_without_torch(
     (results / "model/onnx.classifier.json").unlink()
     with cocon.load(results / "model") as model:
         np.testing.assert_allclose(model.predict_proba(videos), tested["probabilities"], atol=1e-5)
+        with pytest.raises(ConfigError, match="a fine-tuned model cannot be adapted"):
+            model.adapt(videos)

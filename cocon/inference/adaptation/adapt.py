@@ -111,7 +111,7 @@ def check_adaptable(model: Model) -> None:
         )
     if model.untrimmed and not adaptable(cast(EventSegmenter, model.segmenter()).classifier.projections):
         raise ConfigError(
-            "this model of recordings cannot be adapted, since it reads only measurements such as tracks",
+            "this model cannot be adapted, since it reads only tracks, sensors or very few features",
             "add an annotated recording of the new setup to its project, and run that again",
         )
 
