@@ -7,7 +7,8 @@ import shutil
 import signal
 import subprocess
 import sys
-from collections.abc import Sequence
+import time
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from types import FrameType
 
@@ -161,20 +162,23 @@ def _run_srun(command: Sequence[str]) -> tuple[int, bool]:
     """Return srun's exit status, and whether this process got Ctrl-C or SIGTERM meanwhile.
 
     srun ignores a first Ctrl-C, and kills its tasks at SIGTERM. So it is kept from both, and gets SIGUSR1 in
-    their place, which it passes on.
+    their place, which it passes on. A second Ctrl-C kills the tasks.
     """
     received: list[int] = []
-    srun = subprocess.Popen(command, start_new_session=True)
 
-    def stop(number: int, frame: FrameType | None) -> None:
-        if not received:
-            srun.send_signal(WARNING_SIGNALS[0])
-        elif number == signal.SIGINT and number in received:
-            srun.terminate()
+    def note(number: int, frame: FrameType | None) -> None:
         received.append(number)
 
-    for number in SIGNALS:
+    for number in SIGNALS:  # before srun starts, or a stop at that moment would leave it running
         if signal.getsignal(number) is not signal.SIG_IGN:
-            signal.signal(number, stop)
-    status = srun.wait()
-    return status, bool(received)
+            signal.signal(number, note)
+    srun = subprocess.Popen(command, start_new_session=True)
+
+    def signal_when(is_due: Callable[[], bool], number: int) -> None:
+        while srun.poll() is None and not is_due():
+            time.sleep(0.1)
+        srun.send_signal(number)  # does nothing once it has ended
+
+    signal_when(lambda: bool(received), WARNING_SIGNALS[0])
+    signal_when(lambda: received.count(signal.SIGINT) > 1, signal.SIGTERM)
+    return srun.wait(), bool(received)
