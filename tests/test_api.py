@@ -240,7 +240,7 @@ def test_mistakes_get_a_sentence() -> None:
     model = cocon.VideoClassifier("other", published_models=[], verbose=False)
     with pytest.raises(ConfigError, match="there are 2 videos and 3 labels"):
         model.fit("new", ["a", "b", "c"])
-    with pytest.raises(ConfigError, match="by its path, not as ndarray"):
+    with pytest.raises(ConfigError, match="training needs the paths of videos"):
         model.fit(np.zeros((2, 3)), ["a", "b"])
     with pytest.raises(ConfigError, match="several labels per video"):
         model.fit("new", np.eye(2))

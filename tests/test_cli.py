@@ -29,7 +29,7 @@ def test_the_help_begins_with_the_commands_of_daily_use(capsys: pytest.CaptureFi
         "data and hardware",
         "steps of the workflow, which `cocon run` starts",
     ]
-    assert groups["daily use"] == ["run", "predict", "search", "suggest"]
+    assert groups["daily use"] == ["run", "predict", "adapt", "search", "suggest"]
     assert shown(capsys) == (2, text)
 
 

@@ -9,7 +9,6 @@ from collections.abc import Hashable, Iterator, Mapping
 
 import cv2
 import numpy as np
-from scipy.sparse.csgraph import connected_components
 
 #: Backgrounds are compared at this width and height (px), without the light that varies over so many px.
 _SIZE = (32, 24)
@@ -41,6 +40,8 @@ def background_of(frames_THWC: np.ndarray) -> np.ndarray:
 
 def cameras_of(backgrounds: Mapping[str, np.ndarray]) -> dict[str, int]:
     """Return a number for each clip, which those of one fixed camera share; see :func:`background_of`."""
+    from scipy.sparse.csgraph import connected_components  # not at the top: the help needs no extra
+
     backgrounds_ND = np.stack(list(backgrounds.values()))
     _, cameras_N = connected_components(backgrounds_ND @ backgrounds_ND.T >= _SAME_CAMERA, directed=False)
     return dict(zip(backgrounds, cameras_N.tolist(), strict=True))

@@ -29,10 +29,10 @@ def options(parser: argparse.ArgumentParser, command: str = "") -> Iterator[tupl
     [
         (
             "--device",
-            {"pretrain", "instants", "features", "finetune", "predict", "embed", "model", "search"}
+            {"adapt", "pretrain", "instants", "features", "finetune", "predict", "embed", "model", "search"}
             | {"trial train"},
         ),
-        ("--batch-size", {"features", "predict", "embed"}),
+        ("--batch-size", {"features", "predict", "adapt", "embed"}),
         ("--workers", {"features", "predict"}),
         (
             "--shard-count",

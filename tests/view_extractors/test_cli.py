@@ -164,7 +164,8 @@ def test_mistakes_are_explained_without_a_traceback(tmp_path, capsys, arguments,
     (tmp_path / "no_id.csv").write_text("name,path\na,x.mp4\n")
     (tmp_path / "empty_id.csv").write_text("id,path\n,x.mp4\n")
     (tmp_path / "twice.csv").write_text("id,path\na,x.mp4\na,y.mp4\n")
-    assert main(["rgb", "--output", "out.h5", *arguments]) == 2
+    output = [] if "--output" in arguments else ["--output", "out.h5"]
+    assert main(["rgb", *output, *arguments]) == 2
     error = capsys.readouterr().err
     assert error.startswith("error: ")
     assert message in error

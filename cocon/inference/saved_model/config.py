@@ -64,8 +64,8 @@ class Adaptation(Section):
     footage: str = Field(description="the folder or the file of the new camera")
     is_new_place: bool = Field(description="whether its features differed clearly from the training's")
     clips: int = Field(0, description="number of clips that it gave")
-    labelled_clips: int = Field(0, description="those of them that had a label")
-    seconds: float = Field(0, description="for a model of recordings: how long a subject was seen in it")
+    labelled_clips: int = Field(0, description="number of these clips that had a label")
+    seconds: float = Field(0, description="for a model of recordings: seconds that showed a subject")
     remarks: tuple[str, ...] = Field(
         (), description="what most of it differs in; predictions do not repeat it"
     )

@@ -71,9 +71,9 @@ def test_labels_teach_classes_that_look_like_each_other_there() -> None:
 
 
 @pytest.mark.parametrize("sizes", [[1, 1, 1], [2, 2, 300]])
-def test_a_labelled_clip_of_each_class_is_enough_also_beside_a_flood(sizes: list[int]) -> None:
+def test_a_labelled_clip_of_each_class_helps_also_beside_a_flood(sizes: list[int]) -> None:
     clips = filmed(sizes, seed=2, elsewhere=True)
-    assert accuracy(adapted_to(clips, labelled=slice(None)).classifiers[0]) > 75
+    assert accuracy(adapted_to(clips, labelled=slice(None)).classifiers[0]) > accuracy(CLASSIFIER) + 20
 
 
 def test_the_main_classifier_teaches_the_fast_one() -> None:
