@@ -47,6 +47,7 @@ class Labeller:
         typical_frames: the number of stored frames in a typical training video, or 0 if unknown.
         kept: holds the finished chunks of long recordings, so that a stopped command resumes.
         novelty: tells which videos are unlike those that the classifier knows.
+        novelty_remark: what is said of these.
     """
 
     features: FeatureExtractor
@@ -57,6 +58,7 @@ class Labeller:
     typical_frames: int = 0
     kept: KeptChunks | None = None
     novelty: Novelty = field(default_factory=Novelty)
+    novelty_remark: str = UNFAMILIAR
 
     @property
     def timeline_clip(self) -> Clip:
@@ -77,7 +79,7 @@ class Labeller:
             video = self.features.with_doubt_about_length(video, self.typical_frames)
             x = video.mean()
             if self.novelty.is_unfamiliar(x)[0]:
-                video = replace(video, reason=joined_clauses(video.reason, UNFAMILIAR))
+                video = replace(video, reason=joined_clauses(video.reason, self.novelty_remark))
             yield video, self.probabilities(x)[0]
 
     def scores(self, videos: Sequence[Video]) -> Iterator[tuple[WindowScores | None, str]]:
@@ -146,7 +148,7 @@ class Labeller:
         times_W2 = np.concatenate(times)
         frames_F2 = np.concatenate(frames)
         pooled_PWC = p_PWC[1 : len(times_W2)]
-        warnings = (UNFAMILIAR,) if np.concatenate(unfamiliar).mean() > 0.5 else ()
+        warnings = (self.novelty_remark,) if np.concatenate(unfamiliar).mean() > 0.5 else ()
         return WindowScores(
             self.classes, times_W2, p_PWC[0], frames_F2, pooled_PWC, self.threshold, warnings=warnings
         )

@@ -13,7 +13,7 @@ from cocon.datasets.manifest import Video
 from cocon.inference.adaptation.labels import with_folder_labels, with_known_labels
 from cocon.inference.in_memory import write_losslessly
 from cocon.inference.outputs.remarks import log_warnings
-from cocon.inference.outputs.result import UNFAMILIAR, Result
+from cocon.inference.outputs.result import UNFAMILIAR, UNLIKE_ADAPTATION, Result
 from cocon.inference.saved_model.config import read_config
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.extraction import Extractor
@@ -79,7 +79,7 @@ def test_a_folder_is_told_once_to_adapt_and_that_helps(capfd: Capture) -> None:
     card = Path("adapted/README.md").read_text(encoding="utf-8")
     assert "## Adapted to ward\n\nThis model was adapted to 9 clips, none of them labelled." in card
     assert "All figures below are of another place" in card
-    assert UNFAMILIAR in load("adapted").annotate(write_video(Path("home.mp4"), [1] * 10))[0].reason
+    assert UNLIKE_ADAPTATION in load("adapted").annotate(write_video(Path("home.mp4"), [1] * 10))[0].reason
 
 
 def test_adapting_again_forgets_the_former_adaptation_and_its_labels(capfd: Capture) -> None:

@@ -94,3 +94,5 @@ def _describe(outcome: Outcome, output: Path) -> None:
     model = printable(shlex.quote(str(output)))
     say(f"model: {model}; its accuracy there has not been measured")
     say(f"  label new videos: cocon predict NEW_VIDEOS --model {model}{timeline}")
+    table = "" if outcome.answers else " --table EVENTS"
+    say(f"  measure it:       cocon predict LABELLED_VIDEOS --model {model}{timeline} --evaluate{table}")

@@ -10,6 +10,8 @@ from cocon.timelines.prediction.scores import Scores, Segment
 
 #: The remark on a video whose features lie far from those that a model of clips has learned from.
 UNFAMILIAR = "it is unlike the training clips"
+#: The same, from a model that was adapted to a new place.
+UNLIKE_ADAPTATION = "it is unlike the footage that the model was adapted to"
 
 
 @dataclass(frozen=True)

@@ -14,7 +14,7 @@ import numpy as np
 
 from cocon.datasets.manifest import Video
 from cocon.files import fingerprint, full_disk_named, write_text
-from cocon.inference.outputs.result import UNFAMILIAR, Result
+from cocon.inference.outputs.result import UNFAMILIAR, UNLIKE_ADAPTATION, Result
 from cocon.inference.outputs.scores_file import from_arrays, to_arrays
 from cocon.shards.format import FileState
 
@@ -56,7 +56,7 @@ def resumed(
             journal.unlink()
     # The table's own columns may have been edited since.
     yield [replace(done[keys[video.id]], cells=video.cells, signals=video.signals) for video in videos]
-    undamaged = [key for key in keys.values() if done[key].reason in ("", UNFAMILIAR)]
+    undamaged = [key for key in keys.values() if done[key].reason in ("", UNFAMILIAR, UNLIKE_ADAPTATION)]
     if 0 < len(undamaged) < len(videos):
         write_text(journal, "".join(_line(key, done[key]) for key in undamaged))
     else:

@@ -97,7 +97,7 @@ def write_adapted(
 def amount_in_words(adaptation: Adaptation) -> str:
     """Return how much footage a model was adapted to, as in ``40 clips, 3 of them labelled``."""
     if not adaptation.clips:
-        return f"{adaptation.seconds:,.0f} s in which a subject is seen"
+        return f"{adaptation.seconds:,.0f} s of recordings"
     labelled = f"{adaptation.labelled_clips:,}" if adaptation.labelled_clips else "none"
     return f"{counted(adaptation.clips, 'clip')}, {labelled} of them labelled"
 

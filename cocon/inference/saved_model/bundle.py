@@ -17,8 +17,7 @@ from cocon.files.held import HeldFiles
 from cocon.files.hub import LEFT_OUT, model_files
 from cocon.inference.saved_model.config import CARD, FOLDER, NAME, STUDENT, ModelConfig, read_config
 from cocon.inference.saved_model.networks import NETWORKS, Network, networks_of, place_of
-from cocon.inference.saved_model.onnx_export import write_onnx
-from cocon.inference.saved_model.onnx_files import kinds_of, onnx_names
+from cocon.inference.saved_model.onnx_files import kinds_of, onnx_names, verified_onnx
 from cocon.registry.backends import BACKENDS
 from cocon.registry.published_models import PINNED
 from cocon.registry.views import view_named
@@ -71,8 +70,7 @@ def write_bundle(model: Path, output: Path) -> list[Network]:
         for name, path in files.items():
             shutil.copyfile(path, folder / name)
         try:
-            for kind in kinds_of(config):
-                write_onnx(folder, config, folder, kind)
+            _add_missing_onnx(folder, config)
         except CheckpointError as error:
             log.warning("%s; the copy will need torch for it", error.message)
         (folder / NETWORKS).mkdir()
@@ -82,6 +80,15 @@ def write_bundle(model: Path, output: Path) -> list[Network]:
         ]
         _write_licences(folder / NETWORKS, networks)
     return networks
+
+
+def _add_missing_onnx(folder: Path, config: ModelConfig) -> None:
+    """Convert the encoders that have no ONNX file. Only that needs torch, so a bundle is copied without."""
+    for kind in kinds_of(config):
+        if kind.files(folder, config) and not verified_onnx(folder, config, kind):
+            from cocon.inference.saved_model.onnx_export import write_onnx
+
+            write_onnx(folder, config, folder, kind)
 
 
 @unmixed

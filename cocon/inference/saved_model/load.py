@@ -19,6 +19,7 @@ from cocon.files.folders import unmixed
 from cocon.files.held import HeldFiles
 from cocon.inference.events import EventSegmenter
 from cocon.inference.labeller import Labeller
+from cocon.inference.outputs.result import UNFAMILIAR, UNLIKE_ADAPTATION
 from cocon.inference.saved_model.config import (
     CARD,
     CLASSIFIER,
@@ -258,8 +259,10 @@ class Model:
                 "or use --labels in place of --model",
             )
         classifier, novelty = self.classifier_in(name)
-        if config.adaptation:
+        remark = UNFAMILIAR
+        if config.adaptation and config.adaptation.is_new_place:
             threshold = config.adaptation.thresholds.get(name, threshold)
+            remark = UNLIKE_ADAPTATION
         return Labeller(
             self.features,
             config.classes,
@@ -268,6 +271,7 @@ class Model:
             threshold,
             config.typical_frames,
             novelty=novelty,
+            novelty_remark=remark,
         )
 
     def classifier_in(self, name: str) -> tuple[LinearEnsemble, Novelty]:

@@ -52,7 +52,9 @@ def test_a_bundle_predicts_without_torch_and_without_a_cache(
     subprocess.run([sys.executable, "-c", PREDICT, *command], env=elsewhere, check=True)
     command = "adapt", video.parent, "--model", shipped, "--threads", "1", "--output", tmp_path / "adapted"
     subprocess.run([sys.executable, "-c", PREDICT, *command], env=elsewhere, check=True)
-    assert read_config(tmp_path / "adapted").adaptation.clips == len(project.videos)
+    command = "model", "--bundle", tmp_path / "adapted", "--output", tmp_path / "adapted_bundle"
+    subprocess.run([sys.executable, "-c", PREDICT, *command], env=elsewhere, check=True)
+    assert read_config(tmp_path / "adapted_bundle").adaptation.clips == len(project.videos)
     assert sorted(shipped.rglob("*")) == before
     assert not (empty / "cache").exists()
     (found,) = cocon.Results.load(tmp_path / "scores.npz")
