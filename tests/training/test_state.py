@@ -1,4 +1,5 @@
 import os
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -146,6 +147,8 @@ def test_another_object_in_place_of_a_checkpoint(state: RunState, tmp_path: Path
     assert str(path) in error.value.message
     assert "delete the folder" in error.value.hint
     list(RunState(tmp_path, OURS | {"data": {}}).relatives())  # passes over what it cannot read
+    shutil.rmtree(state.folder)
+    assert RunState(tmp_path, OURS).newest() is None
 
 
 def test_a_pickle_is_not_run(tmp_path: Path) -> None:

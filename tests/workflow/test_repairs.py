@@ -92,6 +92,18 @@ def test_only_what_is_cut_short_is_rebuilt(name: str, job: str) -> None:
             "",
         ),
         (
+            "evaluation/cmc_sync/rgb/linear_split1.npz",
+            "ensemble --protocol linear --inputs rgb={} "
+            "flow=results/clips/evaluation/cmc_sync/flow/linear_split1.npz --output new.json",
+            "",
+        ),
+        (
+            "audit.json",
+            "summary --output new.json --csv new.csv --audit {} "
+            "--metrics results/clips/evaluation/cmc_sync/rgb/linear_split1.json",
+            "",
+        ),
+        (
             "pretrain/cmc_sync/rgb.safetensors",
             "export --encoders {} --shards results/clips/shards --output new",
             "",
