@@ -21,7 +21,6 @@ def test_from_a_fresh_clone_to_the_table(user: User, cluster: Cluster) -> None:
     partitions = "".join(f"\n  {rule}: {{slurm_partition: gpu}}" for rule in GPU_RULES)
     user.edit(PROFILE, "# set-resources:", f"set-resources:{partitions}")
     user.edit(PROFILE, "before-status-checks: 20", "before-status-checks: 1")
-    user.edit(PROFILE, "checks-per-second: 0.1", "checks-per-second: 1")
     user.edit(PROFILE, "retries: 2", "retries: 0")
     user.type("pip install -e '.[all,slurm]'")
 

@@ -65,7 +65,7 @@ class Adaptation(Section):
     is_new_place: bool = Field(description="whether its features differed clearly from the training's")
     clips: int = Field(0, description="number of clips that it gave")
     labelled_clips: int = Field(0, description="number of these clips that had a label")
-    seconds: float = Field(0, description="for a model of recordings: seconds that showed a subject")
+    seconds: float = Field(0, description="for a model of recordings: number of seconds with a subject")
     remarks: tuple[str, ...] = Field(
         (), description="what most of it differs in; predictions do not repeat it"
     )
