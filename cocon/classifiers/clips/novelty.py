@@ -12,7 +12,7 @@ import numpy as np
 
 from cocon.classifiers.clips.fitted import ByView, LinearEnsemble
 from cocon.classifiers.clips.scaling import Scaler
-from cocon.registry.views import by_origin, view_named
+from cocon.registry.views import MOBILENET, by_origin, view_named
 
 #: A z-score counts as at most this, since a feature that was nearly constant would outweigh all others.
 MAX_Z_SCORE = 5.0
@@ -64,7 +64,7 @@ class Novelty:
             x: the features (N, D) of each view that a classifier reads.
             groups: the group of each clip. If there is only one, single clips are held out.
         """
-        x = {view: x[view] for view in _compared_views(x)}
+        x = {view: _compared_columns(view, x[view]) for view in _compared_views(x)}
         if not x or len(groups) < _MIN_CLIPS:
             return cls()
         folds_N = np.unique(groups, return_inverse=True)[1] % _FOLDS
@@ -85,7 +85,10 @@ class Novelty:
         """Return the test of a model that has stored none, from the scalers of its classifier."""
         if training_clips < _MIN_CLIPS:
             return cls()
-        scalers = {view: classifier.probes[view].scaler for view in _compared_views(classifier.probes)}
+        scalers = {}
+        for view in _compared_views(classifier.probes):
+            mean_D, scale_D, _ = classifier.probes[view].scaler
+            scalers[view] = Scaler(_compared_columns(view, mean_D), _compared_columns(view, scale_D))
         return cls(scalers, _USUAL_LIMIT + _expected_distance(training_clips))
 
     def distances(self, x: ByView) -> np.ndarray:
@@ -128,3 +131,11 @@ def _expected_distance(clip_count: int) -> float:
 def _compared_views(views: Iterable[str]) -> list[str]:
     """Return the scene views of the video itself, which no clip lacks."""
     return scene_views(by_origin(views).get("", ()))
+
+
+def _compared_columns(view: str, features: np.ndarray) -> np.ndarray:
+    """Return a view's features (..., D), or of MobileNet's only the first third: their means over time.
+
+    The others are changes over time. They are small in any calm clip, which would hide a strange scene.
+    """
+    return features[..., : features.shape[-1] // 3] if view == MOBILENET else features

@@ -139,3 +139,12 @@ def test_the_limit_allows_for_what_held_out_groups_differ_in() -> None:
     assert Novelty.fit(training, list(map(str, range(60)))).is_unfamiliar(new_person).all()
     of_two_groups = Novelty.fit({"xclip": x_ND[:20]}, list(map(str, persons_N[:20])))
     assert of_two_groups.limit == pytest.approx(0.7 + np.log(21 / 17))
+
+
+def test_a_strange_scene_is_noticed_even_if_little_changes_in_it() -> None:
+    home = filmed([20, 20, 20], seed=0, views=["mobilenet"])
+    classifier, novelty = fitted(home)
+    calm_1D = home.x["mobilenet"].mean(0, keepdims=True)
+    calm_1D[:, : calm_1D.shape[1] // 3] += 2
+    assert novelty.is_unfamiliar({"mobilenet": calm_1D}).all()
+    assert Novelty.of_classifier(classifier, training_clips=60).is_unfamiliar({"mobilenet": calm_1D}).all()
