@@ -51,12 +51,12 @@ def picture_of(video: Path) -> Region | None:
 def outcome(video: Path, copy: Path, aspect: float | None) -> str:
     """Write a copy of a video, and return how its borders are found: exact, missed or inexact."""
     expected = write_copy(video, copy, aspect)
-    if own := picture_of(video):
-        expected = own._replace(x=expected.x + own.x, y=expected.y + own.y)
-    found = picture_of(copy)
-    if found is None:
+    if original := picture_of(video):
+        expected = original._replace(x=expected.x + original.x, y=expected.y + original.y)
+    detected = picture_of(copy)
+    if detected is None:
         return "missed" if expected.x or expected.y else "exact"
-    left, top, width, height = np.subtract(found, expected)
+    left, top, width, height = np.subtract(detected, expected)
     errors = np.abs([left, top, left + width, top + height])
     return "exact" if errors.max() <= TOLERANCE else "inexact"
 

@@ -7,7 +7,7 @@ import os
 import time
 from collections.abc import Callable, Iterable, Iterator
 from itertools import takewhile
-from pathlib import Path
+from pathlib import Path, PurePath
 from typing import TypeVar
 
 from cocon import system
@@ -91,7 +91,7 @@ def nearest_existing(path: Path) -> Path:
     return next(ancestor for ancestor in (path, *path.parents) if ancestor.exists())
 
 
-def shared_parts(paths: Iterable[Path]) -> list[str]:
+def shared_parts(paths: Iterable[PurePath]) -> list[str]:
     """Return the names with which all of some paths begin; none if they are on several drives."""
     levels = zip(*(path.parts for path in paths), strict=False)
     return [names[0] for names in takewhile(lambda names: len(set(names)) == 1, levels)]

@@ -4,7 +4,6 @@ import logging
 import os
 from collections import Counter
 from collections.abc import Collection, Sequence
-from itertools import takewhile
 from pathlib import Path, PurePosixPath
 from typing import Any, NamedTuple
 
@@ -14,6 +13,7 @@ from cocon.datasets.manifest import Video
 from cocon.datasets.own.levels import group_in_name
 from cocon.errors import DatasetError
 from cocon.evaluation.intervals import interval_of, too_few_groups
+from cocon.files.folders import shared_parts
 from cocon.inference.outputs.result import Result
 from cocon.inference.saved_model.learned import Learned
 from cocon.text.terminal import aligned, printable
@@ -68,8 +68,7 @@ def true_groups(videos: Sequence[Video], labels: Sequence[str | None]) -> list[s
             nearest = max(level for level, name in enumerate(parts[:-1]) if name == label)
             below_classes[index] = PurePosixPath(*parts[nearest + 1 :])
     # A level that has one folder for all videos means nothing.
-    levels = zip(*(path.parts[:-1] for path in below_classes.values()), strict=False)
-    shared = len(list(takewhile(lambda names: len(set(names)) == 1, levels)))
+    shared = len(shared_parts(path.parent for path in below_classes.values()))
     groups = [video.group for video in videos]
     for index, path in below_classes.items():
         folders = path.parts[shared:-1]

@@ -49,8 +49,9 @@ def test_a_model_of_recordings_is_centred_on_another_camera_and_not_on_its_own(
     write_negatives("rec")
     video = min(Path("there").glob("*.mov"))
     with load("results/rec") as model, model.adapt("there") as adapted, adapted.adapt("rec") as back:
-        before, after = (each.annotate(video, timeline=True)[0].over_time for each in (model, adapted))
-        assert np.abs(before.probabilities - after.probabilities).max() > 0.05
+        first_scores = model.annotate(video, timeline=True)[0].over_time
+        adapted_scores = adapted.annotate(video, timeline=True)[0].over_time
+        assert np.abs(first_scores.probabilities - adapted_scores.probabilities).max() > 0.05
         assert not read_config(back.folder_).adaptation.is_new_place
         with np.load(back.folder_ / "events.npz") as now, np.load(model.folder_ / "events.npz") as then:
             np.testing.assert_equal(dict(now), dict(then))

@@ -60,7 +60,7 @@ class Outcome(NamedTuple):
     Attributes:
         adaptation: what the new model notes about it.
         unreadable: why each video or chunk that was left out cannot be read, by id.
-        answers: by class, how many of the clips got it before, and how many do now; empty for recordings.
+        answers: by class, its clip counts under the unadapted and the adapted model; empty for recordings.
     """
 
     adaptation: Adaptation

@@ -127,6 +127,6 @@ def _extracted(labeller: Labeller, pieces: Sequence[_Piece]) -> Iterator[tuple[_
     """Yield the windows of whole clips as for their labels, and those of chunks as for a timeline."""
     whole = [piece for piece in pieces if not piece.is_uncut]
     uncut = [piece for piece in pieces if piece.is_uncut]
-    for some, clip, at_once in ((whole, None, AT_ONCE), (uncut, labeller.timeline_clip, CHUNKS_AT_ONCE)):
-        videos = [piece.video for piece in some]
-        yield from zip(some, labeller.features.of_videos(videos, labeller.views, clip, at_once), strict=True)
+    for batch, clip, at_once in ((whole, None, AT_ONCE), (uncut, labeller.timeline_clip, CHUNKS_AT_ONCE)):
+        videos = [piece.video for piece in batch]
+        yield from zip(batch, labeller.features.of_videos(videos, labeller.views, clip, at_once), strict=True)

@@ -30,8 +30,8 @@ def log_warnings(results: Iterable[Result]) -> None:
     said_once = {UNFAMILIAR, *frequent}
     for result in answered:
         for warning in result.warnings:
-            if own := [remark for remark in warning.split("; ") if remark not in said_once]:
-                log.warning("%s", printable(f"{result.video}: {joined_clauses(*own)}"))
+            if rare_remarks := [remark for remark in warning.split("; ") if remark not in said_once]:
+                log.warning("%s", printable(f"{result.video}: {joined_clauses(*rare_remarks)}"))
     for remark, videos in frequent.items():
         log.warning("%s", printable(f"{videos[0]} and {len(videos) - 1:,} more: {remark}"))
     if unfamiliar:
