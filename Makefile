@@ -7,6 +7,7 @@
 # make test-conda: the conda environments, created from conda-forge in .venv-conda, with Detectron2 and MMPose.
 # make test-hub: the tests with pretrained models, which are downloaded from huggingface.co.
 # make test-browser: the tests of the report in Chromium, which is installed where apt-get can.
+# make test-rtsp: streams of GStreamer's RTSP server, which is installed where apt-get can.
 # make test-gpu: those that need a GPU; without one they are skipped. make test-simulated-gpu: the same on a CPU.
 # make test-windows: Python for Windows under Wine uses models that were made here. make test-macos: as on a Mac.
 # make test-journeys: README's eval_hmdb51 from a fresh clone; its halves are test-workstation and test-cluster.
@@ -31,6 +32,8 @@ PIP := $(BIN)/python $(PIP_INSTALL) --constraint requirements.txt
 WINDOWS := $(CURDIR)/.venv-windows
 INSTALL_WINE := sh tests/apt_install.sh "wine ld" wine wine64 binutils
 INSTALL_SLURM := sh tests/apt_install.sh "slurmctld slurmd munged" slurm-wlm munge
+INSTALL_GSTREAMER := sh tests/apt_install.sh /usr/share/doc/gir1.2-gst-rtsp-server-1.0 python3-gi \
+	gir1.2-gst-rtsp-server-1.0 gstreamer1.0-plugins-base gstreamer1.0-plugins-good gstreamer1.0-plugins-bad
 # the package with the server for the tests of S3 storage
 S3_SERVER := moto[server]
 # The tests with a mark, and only their files: collecting all takes half a minute.
@@ -42,7 +45,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: demo coverage lint lint-systems format schema lock docs clean conda-environments release-environments
 .PHONY: test test-slow test-snakemake test-journeys test-workstation test-cluster test-release
 .PHONY: test-slurm test-backends test-conda test-hub test-browser test-gpu test-simulated-gpu test-s3
-.PHONY: test-windows test-macos test-oldest test-thorough
+.PHONY: test-windows test-macos test-oldest test-thorough test-rtsp
 
 demo: .venv/run
 	@$(BIN)/cocon run eval_demo model_demo
@@ -88,6 +91,10 @@ test-browser: .venv/dev
 	@sh tests/apt_install.sh chromium chromium
 	$(BIN)/python -m pytest $(call MARKED,browser)
 
+test-rtsp: .venv/dev
+	@$(INSTALL_GSTREAMER)
+	COCON_TESTS_GSTREAMER=/usr/bin/python3 $(BIN)/python -m pytest tests/video/test_rtsp.py
+
 test-gpu: .venv/dev
 	$(BIN)/python -m pytest -m gpu
 
@@ -120,6 +127,7 @@ test-release:
 release-environments: .venv/s3 .venv/slurm .venv-conda/cpu-torch.txt .venv-conda/weights.txt
 	@$(INSTALL_SLURM)
 	@$(INSTALL_WINE)
+	@$(INSTALL_GSTREAMER)
 
 test-snakemake: .venv/dev
 	@set -e; for version in '==9.10.0' '<10'; do \

@@ -5,8 +5,9 @@ import json
 import logging
 import os
 import tempfile
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import lru_cache
 from pathlib import Path
 from typing import Any, ClassVar, Self
 
@@ -25,6 +26,7 @@ from cocon.inference.adaptation.labels import with_folder_labels
 from cocon.inference.embedding import space_of_model
 from cocon.inference.in_memory import AnyVideos, InMemory, as_files, is_in_memory
 from cocon.inference.labeller import Labeller, zero_shot_labeller
+from cocon.inference.live import Answer, ClipLabeller, Clips, answers, window_settings
 from cocon.inference.metrics import (
     classification_metrics,
     true_groups,
@@ -52,6 +54,7 @@ from cocon.registry.views import ENSEMBLE
 from cocon.text.terminal import printable
 from cocon.timelines.prediction.scores import Segment, check_decoding
 from cocon.timelines.prediction.true_events import true_events
+from cocon.video.stream import Source
 from cocon.workflow.setup.fit import origin_of, trained
 
 log = logging.getLogger(__name__)
@@ -450,6 +453,38 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         keep_frames = not timeline and self._model.labels_frames_in_memory(fast)
         with self._given(videos, views, rate, keep_frames) as (model, listed):
             return _results(model, listed, self._labels, timeline, threshold, min_duration, fast)
+
+    def watch(
+        self, source: int | PathLike, *, threshold: float | None = None, fast: bool = False
+    ) -> Generator[Answer, None, None]:
+        """Yield answers about the last seconds of a camera or a stream, as ``cocon predict ADDRESS`` does.
+
+        Each is for the newest frames, so a slow model or a slow loop drops frames. A lost source is logged
+        and joined again. Closing or dropping the iterator disconnects.
+
+        Args:
+            source: a camera's number, an address such as ``rtsp://HOST/PATH``, or a file, which plays once in
+                real time. Any address is contacted, so do not pass on what a stranger has sent.
+            threshold: the score below which the label is None, "none of the classes".
+            fast: use the model's second classifier, of cheaper views.
+
+        Raises:
+            CoConError: the model reads more than video; or, at the first answer, the source cannot be opened.
+
+        Examples:
+            >>> {answer.label for answer in cocon.load("run/results/videos/model").watch("new/a.mp4")}
+            {'jump'}
+        """
+        check_decoding(threshold, None)
+        # After close() or set_params(), the model is another object.
+        labeller_of = lru_cache(maxsize=1)(lambda model: ClipLabeller(model, threshold, fast))
+
+        def label_clips(clips: Clips, rate: float) -> Results:
+            with self._copy.lock:
+                results = labeller_of(self._model)(clips, rate)
+            return Results([result.renamed(self._labels) for result in results], timeline=False)
+
+        return answers(Source.of(source), window_settings(self._model, fast), label_clips)
 
     def embed(
         self, videos: AnyVideos, *, views: Folders | None = None, rate: Rates | None = None

@@ -3,6 +3,7 @@
 import argparse
 import importlib
 import logging
+import os
 from collections.abc import Sequence
 
 from cocon import system
@@ -12,6 +13,7 @@ from cocon.compat.names import typed_today
 from cocon.errors import CoConError
 from cocon.machine.exit_status import EXIT_STATUS, run
 from cocon.registry.commands import DAILY_USE, DATA_AND_HARDWARE, WORKFLOW_STEPS, all_commands
+from cocon.text.addresses import Address, without_secrets
 from cocon.text.messages import Parser, of_command
 from cocon.text.repeated_options import uses_of_options, warn_of_replaced
 from cocon.versions import __version__
@@ -21,6 +23,8 @@ log = logging.getLogger(__name__)
 _ABOUT = "CoCon: action recognition, timelines and search, learned from your own videos."
 #: The commands that work on Windows too.
 _EVERYWHERE = ("predict", "embed", "search", "suggest", "download", "shards")
+#: The commands for new videos. No option of theirs takes an address.
+_OF_NEW_VIDEOS = ("predict", "embed", "search", "adapt")
 _START = """To begin, with a folder for each class in videos/:
   cocon run videos/
   cocon predict new.mp4 --model results/videos/model --timeline
@@ -68,6 +72,17 @@ def build_parser(chosen: str | None) -> argparse.ArgumentParser:
     return parser
 
 
+def _with_hidden_secrets(arguments: Sequence[str], chosen: str | None) -> list[str]:
+    """Hide the passwords of addresses that stand for videos, before any message can repeat them."""
+    hidden = list(arguments)
+    for position, argument in enumerate(arguments):
+        is_first_operand = arguments[position - 1] == chosen and not argument.startswith("-")
+        may_be_video = is_first_operand or chosen in (None, *_OF_NEW_VIDEOS)
+        if may_be_video and without_secrets(argument) != argument and not os.path.exists(argument):
+            hidden[position] = Address(argument)
+    return hidden
+
+
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run one command and return its exit status, see :data:`cocon.machine.exit_status.EXIT_STATUS`."""
     arguments, notes = typed_today(system.typed_arguments() if arguments is None else arguments)
@@ -75,6 +90,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     # -v and -q may stand before the command.
     first = next((argument for argument in arguments if not argument.startswith("-")), None)
     chosen = first if first in all_commands() else None
+    arguments = _with_hidden_secrets(arguments, chosen)
 
     def command() -> None:
         if chosen and chosen not in _EVERYWHERE:

@@ -8,6 +8,7 @@ from pathlib import Path, PurePath
 
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import absent_below, is_absent
+from cocon.text.addresses import SCHEME, without_secrets
 
 #: The usual suffixes of videos, in lower case.
 VIDEO_SUFFIXES = (
@@ -21,8 +22,9 @@ _NO_VIDEO = (
     *(".jpg", ".jpeg", ".png", ".bmp", ".tif", ".tiff", ".webp", ".wav", ".mp3"),
     *(".npy", ".npz", ".h5", ".zip", ".tar", ".part", ".crdownload", ".bak"),
 )
-#: Matches a URL, also after pathlib has reduced its ``//`` to one slash.
-_URL = re.compile(r"[a-z][a-z0-9+]+://|(https?|ftp|rtsp|s3|gs):/", re.IGNORECASE)
+_STREAM = re.compile(r"(rtsps?|https?|rtmps?|srt|rtp|udp|tcp)://")
+#: Matches the address of a file to download. With parameters, such a name may be that of a live stream.
+_DOWNLOAD = re.compile(r"https?://[^?]+/[^?]*\.(mp4|m4v|mov|avi|mkv|wmv|csv|zip)", re.IGNORECASE)
 
 
 def videos_below(
@@ -110,8 +112,23 @@ def video_id(name: PurePath, path: Path) -> str:
 
 def refuse_url(name: str, where: str = "") -> None:
     """Raise DatasetError if the name of a video is a URL: nothing is fetched."""
-    if _URL.match(name) and not os.path.exists(name):
-        raise DatasetError(f"{where}{name} is a URL, not a file", "download the video, and name its file")
+    if SCHEME.match(name) and not os.path.exists(name):
+        hint = "download the video, and name its file"
+        if is_stream(name):
+            hint += "; a live stream is labelled by `cocon predict ADDRESS`, or by a model's watch()"
+        raise DatasetError(f"{where}{without_secrets(name)} is a URL, not a file", hint)
+
+
+def is_stream(name: str) -> bool:
+    """Return whether a name may be the address of a live stream."""
+    return bool(_STREAM.match(name)) and not _DOWNLOAD.fullmatch(name) and not os.path.exists(name)
+
+
+def is_camera(name: str) -> bool:
+    """Return whether a name is a camera's device file, or its number and not that of a file or a folder."""
+    if name.startswith(("/dev/video", "/dev/v4l/")):
+        return True
+    return name.isdecimal() and len(name) <= 2 and not os.path.lexists(name)
 
 
 def left_out_in_words(paths: Sequence[Path]) -> str:

@@ -64,7 +64,7 @@ def as_files(
     if isinstance(videos, int | cv2.VideoCapture):
         raise ConfigError(
             f"a video cannot be given as {type(videos).__name__}",
-            "of a camera, read some frames, and give them in RGB with their rate, as in rate=25",
+            "use watch(0) for a camera, or give its frames in RGB with their rate, as in rate=25",
         )
     given = _one_by_one(videos)
     if given is None or not any(map(is_in_memory, given)):

@@ -11,7 +11,6 @@ from collections import deque
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from types import SimpleNamespace
 
 import av
 import cv2
@@ -153,30 +152,6 @@ def test_motion_jpeg_is_a_video_and_a_photograph_is_not(loaded: cocon.VideoClass
     video, photograph = loaded.annotate([picture * 30, picture])
     assert video.usable
     assert "still image" in photograph.reason
-
-
-def test_the_camera_labels_the_last_seconds_and_drops_frames_while_the_model_is_busy(
-    loaded: cocon.VideoClassifier, tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
-    colours = [0] * 2 * FPS + [1] * 2 * FPS + [2] * 2 * FPS
-    video = write_video(tmp_path / "camera.mp4", colours, seed=99)
-    pauses = []
-    has_ended = threading.Event()
-
-    def sleep(seconds: float) -> None:
-        pauses.append(seconds)
-        if len(pauses) == len(colours):
-            has_ended.set()
-
-    def annotate_slowly(frames: list[np.ndarray], **options: object) -> object:
-        assert options == {"rate": FPS, "fast": True}
-        has_ended.wait()
-        return loaded.annotate(frames, **options)
-
-    watch = runpy.run_path(str(EXAMPLE.with_name("camera.py")))["watch"]
-    watch.__globals__["time"] = SimpleNamespace(sleep=sleep)
-    watch(SimpleNamespace(annotate=annotate_slowly), str(video), fast=True)
-    assert capsys.readouterr().out.splitlines() == [f"2.0 s: {CLASSES[0]}", f"6.0 s: {CLASSES[2]}"]
 
 
 def test_the_program_of_the_manual(

@@ -2,6 +2,7 @@
 
 Every video gets a row: video, label, score, and a reason if it is unlike the training, is damaged, or cannot
 be read (the exit status is then 3). With --output, the same command resumes after a stop.
+The address of a stream, or the number of a camera, is watched until Ctrl-C; its rows are appended to a .csv.
 """
 
 from __future__ import annotations
@@ -28,6 +29,7 @@ from cocon.commands.arguments import (
 )
 from cocon.errors import ConfigError
 from cocon.files import output_file, prepare_for_spreadsheets, sha256_of, write_csv
+from cocon.files.videos import is_camera, is_stream
 from cocon.inference.commands.arguments import machine_of
 from cocon.inference.commands.embed import IncompleteError
 from cocon.inference.views.worker import head_start
@@ -53,6 +55,7 @@ _EXAMPLES = """examples:
   cocon predict match.mp4 --model results/videos/model --timeline --output match.html --output match.npz
   cocon predict match.npz --timeline --threshold 0.8 --output match.vtt   # from the kept scores
   cocon predict new/ --model results/videos/model --timeline --view tracks=new_dlc/
+  cocon predict rtsp://HOST/PATH --model results/videos/model --output seen.csv   # or 0, the first camera
   cocon predict new/ --labels "climbing stairs" pouring"""
 
 
@@ -103,6 +106,12 @@ def run(args: argparse.Namespace) -> None:
         return
     if len(args.labels or ()) == 1:
         args.labels = [label.strip() for label in args.labels[0].split(",")]
+    if any(is_stream(name) or is_camera(name) for name in args.videos):
+        with head_start(args.threads):
+            from cocon.inference.commands.stream import watch
+
+            watch(args)
+        return
     reads_scores = any(Path(name).suffix.lower() == ".npz" for name in args.videos)
     with contextlib.nullcontext() if reads_scores else head_start(args.threads):
         _check(args)

@@ -1,0 +1,92 @@
+"""The part of ``cocon predict`` that watches a camera or a stream, and prints the answers as they come."""
+
+import argparse
+import logging
+from contextlib import closing
+from dataclasses import replace
+
+from cocon.commands.arguments import warn_if_given
+from cocon.errors import ConfigError
+from cocon.files.growing_table import GrowingTable
+from cocon.inference.commands.arguments import machine_of
+from cocon.inference.labeller import Labeller, zero_shot_labeller
+from cocon.inference.live import ClipLabeller, answers, window_settings
+from cocon.inference.outputs.summary import Row
+from cocon.inference.saved_model.load import Model
+from cocon.inference.views.published import published_features
+from cocon.registry.published_models import DEFAULT_TEXT_MODEL
+from cocon.text.terminal import printable, say
+from cocon.timelines.prediction.scores import NONE, check_decoding
+from cocon.video.stream import Source
+
+log = logging.getLogger(__name__)
+
+_COLUMNS = ("video", "time", "start", "end", "label", "score", "reason")
+#: These options ask for a result that a stream cannot give, and the others are only not read.
+_REFUSED = ("timeline", "evaluate", "summary", "classifiers")
+_IGNORED = (
+    "--min-duration --bin-duration --table --unmarked --column --view --rate --read-as "
+    "--workers --settings --shard-count"
+)
+
+
+def watch(args: argparse.Namespace) -> None:
+    """Label the live source in ``args.videos`` until a signal stops the command."""
+    _check(args)
+    machine = replace(machine_of(args), quiet=True)  # or each window would have a progress bar
+    model = Model(args.model, machine, args.batch_size) if args.model else None
+    with model.features if model else published_features([DEFAULT_TEXT_MODEL], machine) as features:
+        _deliver(args, model if model and not args.labels else zero_shot_labeller(args.labels, features))
+
+
+def _check(args: argparse.Namespace) -> None:
+    """Refuse the options that a stream cannot follow, and warn of those that nothing will read."""
+    if len(args.videos) > 1:
+        raise ConfigError("a camera or a stream is watched alone", "start one command for each")
+    for option in _REFUSED:
+        if getattr(args, option):
+            raise ConfigError(
+                f"--{option} does not apply to a camera or a stream", "leave it out, or record a video first"
+            )
+    if not (args.model or args.labels):
+        raise ConfigError(
+            "there is nothing to predict with", "give --model results/<name>/model, or classes with --labels"
+        )
+    if args.fast and args.labels:
+        raise ConfigError("--fast chooses among the classifiers of a model", "leave out --fast or --labels")
+    if args.top_k is not None and args.top_k < 1:
+        raise ConfigError("--top-k must be at least 1")
+    check_decoding(args.threshold, None)
+    for path in args.output:
+        if path.suffix.lower() != ".csv":
+            raise ConfigError(f"{path} cannot hold the answers of a camera or a stream", "use .csv")
+    warn_if_given(args, _IGNORED, "it does not apply to a camera or a stream")
+
+
+def _deliver(args: argparse.Namespace, model: Model | Labeller) -> None:
+    """Append each answer to the outputs, and then print it."""
+    source = Source.of(args.videos[0])
+    settings = window_settings(model, args.fast)
+    label_clips = ClipLabeller(model, args.threshold, args.fast)
+    classes = model.config.classes if isinstance(model, Model) else model.classes
+    is_ascii = all(text.isascii() for text in (source.name, *classes))
+    tables = [GrowingTable(path, _COLUMNS, is_ascii) for path in dict.fromkeys(args.output)]
+    log.info("labelling the last %.1f s of %s; Ctrl-C ends it", settings.seconds, source.name)
+    with closing(answers(source, settings, label_clips)) as live_answers:
+        for answer in live_answers:
+            rows = [_cells(row) for row in answer.rows(args.top_k or 1)]
+            for table in tables:
+                table.append(rows)
+            labels = "  ".join(f"{row['label']} {row['score']}" for row in rows)
+            say(printable(f"{answer.time:%H:%M:%S} {answer.end:8.2f} s: {labels}"))
+
+
+def _cells(row: Row) -> dict[str, str]:
+    """Return a row as text, with the digits of the other tables of predictions."""
+    return row | {
+        "time": row["time"].isoformat(timespec="milliseconds"),
+        "start": f"{row['start']:.3f}",
+        "end": f"{row['end']:.3f}",
+        "label": NONE if row["label"] is None else row["label"],
+        "score": f"{row['score']:.4f}",
+    }

@@ -1,0 +1,187 @@
+"""Labels the last seconds of a camera or a stream, as often as the model manages."""
+
+import logging
+import math
+import re
+from collections.abc import Callable, Generator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Any
+
+import numpy as np
+
+from cocon.errors import ConfigError
+from cocon.inference.in_memory import as_files
+from cocon.inference.labeller import Labeller
+from cocon.inference.outputs.result import Result
+from cocon.inference.outputs.results import Results
+from cocon.inference.outputs.summary import Row
+from cocon.inference.predict import predictor
+from cocon.inference.saved_model.load import Model
+from cocon.text.terminal import printable
+from cocon.text.words import joined_clauses, listed
+from cocon.video.decoder import EARLY_SIDE
+from cocon.video.stream import Source, Stream, WindowSettings
+from cocon.video.whole import USUAL_FPS
+
+log = logging.getLogger(__name__)
+
+#: A window has at least so many stored frames, and lasts at most so many seconds, which bounds the memory.
+_MIN_FRAMES = 6
+_MAX_SECONDS = 15.0
+#: The seconds of a window for zero-shot labels, which have no training clips.
+_ZERO_SHOT_SECONDS = 2.0
+#: A model of recordings sees the context of a time step, in seconds, and answers for the end of it.
+_CONTEXT_SECONDS = 6.0
+_ANSWERED_SECONDS = 1.0
+#: The shorter side (px) for models whose views may crop or zoom before they scale.
+_DETAILED_SIDE = 2 * EARLY_SIDE
+
+Clips = Sequence[Sequence[np.ndarray]]
+"""Several lists of RGB frames, ``uint8`` (H, W, 3). The frames of one list have one size."""
+
+
+@dataclass(frozen=True, repr=False)
+class Answer:
+    """What a model says about one window of a live source.
+
+    Attributes:
+        time: when the window's last frame was received, in the local time zone.
+        start: the time of its first frame, in seconds since the source's first one.
+        end: that of its last frame.
+    """
+
+    time: datetime
+    start: float
+    end: float
+    _result: Result
+
+    @property
+    def label(self) -> Any:
+        """The likeliest class; None for "none of the classes"."""
+        return self._result.label
+
+    @property
+    def score(self) -> float:
+        """The score of the likeliest class."""
+        return max(self.scores.values())
+
+    @property
+    def scores(self) -> Mapping[Any, float]:
+        """The score of each class."""
+        return self._result.scores
+
+    @property
+    def reason(self) -> str:
+        """Why the answer may be wrong; empty if nothing is known."""
+        return self._result.reason
+
+    def rows(self, top_k: int = 1) -> list[Row]:
+        """Return the rows that ``cocon predict`` writes: one for each of the ``top_k`` likeliest classes."""
+        window = {"video": self._result.video, "time": self.time, "start": self.start, "end": self.end}
+        return [window | row for row in Results([self._result], timeline=False).rows(top_k)]
+
+    def __repr__(self) -> str:
+        span = f"start={self.start:.2f}, end={self.end:.2f}"
+        return f"Answer({span}, label={self.label!r}, score={self.score:.4f})"
+
+
+def window_settings(model: Model | Labeller, fast: bool = False) -> WindowSettings:
+    """Return the windows that a saved model or a zero-shot labeller needs.
+
+    Raises:
+        ConfigError: the model has no classes, or reads more than video.
+    """
+    if isinstance(model, Labeller):
+        return WindowSettings(_ZERO_SHOT_SECONDS, _DETAILED_SIDE)
+    config = model.config
+    if other_inputs := [*config.needed, *config.precomputed]:
+        raise ConfigError(
+            f"the model reads files of {listed(other_inputs)}, which a stream does not have",
+            "record the data and label the files, or train a model of video alone",
+        )
+    predictor(model, model.untrimmed)  # refuses a model without classes
+    stored_rate = max(parameters.get("fps", 0) for parameters in config.extraction.values())
+    frame_seconds = 1 / (stored_rate or USUAL_FPS)
+    seconds = _CONTEXT_SECONDS if model.untrimmed else config.typical_frames * frame_seconds
+    seconds = min(max(seconds, _MIN_FRAMES * frame_seconds), _MAX_SECONDS)
+    if _takes_frames(model, fast):
+        return WindowSettings(seconds, EARLY_SIDE, stored_rate or math.inf)
+    return WindowSettings(seconds, _DETAILED_SIDE)  # optical flow also reads frames between the stored ones
+
+
+class ClipLabeller:
+    """Labels lists of frames.
+
+    Args:
+        model: a saved model, or a zero-shot labeller.
+        threshold: the score below which the label is None. Without one, only a model of recordings says so.
+        fast: whether to use the saved model's fast classifier.
+    """
+
+    def __init__(self, model: Model | Labeller, threshold: float | None = None, fast: bool = False) -> None:
+        self._threshold = threshold
+        self._is_of_recordings = isinstance(model, Model) and model.untrimmed
+        self._takes_frames = _takes_frames(model, fast)
+        self._predict = predictor(model, self._is_of_recordings, fast)
+
+    def __call__(self, clips: Clips, rate: float) -> Results:
+        """Return the label of each clip, all of which have ``rate`` frames per second."""
+        with as_files(clips, rate, keep_frames=self._takes_frames) as given:
+            results = [result.decoded(self._threshold) for result in self._predict(given.videos)]
+        if self._is_of_recordings:
+            results = [_end_of_timeline(result, self._threshold) for result in results]
+        return Results(results, timeline=False)
+
+
+def answers(
+    source: Source, settings: WindowSettings, label_clips: Callable[[Clips, float], Sequence[Result]]
+) -> Generator[Answer, None, None]:
+    """Yield the answer for the newest window, whenever one is asked for. Each remark is logged once.
+
+    Args:
+        source: it is opened for the first answer, and closed with the generator.
+        settings: the length and the resolution of the windows.
+        label_clips: a :class:`ClipLabeller`, or a function like it.
+
+    Raises:
+        DatasetError: the first connection fails.
+    """
+    logged_remarks: set[str] = set()
+    with Stream(source, settings) as windows:
+        for window in windows:
+            for result in label_clips([window.frames], window.rate):
+                result = replace(result, video=source.name)
+                _log_new_remarks(result, window.end, logged_remarks)
+                if result.usable:
+                    yield Answer(window.time, window.start, window.end, result)
+
+
+def _takes_frames(model: Model | Labeller, fast: bool) -> bool:
+    """Return whether a model labels a window without a temporary file."""
+    return isinstance(model, Model) and not model.untrimmed and model.labels_frames_in_memory(fast)
+
+
+def _end_of_timeline(result: Result, threshold: float | None) -> Result:
+    """Reduce a decoded timeline to the highest score of each class in its last second.
+
+    Without a ``threshold``, it has a label only if the model's own decoding finds an event there.
+    """
+    timeline = result.over_time
+    if timeline is None:
+        return result
+    start = timeline.span[1] - _ANSWERED_SECONDS
+    times_N = timeline.times[timeline.times[:, 1] > start, 0]
+    scores = dict(zip(timeline.classes, timeline.at(times_N).max(0).tolist(), strict=True))
+    if threshold is None:
+        has_event = any(segment.label is not None and segment.end > start for segment in result.segments)
+        threshold = 0.0 if has_event else math.inf
+    return Result(result.video, result.path, joined_clauses(*result.warnings), scores, threshold=threshold)
+
+
+def _log_new_remarks(result: Result, seconds: float, logged_remarks: set[str]) -> None:
+    for remark in filter(None, result.reason.split("; ")):
+        wording = re.sub(r"[\d.,]+", "", remark)  # its figures differ from window to window
+        if wording not in logged_remarks:
+            logged_remarks.add(wording)
+            log.warning("%s", printable(f"{result.video}, first at {seconds:.1f} s: {remark}"))

@@ -1,0 +1,160 @@
+"""A model watches a camera: from the command line, from Python and in the example."""
+
+import csv
+import runpy
+import signal
+import subprocess
+import sys
+from collections.abc import Iterator
+from datetime import datetime
+from itertools import islice
+from pathlib import Path
+
+import pytest
+
+import cocon
+from cocon.cli import main
+from cocon.errors import ConfigError, DatasetError
+from cocon.inference.live import answers, window_settings
+from cocon.inference.outputs.result import Result
+from cocon.inference.saved_model.load import Model
+from cocon.video.stream import Source, WindowSettings
+from tests.inference.project import CLASSES, FPS, Project, write_video
+from tests.video.camera_server import SECRET, Camera, coloured, running_camera
+
+#: A program that is not forked, so that a kill reaches it.
+COCON = Path(sys.executable).with_name("cocon")
+
+
+@pytest.fixture
+def camera(monkeypatch: pytest.MonkeyPatch) -> Iterator[Camera]:
+    monkeypatch.setenv("no_proxy", "127.0.0.1")
+    with running_camera() as running:
+        yield running
+
+
+@pytest.fixture(scope="module")
+def loaded(folder: Path) -> Iterator[cocon.VideoClassifier]:
+    with cocon.load(folder, "cpu").set_params(verbose=False) as model:
+        yield model
+
+
+def test_the_table_is_whole_after_a_kill_and_a_second_start(
+    folder: Path, camera: Camera, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("TMPDIR", str(tmp_path))
+    table = tmp_path / "seen.csv"
+
+    def first_answer(stop: int, status: int, *options: str) -> str:
+        command = [COCON, "predict", camera.address, "--model", folder, "--output", table, "-v", *options]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+            line = process.stdout.readline()
+            process.send_signal(stop)
+            output = line + "".join(process.communicate())
+        assert process.returncode == status, output
+        assert SECRET not in output
+        return line
+
+    assert f" s: {CLASSES[0]} " in first_answer(signal.SIGKILL, -9, "--top-k", "3", "--fast")
+    assert " s: none of the classes " in first_answer(signal.SIGTERM, 143, "--threshold", "1")
+    rows = list(csv.DictReader(table.read_text("utf-8-sig").splitlines()))
+    assert {row["video"] for row in rows} == {f"http://***@127.0.0.1:{camera.server_port}/video?***"}
+    assert {row["label"] for row in rows[:3]} == {CLASSES[0], "'=green", CLASSES[2]}
+    assert sum(float(row["score"]) for row in rows[:3]) == pytest.approx(1, abs=1e-3)
+    assert rows[-1]["label"] == "none of the classes"
+    assert datetime.fromisoformat(rows[0]["time"]) < datetime.fromisoformat(rows[-1]["time"])
+
+
+def test_python_follows_the_camera_until_the_iterator_is_closed(
+    loaded: cocon.VideoClassifier, camera: Camera
+) -> None:
+    watching = loaded.watch(camera.address)
+    red = next(watching)
+    assert (red.label, red.score) == (CLASSES[0], red.scores[CLASSES[0]])
+    camera.frame = coloured(2)
+    loaded.close()
+    assert CLASSES[2] in (answer.label for answer in islice(watching, 100))
+    watching.close()
+    assert camera.has_lost_client.wait(60)
+
+
+def test_the_example_plays_a_file_to_its_end(
+    loaded: cocon.VideoClassifier, repository: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    video = write_video(tmp_path / "camera.mp4", [0] * FPS + [2] * FPS, seed=99)
+    runpy.run_path(str(repository / "examples/camera.py"))["watch"](loaded, str(video), fast=True)
+    assert capsys.readouterr().out.splitlines()[-1] == f"1.9 s: {CLASSES[2]}"
+
+
+def test_zero_shot_labels(
+    project: Project, camera: Camera, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    lines = []
+
+    def interrupt(line: str) -> None:
+        lines.append(line)
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("cocon.inference.commands.stream.say", interrupt)
+    folder = project.model(tmp_path / "model", ["rgb", "tiny"])
+    assert main(["predict", camera.address, "--model", str(folder), "--labels", "red,blue", "-k", "2"]) == 130
+    assert {"red", "blue"} < set(lines[0].split())
+
+
+def test_a_window_is_as_long_as_the_training_clips(model: Model) -> None:
+    assert window_settings(model).seconds == pytest.approx(0.95, abs=0.051), "they have 8 to 11 frames"
+
+
+def test_a_model_that_reads_more_than_video_is_refused(model: Model, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(model.config.extraction, "flow", {"backend": "files"})
+    with pytest.raises(ConfigError, match="reads files of 'flow', which a stream does not have"):
+        window_settings(model)
+
+
+def test_a_remark_is_in_every_row_and_logged_once(camera: Camera, caplog: pytest.LogCaptureFixture) -> None:
+    remarks = ["it is 2 times as dark", "it is 2.5 times as dark"]
+    results = (Result("", Path(), remark, {"a": 1.0}) for remark in remarks)
+    watching = answers(Source.of(camera.address), WindowSettings(0.2), lambda *_: [next(results)])
+    assert [answer.rows()[0]["reason"] for answer in islice(watching, 2)] == remarks
+    assert caplog.text.count("times as dark") == 1
+
+
+@pytest.mark.parametrize(
+    ("command", "message"),
+    [
+        ("predict ADDRESS", "nothing to predict with"),
+        ("predict ADDRESS --model MODEL --timeline", "--timeline does not apply"),
+        ("predict ADDRESS --model MODEL --output a.npz", "use .csv"),
+        ("predict ADDRESS a.mp4 --model MODEL", "watched alone"),
+        ("predict a.mp4 --source ADDRESS", "unrecognized arguments"),
+        ("predict -k ADDRESS", "invalid int"),
+        ("predcit ADDRESS", "invalid choice"),
+        ("predict table.csv --model MODEL", "is a URL"),
+        ("embed ADDRESS --model MODEL --output a.npz", "is a URL"),
+        ("run ADDRESS", "***@127.0.0.1"),
+    ],
+)
+def test_refusals_neither_connect_nor_show_the_password(
+    command: str,
+    message: str,
+    folder: Path,
+    camera: Camera,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capfd: pytest.CaptureFixture[str],
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("table.csv").write_text(f"video\n{camera.address}\n")
+    words = {"ADDRESS": camera.address, "MODEL": str(folder)}
+    with pytest.raises(SystemExit, match="2"):
+        sys.exit(main(["-v", *(words.get(word, word) for word in command.split())]))
+    output = "".join(capfd.readouterr())
+    assert message in output
+    assert SECRET not in output
+    assert not camera.connections
+
+
+def test_predict_in_python_refuses_an_address(loaded: cocon.VideoClassifier, camera: Camera) -> None:
+    with pytest.raises(DatasetError, match=r"\*\*\*@127.0.0.1:\d+/video\?\*\*\* is a URL"):
+        loaded.predict(camera.address)
+    assert not camera.connections

@@ -1,0 +1,22 @@
+import pytest
+
+from cocon.text.addresses import Address
+
+
+@pytest.mark.parametrize(
+    ("typed", "shown"),
+    [
+        ("rtsp://camera:554/live", "rtsp://camera:554/live"),
+        ("rtsp://admin:a@b/c d@camera/live", "rtsp://***@camera/live"),
+        ("rtsp:/admin:secret@camera/live", "rtsp:/***@camera/live"),
+        ("rtsp://admin:a#b@camera/live", "rtsp://***"),
+        ("http://camera/video?user=a&pwd=b", "http://camera/video?***"),
+        ("http://camera/video?user=a@b&secret", "http://***"),
+        ("rtsp://camera/user=a_password=b.sdp", "rtsp://camera/user=***"),
+        ("--source=rtsp://a:b@camera", "--source=rtsp://***@camera"),
+        ("clips/a@2x?.mp4", "clips/a@2x?.mp4"),
+    ],
+)
+def test_an_address_shows_no_secret(typed: str, shown: str) -> None:
+    address = Address(Address(typed))
+    assert (f"{address}", repr(address), address.with_secrets) == (shown, repr(shown), typed)

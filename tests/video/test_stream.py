@@ -1,0 +1,192 @@
+"""Windows of live sources: scripted ones for the times, and real servers for the connections."""
+
+import threading
+import time
+import traceback
+import weakref
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+from unittest.mock import Mock
+
+import av
+import cv2
+import numpy as np
+import pytest
+
+from cocon.errors import DatasetError
+from cocon.text.addresses import Address
+from cocon.video import cameras, stream
+from cocon.video.cameras import Received
+from cocon.video.stream import FrameClock, Source, Stream, Window, WindowSettings
+from tests.http_server import serving
+from tests.inference.project import write_video
+from tests.video.camera_server import SECRET, coloured, running_camera
+
+SHORT = WindowSettings(0.3)
+ONE_SECOND = WindowSettings(1.0)
+
+
+@pytest.fixture(autouse=True)
+def quick_retries(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(stream, "_FIRST_RETRY", 0.01)
+    monkeypatch.setenv("no_proxy", "127.0.0.1")
+
+
+def numbered(number: int, arrival: float, stamp: float | None = None, side: int = 1) -> Received:
+    return Received(np.full((side, side, 3), number), stamp, arrival)
+
+
+def numbers_in(window: Window) -> list[int]:
+    return [frame[0, 0, 0] for frame in window.frames]
+
+
+def window_after(frames: Iterable[Received], settings: WindowSettings = ONE_SECOND) -> Window:
+    """The only window that is left for a caller who was busy while all frames came."""
+    has_ended = threading.Event()
+
+    def connect(*_: object) -> Iterator[Received]:
+        try:
+            yield from frames
+        finally:
+            has_ended.set()
+
+    with Stream(Source("script", connect, is_file=True), settings) as windows:
+        has_ended.wait()
+        (window,) = windows
+    return window
+
+
+def first_window(source: int | str) -> Window:
+    with Stream(Source.of(source), SHORT) as windows:
+        return next(iter(windows))
+
+
+@pytest.mark.parametrize(
+    ("stamps", "arrivals", "times", "gaps"),
+    [
+        pytest.param([7, 7.1, 7.2], [50, 50, 50.4], [0, 0.1, 0.2], 0, id="jitter"),
+        pytest.param([None] * 3, [50, 50.1, 50.3], [0, 0.1, 0.3], 0, id="no stamps"),
+        pytest.param([7, 7, 7], [50, 50.1, 50.3], [0, 0.1, 0.3], 0, id="constant stamps"),
+        pytest.param([7, 900, 900.1], [50, 50.2, 50.2], [0, 0.2, 0.3], 1, id="jump ahead"),
+        pytest.param([7, 0, 0.1], [50, 50.2, 50.2], [0, 0.2, 0.3], 1, id="jump back"),
+        pytest.param([7, 7.1, 7.2], [50, 53, 53], [0, 3, 3.1], 1, id="stall"),
+    ],
+)
+def test_times(stamps: list[float | None], arrivals: list[float], times: list[float], gaps: int) -> None:
+    clock = FrameClock()
+    gap_count = 0
+    for stamp, arrival, expected in zip(stamps, arrivals, times, strict=True):
+        gap_count += clock.advance(numbered(0, arrival, stamp)) is not None
+        assert clock.time == pytest.approx(expected)
+    assert gap_count == gaps
+
+
+def test_a_busy_caller_gets_the_newest_frames_at_the_wanted_rate() -> None:
+    window = window_after((numbered(n, n / 30) for n in range(301)), WindowSettings(1.0, max_rate=10))
+    assert numbers_in(window) == list(range(273, 301, 3))
+    assert (window.rate, window.start, window.end) == pytest.approx((10, 9.1, 10))
+
+
+def test_a_slow_camera_keeps_its_rate() -> None:
+    window = window_after((numbered(n, 2 * n) for n in range(30)), WindowSettings(6.0, max_rate=10))
+    assert (window.rate, numbers_in(window)) == (0.5, [27, 28, 29])
+
+
+@pytest.mark.parametrize(("pause", "side"), [(2, 1), (0, 2)])
+def test_no_window_spans_a_stall_or_a_change_of_size(pause: int, side: int) -> None:
+    frames = [numbered(n, n / 10) for n in range(20)]
+    frames += [numbered(n, n / 10 + pause, side=side) for n in range(20, 40)]
+    assert numbers_in(window_after(frames[:28])) == list(range(10, 20))
+    assert numbers_in(window_after(frames)) == list(range(30, 40))
+
+
+def test_old_frames_are_freed() -> None:
+    alive = weakref.WeakValueDictionary()
+    counts = []
+
+    def frames() -> Iterator[Received]:
+        for number in range(1000):
+            received = numbered(number, number / 10)
+            alive[number] = received.frame
+            counts.append(len(alive))
+            yield received
+
+    window_after(frames())
+    assert max(counts) <= 13
+
+
+def test_a_backlog_ends_the_connection_and_a_drifting_clock_does_not() -> None:
+    assert window_after(numbered(n, 0.501 * n, 0.5 * n) for n in range(5001)).end == 2500
+    with pytest.raises(DatasetError, match="too slow"):
+        window_after(numbered(n, 0.2 * n, 0.1 * n) for n in range(50))
+
+
+def test_motion_jpeg_has_no_stamps_and_is_scaled() -> None:
+    with running_camera() as camera:
+        received = next(cameras.network_frames(Address(camera.address), 16, threading.Event()))
+    assert (received.stamp, received.frame.shape) == (None, (16, 20, 3))
+
+
+@pytest.mark.parametrize("hangs_up", [True, False])
+def test_a_lost_camera_is_reported_and_joined_again(
+    hangs_up: bool, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(cameras, "_READ_TIMEOUT", 1.0)
+    with running_camera() as camera:
+        with Stream(Source.of(camera.address), SHORT) as windows:
+            red = next(iter(windows))
+            camera.frame = None
+            camera.refusals = 2
+            if hangs_up:
+                camera.drop()
+            while camera.refusals:
+                time.sleep(0.01)
+            camera.frame = coloured(2)
+            blue = next(window for window in windows if window.frames[-1][0, 0].argmax() == 2)
+        assert camera.has_lost_client.wait(60)
+    assert {frame[0, 0].argmax() for frame in blue.frames} == {2}
+    assert blue.start > red.end
+    assert "/video?*** is lost at" in caplog.text
+    assert "after a gap of" in caplog.text
+
+
+def test_a_refused_password_is_in_no_error_and_no_log_of_ffmpeg(caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level(1)
+    av.logging.set_level(av.logging.TRACE)
+    try:
+        with running_camera() as camera, pytest.raises(DatasetError, match="password is wrong") as raised:
+            first_window(camera.address.replace("admin", "guest"))
+    finally:
+        av.logging.set_level(None)
+    shown = [caplog.text, repr(Source.of(camera.address)), *traceback.format_exception(raised.value)]
+    assert SECRET not in "".join(shown)
+
+
+def test_addresses_of_other_things_than_streams(tmp_path: Path) -> None:
+    contents = {
+        "something else than video": b"<html>Log in</html>",
+        "a single image": cv2.imencode(".jpg", coloured(0))[1].tobytes(),
+        "it is a file": write_video(tmp_path / "a.webm", [0] * 5).read_bytes(),
+    }
+    with serving() as server:
+        for message, content in contents.items():
+            server.files["/video"] = content
+            with pytest.raises(DatasetError, match=message):
+                first_window(f"http://127.0.0.1:{server.server_port}/video")
+
+
+def test_a_number_is_a_camera_unless_it_names_a_path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def read() -> tuple[bool, np.ndarray]:
+        time.sleep(0.03)
+        return True, coloured(0)
+
+    open_camera = Mock(return_value=Mock(read=read))
+    monkeypatch.setattr(cv2, "VideoCapture", open_camera)
+    monkeypatch.chdir(tmp_path)
+    assert first_window("0").frames[0][0, 0].argmax() == 2, "OpenCV gives BGR"
+    write_video(Path("short.mp4"), [1, 1]).rename("0")
+    assert first_window("0").frames[0][0, 0].argmax() == 1
+    open_camera.assert_called_once_with(0)
+    open_camera.return_value.isOpened.return_value = False
+    with pytest.raises(DatasetError, match="camera 0 cannot be watched: there is no such camera"):
+        first_window(0)
