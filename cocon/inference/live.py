@@ -18,6 +18,7 @@ from cocon.inference.outputs.results import Results
 from cocon.inference.outputs.summary import Row
 from cocon.inference.predict import predictor
 from cocon.inference.saved_model.load import Model
+from cocon.inference.views.given_frames import FrameCache, GivenFrames
 from cocon.text.terminal import printable
 from cocon.text.words import joined_clauses, listed
 from cocon.video.decoder import EARLY_SIDE
@@ -31,8 +32,8 @@ _MIN_FRAMES = 6
 _MAX_SECONDS = 15.0
 #: The seconds of a window for zero-shot labels, which have no training clips.
 _ZERO_SHOT_SECONDS = 2.0
-#: A model of recordings sees the context of a time step, in seconds, and answers for the end of it.
-_CONTEXT_SECONDS = 6.0
+#: A model of recordings answers for so many seconds at the end of the longest window. It needs the context:
+#: in a short window, a subject that rests cannot be told from the background.
 _ANSWERED_SECONDS = 1.0
 #: The shorter side (px) for models whose views may crop or zoom before they scale.
 _DETAILED_SIDE = 2 * EARLY_SIDE
@@ -103,15 +104,19 @@ def window_settings(model: Model | Labeller, fast: bool = False) -> WindowSettin
     predictor(model, model.untrimmed)  # refuses a model without classes
     stored_rate = max(parameters.get("fps", 0) for parameters in config.extraction.values())
     frame_seconds = 1 / (stored_rate or USUAL_FPS)
-    seconds = _CONTEXT_SECONDS if model.untrimmed else config.typical_frames * frame_seconds
+    seconds = _MAX_SECONDS if model.untrimmed else config.typical_frames * frame_seconds
     seconds = min(max(seconds, _MIN_FRAMES * frame_seconds), _MAX_SECONDS)
     if _takes_frames(model, fast):
         return WindowSettings(seconds, EARLY_SIDE, stored_rate or math.inf)
-    return WindowSettings(seconds, _DETAILED_SIDE)  # optical flow also reads frames between the stored ones
+    # Optical flow at any other rate also reads frames between the stored ones.
+    flow_rates = {parameters.get("reference_fps") for parameters in config.extraction.values()} - {None}
+    if stored_rate and flow_rates == {stored_rate}:
+        return WindowSettings(seconds, _DETAILED_SIDE, stored_rate)
+    return WindowSettings(seconds, _DETAILED_SIDE)
 
 
 class ClipLabeller:
-    """Labels lists of frames.
+    """Labels lists of frames. It remembers its work on each array, so these must not be written to.
 
     Args:
         model: a saved model, or a zero-shot labeller.
@@ -123,11 +128,15 @@ class ClipLabeller:
         self._threshold = threshold
         self._is_of_recordings = isinstance(model, Model) and model.untrimmed
         self._takes_frames = _takes_frames(model, fast)
+        self._cache = FrameCache()
         self._predict = predictor(model, self._is_of_recordings, fast)
 
     def __call__(self, clips: Clips, rate: float) -> Results:
         """Return the label of each clip, all of which have ``rate`` frames per second."""
         with as_files(clips, rate, keep_frames=self._takes_frames) as given:
+            for video in given.videos:
+                if isinstance(video, GivenFrames):
+                    video.cache = self._cache
             results = [result.decoded(self._threshold) for result in self._predict(given.videos)]
         if self._is_of_recordings:
             results = [_end_of_timeline(result, self._threshold) for result in results]
@@ -184,4 +193,4 @@ def _log_new_remarks(result: Result, seconds: float, logged_remarks: set[str]) -
         wording = re.sub(r"[\d.,]+", "", remark)  # its figures differ from window to window
         if wording not in logged_remarks:
             logged_remarks.add(wording)
-            log.warning("%s", printable(f"{result.video}, first at {seconds:.1f} s: {remark}"))
+            log.warning("%s", printable(f"{result.video}: {remark} (first at {seconds:.1f} s)"))

@@ -1,5 +1,6 @@
 """Reads one connection to a live source: a network stream, a local camera, or a file that plays as one."""
 
+import errno
 import time
 from collections.abc import Callable, Generator, Iterator
 from pathlib import Path
@@ -182,5 +183,9 @@ def _explained(error: Exception) -> VideoError:
         return VideoError(
             "it sends something else than video", "give the address of the stream, not of a page"
         )
-    reason = "it does not answer" if isinstance(error, av.error.ExitError) else error_text(error)
+    reason = error_text(error)
+    if isinstance(error, av.error.ExitError):
+        reason = "it does not answer"
+    elif getattr(error, "errno", None) == errno.EIO:  # also for an unknown host
+        reason = "the connection has failed"
     return VideoError(reason, f"check the address, and that the camera is on; {escaping}")

@@ -210,7 +210,7 @@ class Stream:
                 raise DatasetError(f"{name} cannot be watched: {failure.message}", failure.hint)
             reason = failure.message if failure else "it sends no more frames"
             if self._frame_count > count_before:
-                log.warning("%s is lost at %.1f s: %s; connecting again", name, self._clock.time, reason)
+                log.warning("%s is lost at %.1f s (%s); connecting again", name, self._clock.time, reason)
                 pause = _FIRST_RETRY
             else:
                 log.debug("%s is still lost: %s", name, reason)

@@ -10,16 +10,20 @@ from datetime import datetime
 from itertools import islice
 from pathlib import Path
 
+import numpy as np
 import pytest
 
 import cocon
 from cocon.cli import main
 from cocon.errors import ConfigError, DatasetError
-from cocon.inference.live import answers, window_settings
+from cocon.inference.live import ClipLabeller, answers, window_settings
 from cocon.inference.outputs.result import Result
 from cocon.inference.saved_model.load import Model
+from cocon.inference.views.given_frames import FrameCache, GivenFrames, stored_pictures
+from cocon.video import open_video
 from cocon.video.stream import Source, WindowSettings
 from tests.inference.project import CLASSES, FPS, Project, write_video
+from tests.releases.archives import unpacked
 from tests.video.camera_server import SECRET, Camera, coloured, running_camera
 
 #: A program that is not forked, so that a kill reaches it.
@@ -111,6 +115,28 @@ def test_a_model_that_reads_more_than_video_is_refused(model: Model, monkeypatch
         window_settings(model)
 
 
+def test_a_model_of_recordings_answers_for_the_end_of_a_window(tmp_path: Path) -> None:
+    project = unpacked("0.9.0", tmp_path)
+    with Model(project / "results/rec") as model, open_video(project / "rec/arena_1.mp4") as video:
+        settings = window_settings(model)
+        assert (settings.seconds, settings.max_rate) == (15, 5)
+        frames = [instant.frame for instant in video.instants(5)]
+        results = ClipLabeller(model)([frames[: 5 * seconds] for seconds in (4, 12)], 5)
+    assert [result.label for result in results] == [None, "freeze"], "as in the project's events.csv"
+
+
+def test_windows_that_share_a_cache_get_their_own_frames() -> None:
+    parameters = {"side": 8, "jpeg_quality": 95}
+    cache = FrameCache()
+    frames = []
+    for level in range(0, 200, 10):  # new arrays take the addresses of freed ones
+        frames = [*frames[-2:], np.full((8, 8, 3), level, np.uint8)]
+        video = GivenFrames("a", "", "", "", {}, pictures=frames, fps=10, cache=cache)
+        pictures, _ = stored_pictures(video, parameters)
+        np.testing.assert_allclose(pictures.read(np.arange(len(frames))), frames, atol=1)
+    assert len(cache._stored) == 3
+
+
 def test_a_remark_is_in_every_row_and_logged_once(camera: Camera, caplog: pytest.LogCaptureFixture) -> None:
     remarks = ["it is 2 times as dark", "it is 2.5 times as dark"]
     results = (Result("", Path(), remark, {"a": 1.0}) for remark in remarks)
@@ -131,7 +157,7 @@ def test_a_remark_is_in_every_row_and_logged_once(camera: Camera, caplog: pytest
         ("predcit ADDRESS", "invalid choice"),
         ("predict table.csv --model MODEL", "is a URL"),
         ("embed ADDRESS --model MODEL --output a.npz", "is a URL"),
-        ("run ADDRESS", "***@127.0.0.1"),
+        pytest.param("run ADDRESS", "***@127.0.0.1", marks=pytest.mark.thorough),
     ],
 )
 def test_refusals_neither_connect_nor_show_the_password(

@@ -66,6 +66,7 @@ def test_one_option_gives_a_taught_model_that_needs_neither_files_nor_torch(
         frames = list(decode(video))
         np.testing.assert_allclose(model.predict_proba(frames, rate=25), of_file[0], atol=1e-3)
         np.testing.assert_allclose(model.embed(np.array(frames), rate=25), of_file[1], atol=1e-3)
+        assert list(model.watch(video))[-1].label == "right"
         (of_covered_lens,) = model.annotate(np.zeros_like(frames), rate=25)
         assert "far less contrast" in of_covered_lens.reason
         with pytest.raises(ConfigError, match="must be RGB as uint8"):
