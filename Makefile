@@ -93,7 +93,7 @@ test-browser: .venv/dev
 
 test-rtsp: .venv/dev
 	@$(INSTALL_GSTREAMER)
-	COCON_TESTS_GSTREAMER=/usr/bin/python3 $(BIN)/python -m pytest tests/video/test_rtsp.py
+	COCON_TESTS_GSTREAMER=/usr/bin/python3 $(BIN)/python -m pytest tests/inference/streams/test_rtsp.py
 
 test-gpu: .venv/dev
 	$(BIN)/python -m pytest -m gpu

@@ -44,6 +44,7 @@ from cocon.inference.retrieval.hits import Hits
 from cocon.inference.saved_model.config import read_config, write_config
 from cocon.inference.saved_model.copy import ModelCopy
 from cocon.inference.saved_model.load import Model, model_folder
+from cocon.inference.streams.stream import Source
 from cocon.inference.timeline_metrics import scored_timelines
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.published import published_features
@@ -54,7 +55,6 @@ from cocon.registry.views import ENSEMBLE
 from cocon.text.terminal import printable
 from cocon.timelines.prediction.scores import Segment, check_decoding
 from cocon.timelines.prediction.true_events import true_events
-from cocon.video.stream import Source
 from cocon.workflow.setup.fit import origin_of, trained
 
 log = logging.getLogger(__name__)

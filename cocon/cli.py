@@ -11,9 +11,9 @@ from cocon.commands.arguments import with_joined_model_names
 from cocon.commands.plugin_option import add_plugin_option, load_for_command, without_plugin_option
 from cocon.compat.names import typed_today
 from cocon.errors import CoConError
+from cocon.files.addresses import Address, without_secrets
 from cocon.machine.exit_status import EXIT_STATUS, run
 from cocon.registry.commands import DAILY_USE, DATA_AND_HARDWARE, WORKFLOW_STEPS, all_commands
-from cocon.text.addresses import Address, without_secrets
 from cocon.text.messages import Parser, of_command
 from cocon.text.repeated_options import uses_of_options, warn_of_replaced
 from cocon.versions import __version__

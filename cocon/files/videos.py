@@ -8,7 +8,7 @@ from pathlib import Path, PurePath
 
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import absent_below, is_absent
-from cocon.text.addresses import SCHEME, without_secrets
+from cocon.files.addresses import SCHEME, without_secrets
 
 #: The usual suffixes of videos, in lower case.
 VIDEO_SUFFIXES = (

@@ -18,11 +18,11 @@ from cocon.inference.outputs.results import Results
 from cocon.inference.outputs.summary import Row
 from cocon.inference.predict import predictor
 from cocon.inference.saved_model.load import Model
+from cocon.inference.streams.stream import Source, Stream, WindowSettings
 from cocon.inference.views.given_frames import FrameCache, GivenFrames
 from cocon.text.terminal import printable
 from cocon.text.words import joined_clauses, listed
 from cocon.video.decoder import EARLY_SIDE
-from cocon.video.stream import Source, Stream, WindowSettings
 from cocon.video.whole import USUAL_FPS
 
 log = logging.getLogger(__name__)

@@ -28,8 +28,9 @@ def printable(text: object, keep: str = "") -> str:
 
 def say(text: object, file: TextIO | None = None) -> None:
     """Print a text with unsafe characters escaped, and flush. ``file`` defaults to standard output."""
+    line = printable(text, keep="\n") + "\n"  # in one piece, or another thread could write before its end
     with _naming_stdout_in_errors():
-        print(printable(text, keep="\n"), file=sys.stdout if file is None else file, flush=True)
+        print(line, end="", file=sys.stdout if file is None else file, flush=True)
 
 
 def aligned(rows: Sequence[Sequence[str]], left: int = 1) -> str:

@@ -19,12 +19,12 @@ from cocon.errors import ConfigError, DatasetError
 from cocon.inference.live import ClipLabeller, answers, window_settings
 from cocon.inference.outputs.result import Result
 from cocon.inference.saved_model.load import Model
+from cocon.inference.streams.stream import Source, WindowSettings
 from cocon.inference.views.given_frames import FrameCache, GivenFrames, stored_pictures
 from cocon.video import open_video
-from cocon.video.stream import Source, WindowSettings
 from tests.inference.project import CLASSES, FPS, Project, write_video
+from tests.inference.streams.camera_server import SECRET, Camera, coloured, running_camera
 from tests.releases.archives import unpacked
-from tests.video.camera_server import SECRET, Camera, coloured, running_camera
 
 #: A program that is not forked, so that a kill reaches it.
 COCON = Path(sys.executable).with_name("cocon")

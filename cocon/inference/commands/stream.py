@@ -13,11 +13,11 @@ from cocon.inference.labeller import Labeller, zero_shot_labeller
 from cocon.inference.live import ClipLabeller, answers, window_settings
 from cocon.inference.outputs.summary import Row
 from cocon.inference.saved_model.load import Model
+from cocon.inference.streams.stream import Source
 from cocon.inference.views.published import published_features
 from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.text.terminal import printable, say
 from cocon.timelines.prediction.scores import NONE, check_decoding
-from cocon.video.stream import Source
 
 log = logging.getLogger(__name__)
 

@@ -14,13 +14,13 @@ import numpy as np
 import pytest
 
 from cocon.errors import DatasetError
-from cocon.text.addresses import Address
-from cocon.video import cameras, stream
-from cocon.video.cameras import Received
-from cocon.video.stream import FrameClock, Source, Stream, Window, WindowSettings
+from cocon.files.addresses import Address
+from cocon.inference.streams import cameras, stream
+from cocon.inference.streams.cameras import Received
+from cocon.inference.streams.stream import FrameClock, Source, Stream, Window, WindowSettings
 from tests.http_server import serving
 from tests.inference.project import write_video
-from tests.video.camera_server import SECRET, coloured, running_camera
+from tests.inference.streams.camera_server import SECRET, coloured, running_camera
 
 SHORT = WindowSettings(0.3)
 ONE_SECOND = WindowSettings(1.0)

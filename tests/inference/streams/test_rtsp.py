@@ -11,8 +11,8 @@ from pathlib import Path
 import pytest
 
 from cocon.errors import DatasetError
-from cocon.video.stream import Source, Stream, WindowSettings
-from tests.video.camera_server import SECRET
+from cocon.inference.streams.stream import Source, Stream, WindowSettings
+from tests.inference.streams.camera_server import SECRET
 
 PYTHON = os.environ.get("COCON_TESTS_GSTREAMER", "")
 H264 = "openh264enc gop-size=12 ! rtph264pay"

@@ -11,7 +11,7 @@ import av
 import cv2
 import numpy as np
 
-from cocon.text.addresses import Address
+from cocon.files.addresses import Address
 from cocon.video.decoder import Instant, open_video
 from cocon.video.footage import Region
 from cocon.video.halving import halved

@@ -1,6 +1,6 @@
 import pytest
 
-from cocon.text.addresses import Address
+from cocon.files.addresses import Address
 
 
 @pytest.mark.parametrize(

@@ -15,10 +15,10 @@ from typing import NamedTuple, Self
 import numpy as np
 
 from cocon.errors import ConfigError, DatasetError
+from cocon.files.addresses import Address
 from cocon.files.videos import is_camera, is_stream, refuse_url
-from cocon.text.addresses import Address
+from cocon.inference.streams.cameras import Connect, Received, camera_frames, network_frames, played_frames
 from cocon.text.terminal import duration
-from cocon.video.cameras import Connect, Received, camera_frames, network_frames, played_frames
 from cocon.video.decoder import Instant, period_of
 from cocon.video.opening import VideoError
 from cocon.video.whole import USUAL_FPS

@@ -1,0 +1,1 @@
+"""Reads cameras and network streams, and keeps their last seconds."""
