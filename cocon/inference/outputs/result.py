@@ -5,6 +5,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Self
 
+from cocon.inference.persons.person import Person
 from cocon.signals.clock import SignalFile
 from cocon.timelines.prediction.scores import Scores, Segment
 
@@ -12,6 +13,8 @@ from cocon.timelines.prediction.scores import Scores, Segment
 UNFAMILIAR = "it is unlike the training clips"
 #: The same, from a model that was adapted to a new place.
 UNLIKE_ADAPTATION = "it is unlike the footage that the model was adapted to"
+#: The reason why a readable video has no label per person.
+NO_PERSON = "no person was found"
 
 
 @dataclass(frozen=True)
@@ -28,6 +31,7 @@ class Result:
         cells: the further columns of its row in a table of videos, such as animal or treatment.
         signals: its files of tracks and sensors, by the name of their view.
         threshold: the score that the likeliest class of a whole video needs to be its label.
+        person: in a prediction per person, whose label or timeline this is; None if nobody was found.
     """
 
     video: str
@@ -39,6 +43,7 @@ class Result:
     cells: Mapping[str, str] = field(default_factory=dict)
     signals: Mapping[str, SignalFile] = field(default_factory=dict, repr=False)
     threshold: float = field(default=0.0, repr=False)
+    person: Person | None = field(default=None, repr=False)
 
     @property
     def label(self) -> Any:
@@ -50,7 +55,7 @@ class Result:
     @property
     def usable(self) -> bool:
         """Whether the video could be read."""
-        return bool(self.scores) or self.over_time is not None
+        return bool(self.scores) or self.over_time is not None or self.reason.endswith(NO_PERSON)
 
     @property
     def warnings(self) -> tuple[str, ...]:
