@@ -27,7 +27,7 @@ _EXTRAS = {
         "xxhash",
         "yaml",
     ),
-    "predict": ("onnxruntime", "sklearn"),
+    "predict": ("onnxruntime", "PIL", "sklearn"),
     "train": ("onnx", "safetensors", "torch"),
     "published": ("huggingface_hub", "transformers"),
     "workflow": ("libarchive", "scipy", "snakemake", "threadpoolctl"),

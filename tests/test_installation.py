@@ -33,6 +33,7 @@ DISTRIBUTIONS = {
     "libarchive": "libarchive-c",
     "markupsafe": "jinja2",
     "mlflow": "mlflow-skinny",
+    "PIL": "pillow",
     "sklearn": "scikit-learn",
     "yaml": "pyyaml",
 }

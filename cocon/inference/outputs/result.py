@@ -8,6 +8,7 @@ from typing import Any, Self
 from cocon.inference.persons.person import Person
 from cocon.signals.clock import SignalFile
 from cocon.timelines.prediction.scores import Scores, Segment
+from cocon.video.reading import Reading
 
 #: The remark on a video whose features lie far from those that a model of clips has learned from.
 UNFAMILIAR = "it is unlike the training clips"
@@ -32,6 +33,7 @@ class Result:
         signals: its files of tracks and sensors, by the name of their view.
         threshold: the score that the likeliest class of a whole video needs to be its label.
         person: in a prediction per person, whose label or timeline this is; None if nobody was found.
+        reading: how its pictures were read, such as the rate of a folder of frames; None if unknown.
     """
 
     video: str
@@ -44,6 +46,7 @@ class Result:
     signals: Mapping[str, SignalFile] = field(default_factory=dict, repr=False)
     threshold: float = field(default=0.0, repr=False)
     person: Person | None = field(default=None, repr=False)
+    reading: Reading | None = field(default=None, repr=False, compare=False)
 
     @property
     def label(self) -> Any:

@@ -9,6 +9,7 @@ from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError, DatasetError
 from cocon.files import prepare_for_spreadsheets, write_csv
 from cocon.files.written import refuse_corrected, replacing
+from cocon.inference.outputs.labelled_video.write import check_labelled_video, write_labelled_video
 from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.scores_file import read_scores, write_scores
 from cocon.inference.outputs.summary import Row, summary_of
@@ -22,6 +23,7 @@ KEPT = ".npz"
 #: The writers of the formats that hold the timeline of a single video, by suffix.
 _SINGLE_VIDEO_WRITERS = {".vtt": write_subtitles, ".html": write_page, ".eaf": write_elan}
 _LABEL_STUDIO = ".json"
+_LABELLED_VIDEO = ".mp4"
 #: People correct files of these formats and train on them, so their edits must not be overwritten.
 _EDITABLE_SUFFIXES = (".csv", ".vtt", ".eaf", _LABEL_STUDIO)
 
@@ -120,6 +122,7 @@ class Results(Sequence[Result]):
         Args:
             path: ``.csv`` for the rows, ``.npz`` for all scores; for timelines also ``.json`` (Label
                 Studio); for that of one video ``.eaf`` (ELAN), ``.vtt`` (subtitles) or ``.html`` (a page).
+                ``.mp4`` is a copy of one video with its labels drawn in.
             top_k: rows per video of a CSV.
 
         Raises:
@@ -142,6 +145,8 @@ class Results(Sequence[Result]):
             raise DatasetError(f"{self[0].video} cannot be read: {self[0].reason}")
         elif suffix == _LABEL_STUDIO:
             write_label_studio(path, usable)
+        elif suffix == _LABELLED_VIDEO:
+            write_labelled_video(path, self)
         else:
             _SINGLE_VIDEO_WRITERS[suffix](path, self[0])
 
@@ -167,15 +172,17 @@ def check_format(path: Path, timeline: bool, videos: Sequence[Video | Result] | 
     """
     suffix = path.suffix.lower()
     timeline_suffixes = [*_SINGLE_VIDEO_WRITERS, _LABEL_STUDIO]
-    is_known = suffix in (".csv", KEPT) or (timeline and suffix in timeline_suffixes)
+    is_known = suffix in (".csv", KEPT, _LABELLED_VIDEO) or (timeline and suffix in timeline_suffixes)
     if not is_known:
-        hint = f"use .csv or {KEPT}; for a timeline also {', '.join(timeline_suffixes)}"
+        hint = f"use .csv, {KEPT} or {_LABELLED_VIDEO}; for a timeline also {', '.join(timeline_suffixes)}"
         raise ConfigError(f"{path}: unknown format", hint)
     if suffix in _SINGLE_VIDEO_WRITERS and videos is not None and len(videos) != 1:
         raise ConfigError(f"{path} holds one video, not {len(videos)}", "write a .csv, or name one video")
     if videos and suffix in (".vtt", ".eaf", _LABEL_STUDIO):
         for video in videos:
             _check_annotation_format(path, video)
+    if suffix == _LABELLED_VIDEO and videos is not None:
+        check_labelled_video(path, videos)
     if timeline and suffix in _EDITABLE_SUFFIXES:
         refuse_corrected(path)
 

@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import Mapping, Sequence
-from dataclasses import fields
+from dataclasses import asdict, fields
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +15,7 @@ from cocon.inference.events import StepScores
 from cocon.inference.outputs.result import Result
 from cocon.inference.timeline import WindowScores
 from cocon.timelines.prediction.scores import Scores
+from cocon.video.reading import READING, Reading
 
 FORMAT = "cocon-scores"
 VERSION = 1
@@ -62,6 +63,8 @@ def to_arrays(results: Sequence[Result], timeline: bool) -> dict[str, np.ndarray
                     arrays[f"{number}.{field.name}"] = value
                 else:
                     video["fields"][field.name] = value
+        if result.reading:
+            video[READING] = asdict(result.reading)
         videos.append(video)
     document = {"format": FORMAT, "version": VERSION, "timeline": timeline, "videos": videos}
     return arrays | {"results": np.array(json.dumps(document, default=str))}
@@ -90,5 +93,8 @@ def from_arrays(arrays: Mapping[str, np.ndarray]) -> tuple[list[Result], bool]:
         scores = {label: float(score) for label, score in video["scores"]}
         path = Path(video["path"])
         cells = dict(video.get("cells", {}))
-        results.append(Result(video["video"], path, video["reason"], scores, over_time, cells=cells))
+        read_as = Reading.of(video) if READING in video else None
+        results.append(
+            Result(video["video"], path, video["reason"], scores, over_time, cells=cells, reading=read_as)
+        )
     return results, bool(document["timeline"])
