@@ -7,6 +7,7 @@ import os
 import tempfile
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from itertools import chain
 from pathlib import Path
 from typing import Any, ClassVar, Self
 
@@ -35,7 +36,7 @@ from cocon.inference.metrics import (
 from cocon.inference.observed import own_files, with_signals
 from cocon.inference.outputs.remarks import log_warnings
 from cocon.inference.outputs.results import Results
-from cocon.inference.predict import predictor
+from cocon.inference.predict import results_by_video
 from cocon.inference.readings import reading_for
 from cocon.inference.retrieval import search as searching
 from cocon.inference.retrieval.hits import Hits
@@ -425,6 +426,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         threshold: float | None = None,
         min_duration: float | None = None,
         fast: bool = False,
+        per_person: bool = False,
         views: Folders | None = None,
         rate: Rates | None = None,
     ) -> Results:
@@ -437,6 +439,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
                 for whole videos, and the model's own for timelines.
             min_duration: the shortest segment, s; None: the model's.
             fast: use the model's second classifier, of cheaper views.
+            per_person: return a result for each person of a video, whose ``person`` has number and boxes.
             views: the folders of observed views, as for :meth:`timeline`.
             rate: their rows per second; None: as in training. For frames in memory it is their frames per
                 second; beside observed views, write that as ``{"video": 25}``.
@@ -447,9 +450,9 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             [('new/a.mp4', 'jump'), ('new/b.mp4', 'walk')]
             >>> model.annotate("match.mp4", timeline=True).save("match.html")
         """
-        keep_frames = not timeline and self._model.labels_frames_in_memory(fast)
+        keep_frames = not (timeline or per_person) and self._model.labels_frames_in_memory(fast)
         with self._given(videos, views, rate, keep_frames) as (model, listed):
-            return _results(model, listed, self._labels, timeline, threshold, min_duration, fast)
+            return _results(model, listed, self._labels, timeline, threshold, min_duration, fast, per_person)
 
     def embed(
         self, videos: AnyVideos, *, views: Folders | None = None, rate: Rates | None = None
@@ -737,18 +740,23 @@ def _results(
     threshold: float | None = None,
     min_duration: float | None = None,
     fast: bool = False,
+    per_person: bool = False,
 ) -> Results:
-    """Return a result for each video, also for a repeated one; ``labels`` maps names to classes."""
+    """Return the results of each video, also of a repeated one; ``labels`` maps names to classes."""
     check_decoding(threshold, min_duration)
     if not timeline and min_duration is not None:
         raise ConfigError("min_duration is an option of a timeline", "add timeline=True")
+    by_video = {}
     with own_files(videos):
-        results = list(predictor(model, timeline, fast)(unique_videos(videos)))
+        for results in results_by_video(
+            model, unique_videos(videos), timeline=timeline, fast=fast, per_person=per_person
+        ):
+            decoded = [result.renamed(labels).decoded(threshold, min_duration) for result in results]
+            by_video[results[0].video] = decoded
         if isinstance(model, Model) and not timeline:
             model.warn_of_pseudo_labelled(videos)
-    by_video = {result.video: result.renamed(labels).decoded(threshold, min_duration) for result in results}
-    log_warnings(by_video.values())
-    return Results([by_video[video.id] for video in videos], timeline)
+    log_warnings(chain.from_iterable(by_video.values()))
+    return Results(chain.from_iterable(by_video[video.id] for video in videos), timeline)
 
 
 def _training_data(

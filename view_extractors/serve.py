@@ -11,13 +11,15 @@ import os
 import signal
 import threading
 from collections.abc import Callable, Iterable, Mapping
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from queue import SimpleQueue
 from typing import Any
 
+import numpy as np
 from pydantic import TypeAdapter
 
+from cocon.config.schema.persons import MovenetParameters
 from cocon.files import assets
 from cocon.machine.exit_status import explain
 from cocon.registry.plugins import load_plugins
@@ -30,6 +32,7 @@ from cocon.video.reading import Reading
 from cocon.video.subject import Subject
 from view_extractors.base import Extractor, Output, Resources
 from view_extractors.mask.motion import MotionMask
+from view_extractors.networks.movenet import MoveNet
 from view_extractors.pipeline.progress import Progress, Summary
 from view_extractors.pipeline.run import extract
 from view_extractors.precomputed import Precomputed
@@ -95,8 +98,12 @@ def main() -> None:
     while True:
         try:
             request = json.loads(requests.get())
-            with Reading.of(request).applied():
-                _extract(request, networks, _Reporter(send))
+            assets.bundles[:] = map(Path, request["bundles"])
+            if "frames" in request:
+                _detect_persons(request)
+            else:
+                with Reading.of(request).applied():
+                    _extract(request, networks, _Reporter(send))
         except Exception as error:
             if (explained := explain(error)) is None:
                 raise
@@ -112,6 +119,17 @@ def _read(lines: Iterable[str], requests: SimpleQueue[str]) -> None:
     os._exit(0)  # also in the middle of a video: nobody waits for it
 
 
+@cache
+def _person_detector(resources: Resources) -> MoveNet:
+    return MoveNet(MovenetParameters(), resources)
+
+
+def _detect_persons(request: Mapping[str, Any]) -> None:
+    """Read frames from one ``.npy`` file, and write the candidates for persons in them to another."""
+    detector = _person_detector(Resources(request["threads"], request["device"]))
+    np.save(request["candidates"], detector.candidates(np.load(request["frames"])))
+
+
 def _extractor(view: str, settings: str) -> Extractor:
     """Return the extractor of a view. That of a pretrained model keeps its name if its folder has another."""
     if not view_named(view).is_pretrained:
@@ -122,7 +140,6 @@ def _extractor(view: str, settings: str) -> Extractor:
 
 
 def _extract(request: Mapping[str, Any], networks: dict[Any, Any], progress: Progress) -> None:
-    assets.bundles[:] = map(Path, request["bundles"])
     outputs = [Output(_extractor(view, settings), Path(path)) for view, settings, path in request["outputs"]]
     for extractor in (output.extractor for output in outputs):
         if isinstance(extractor, Precomputed):

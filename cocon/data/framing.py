@@ -48,6 +48,14 @@ def prominence(points_PJ3: np.ndarray) -> np.ndarray:
     return np.asarray(points_PJ3[:, :, 2].mean(1) * np.sqrt(size_P))
 
 
+def main_persons(points_PJ3: np.ndarray, aspect: float) -> np.ndarray:
+    """Return the keypoints of a frame without those of bystanders; see :func:`box_around` for the units."""
+    if len(points_PJ3) < 2:
+        return points_PJ3
+    prominence_P = prominence(points_PJ3 * [aspect, 1, 1])
+    return np.asarray(points_PJ3[prominence_P >= _BYSTANDER * prominence_P.max()])
+
+
 def box_around(keypoints: Sequence[np.ndarray], aspect: float, slack: float = 1.0) -> Box:
     """Return a square around a clip's main persons, cut to the frame; the whole frame if there is nobody.
 
@@ -60,10 +68,7 @@ def box_around(keypoints: Sequence[np.ndarray], aspect: float, slack: float = 1.
     main_points = []
     for points_PJ3 in keypoints:
         if len(points_PJ3):
-            if len(points_PJ3) > 1:
-                prominence_P = prominence(points_PJ3 * [aspect, 1, 1])
-                points_PJ3 = points_PJ3[prominence_P >= _BYSTANDER * prominence_P.max()]
-            main_points.append(points_PJ3.reshape(-1, 3))
+            main_points.append(main_persons(points_PJ3, aspect).reshape(-1, 3))
     if not main_points or len(main_points) < _MIN_PRESENCE * len(keypoints):
         return Box()
     points_N3 = np.concatenate(main_points) * [aspect, 1, 1]

@@ -5,6 +5,7 @@ Axes: W windows, F frames, D features, C classes, P numbers of consecutive windo
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from itertools import islice
 
 import numpy as np
@@ -13,7 +14,7 @@ from cocon.classifiers.clips.novelty import Novelty
 from cocon.config.schema import Clip
 from cocon.data.windows import stride_of
 from cocon.datasets.chunks import chunks_of, extent_of
-from cocon.datasets.manifest import OK, Video
+from cocon.datasets.manifest import OK, SKIPPED, Video
 from cocon.errors import ConfigError
 from cocon.inference.outputs.result import UNFAMILIAR
 from cocon.inference.timeline import WindowScores
@@ -73,14 +74,32 @@ class Labeller:
     def predict(self, videos: Sequence[Video]) -> Iterator[tuple[Windows, np.ndarray]]:
         """Yield every video with its class probabilities, (C,), which are empty if it cannot be read."""
         for video in self.features.of_videos(videos, self.views):
-            if not video.usable:
-                yield video, np.zeros(0)
-                continue
-            video = self.features.with_doubt_about_length(video, self.typical_frames)
-            x = video.mean()
-            if self.novelty.is_unfamiliar(x)[0]:
-                video = replace(video, reason=joined_clauses(video.reason, self.novelty_remark))
-            yield video, self.probabilities(x)[0]
+            yield self._classified(video)
+
+    def predict_chunks(
+        self, chunks_by_video: Sequence[Sequence[Video]]
+    ) -> Iterator[tuple[Windows, np.ndarray]]:
+        """Yield what :meth:`predict` does, for videos that are given as their consecutive chunks."""
+        encoded = resumed_chunks(chunks_by_video, partial(self._encoded, self.features.clip), self.kept)
+        for chunks in chunks_by_video:
+            reasons: list[str] = []
+            usable = list(self._usable(islice(encoded, len(chunks)), reasons))
+            video = Windows(chunks[0].id, SKIPPED, reasons_of(chunks, reasons))
+            if usable:
+                frames_F2 = np.concatenate([chunk.frames for chunk in usable])
+                times_W2 = np.concatenate([chunk.times for chunk in usable])
+                features = concatenated(*(chunk.features for chunk in usable))
+                video = Windows(video.id, OK, video.reason, frames_F2, times_W2, features)
+            yield self._classified(video)
+
+    def _classified(self, video: Windows) -> tuple[Windows, np.ndarray]:
+        if not video.usable:
+            return video, np.zeros(0)
+        video = self.features.with_doubt_about_length(video, self.typical_frames)
+        x = video.mean()
+        if self.novelty.is_unfamiliar(x)[0]:
+            video = replace(video, reason=joined_clauses(video.reason, self.novelty_remark))
+        return video, self.probabilities(x)[0]
 
     def scores(self, videos: Sequence[Video]) -> Iterator[tuple[WindowScores | None, str]]:
         """Yield each video's window scores, or None if it is unreadable, and what is wrong with it.
@@ -92,7 +111,13 @@ class Labeller:
             video = replace(video, stretch="never")
             chunks = chunks_of(video, extent_of(video.path))
             chunks_by_video.append(chunks if len(chunks) > _MOST_WHOLE else [video])
-        encoded = resumed_chunks(chunks_by_video, self._encoded, self.kept)
+        yield from self.score_chunks(chunks_by_video)
+
+    def score_chunks(
+        self, chunks_by_video: Sequence[Sequence[Video]]
+    ) -> Iterator[tuple[WindowScores | None, str]]:
+        """Yield what :meth:`scores` does, for videos that are given as their consecutive chunks."""
+        encoded = resumed_chunks(chunks_by_video, partial(self._encoded, self.timeline_clip), self.kept)
         for chunks in chunks_by_video:
             reasons: list[str] = []
             usable = self._usable(islice(encoded, len(chunks)), reasons)
@@ -110,9 +135,9 @@ class Labeller:
                 }
                 yield Windows("", OK, "", arrays["frames"], arrays["times"], features)
 
-    def _encoded(self, chunks: Sequence[Video], at_once: int) -> Iterator[EncodedChunk]:
+    def _encoded(self, clip: Clip, chunks: Sequence[Video], at_once: int) -> Iterator[EncodedChunk]:
         """Yield the features and times of each chunk's windows, extracting ``at_once`` chunks together."""
-        for video in self.features.of_videos(chunks, self.views, self.timeline_clip, at_once):
+        for video in self.features.of_videos(chunks, self.views, clip, at_once):
             if not video.usable:
                 yield EncodedChunk({}, video.reason)
             elif np.isnan(video.frames).any():

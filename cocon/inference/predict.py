@@ -10,6 +10,7 @@ from cocon.datasets.manifest import Video
 from cocon.inference.events import EventSegmenter
 from cocon.inference.labeller import Labeller
 from cocon.inference.outputs.result import Result
+from cocon.inference.persons.labelling import CROP_REMARKS, label_persons, labeller_of_persons
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.kept_chunks import KeptChunks
 from cocon.shards.format import FileState
@@ -44,12 +45,40 @@ def predictor(
     else:
         predict = partial(_predict_labels, model.fast_labeller if fast else model.labeller)
     if adaptation := model.config.adaptation:
-        return lambda videos: (_without_remarks(result, adaptation.remarks) for result in predict(videos))
+        return lambda videos: (without_remarks(result, adaptation.remarks) for result in predict(videos))
     return predict
 
 
-def _without_remarks(result: Result, remarks: tuple[str, ...]) -> Result:
-    """Drop the differences from the training that a model was adapted to, such as grey frames."""
+def results_by_video(
+    model: Model | Labeller,
+    videos: Sequence[Video],
+    *,
+    timeline: bool,
+    fast: bool = False,
+    per_person: bool = False,
+    kept: KeptChunks | None = None,
+) -> Iterator[list[Result]]:
+    """Yield the results of each video: its own, or with ``per_person`` those of its persons.
+
+    The other arguments are those of :func:`predictor`.
+    """
+    if not per_person:
+        for result in predictor(model, timeline, fast, kept)(videos):
+            yield [result]
+        return
+    labeller = replace(labeller_of_persons(model, fast), kept=kept)
+    dropped_remarks: tuple[str, ...] = CROP_REMARKS
+    if isinstance(model, Model) and model.config.adaptation:
+        dropped_remarks += model.config.adaptation.remarks
+    states = list(map(_file_states, videos))
+    for video, state, results in zip(videos, states, label_persons(labeller, timeline, videos), strict=True):
+        growth = _about_growth(video, state)
+        results = [without_remarks(result, dropped_remarks) for result in results]
+        yield [replace(result, reason=joined_clauses(result.reason, growth)) for result in results]
+
+
+def without_remarks(result: Result, remarks: tuple[str, ...]) -> Result:
+    """Drop the clauses of a result's reason that end in these words, such as what a model was adapted to."""
     # In a long video, a clause begins with its time.
     clauses = [clause for clause in result.reason.split("; ") if not clause.endswith(remarks)]
     return replace(result, reason=joined_clauses(*clauses))
@@ -76,10 +105,12 @@ def _file_states(video: Video) -> list[FileState]:
 
 def _result(video: Video, before: Sequence[FileState], reason: str) -> Result:
     """Return a result without scores, which notes if the video's files have changed since ``before``."""
+    return Result.of(video, joined_clauses(reason, _about_growth(video, before)))
+
+
+def _about_growth(video: Video, before: Sequence[FileState]) -> str:
     # A file that is being recorded declares no length, so only its growth shows that it is incomplete.
-    if any(map(FileState.contradicts, _file_states(video), before)):
-        reason = "; ".join(filter(None, [reason, _GROWING]))
-    return Result(video.id, video.path.absolute(), reason, cells=video.cells, signals=video.signals)
+    return _GROWING if any(map(FileState.contradicts, _file_states(video), before)) else ""
 
 
 def _coverage_warnings(video: Video, scores: Scores) -> Iterator[str]:

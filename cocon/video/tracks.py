@@ -46,13 +46,18 @@ def pairs(boxes_P4: np.ndarray, others_Q4: np.ndarray, least: float) -> dict[int
         others_Q4: the boxes to match them with.
         least: the smallest intersection over union of a match.
     """
-    overlap_PQ = overlaps(boxes_P4, others_Q4)
+    return greedy_matches(overlaps(boxes_P4, others_Q4), least)
+
+
+def greedy_matches(similarity_PQ: np.ndarray, least: float) -> dict[int, int]:
+    """Match rows to columns, the most similar first, down to a similarity of ``least``."""
+    remaining_PQ = similarity_PQ.copy()
     matches: dict[int, int] = {}
-    while overlap_PQ.size and overlap_PQ.max() >= least:
-        box, other = divmod(int(overlap_PQ.argmax()), overlap_PQ.shape[1])
-        matches[box] = other
-        overlap_PQ[box] = -1
-        overlap_PQ[:, other] = -1
+    while remaining_PQ.size and remaining_PQ.max() >= least:
+        row, column = divmod(int(remaining_PQ.argmax()), remaining_PQ.shape[1])
+        matches[row] = column
+        remaining_PQ[row] = -1
+        remaining_PQ[:, column] = -1
     return matches
 
 

@@ -24,7 +24,7 @@ def curves(folder: Path) -> None:
 
 
 def predictions(folder: Path) -> None:
-    with resumed([VIDEO], lambda _: [Result("a", VIDEO.path, scores={"walk": 1.0})], folder / "x.csv", {}):
+    with resumed([VIDEO], lambda _: [[Result("a", VIDEO.path, scores={"walk": 1.0})]], folder / "x.csv", {}):
         pass
 
 

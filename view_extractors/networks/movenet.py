@@ -87,6 +87,13 @@ class MoveNet(SharedNetwork):
         self._region = region
         return [self._in_order(persons[number]) for number in range(len(frames))]
 
+    def candidates(self, frames_THWC: np.ndarray) -> np.ndarray:
+        """Return all candidates in RGB frames at their own size, (T, 6, 5): x1, y1, x2, y2 (px), score."""
+        padded = [picture_of(frame, *frame.shape[:2]) for frame in frames_THWC]
+        height, width = padded[0].shape[:2]
+        rows_TP5 = np.array(self._rows(padded))[:, :, 3 * _JOINTS :]
+        return np.asarray(rows_TP5[:, :, [1, 0, 3, 2, 4]] * [width, height, width, height, 1])
+
     def _search(self, frames: Sequence[np.ndarray], regions: Mapping[int, Region]) -> dict[int, Persons]:
         """Return the persons in each frame's region, by frame number; equal sizes form one batch."""
         persons = {}

@@ -12,6 +12,7 @@ import logging
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -65,6 +66,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--model", "--in", type=Path, metavar="FOLDER", help="results/<name>/model, or results/<name>")
     add("--labels", nargs="+", metavar="TEXT", help="zero-shot: names of classes, for a pretrained model")
     add("--fast", action="store_true", help="use the model's second classifier, of cheaper views")
+    about = "find and track the persons, and label each; rows gain the person's number and box (px)"
+    add("--per-person", action="store_true", help=about)
     add("-k", "--top-k", type=int, metavar="K", help="a row for each of the K likeliest classes (default: 1)")
     about = (
         "score from 0 to 1 below which the label is 'none of the classes'; default: no threshold for whole"
@@ -129,6 +132,8 @@ def _check(args: argparse.Namespace) -> None:
         raise ConfigError(
             "--min-duration, --summary and --bin-duration are options of a timeline", "add --timeline"
         )
+    if args.per_person and args.evaluate:
+        raise ConfigError("--evaluate has true labels of videos, and none of persons", "leave out one option")
     check_decoding(args.threshold, args.min_duration)
     check_bins(args.bin_duration)
     columns_of(args)  # a mistake must show before a pretrained model is loaded
@@ -168,7 +173,7 @@ def _from_videos(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels
     from cocon.inference.observed import own_files, with_signals
     from cocon.inference.outputs.results import Results, check_format
     from cocon.inference.outputs.resume import resumed
-    from cocon.inference.predict import predictor
+    from cocon.inference.predict import results_by_video
     from cocon.inference.readings import reading_for
     from cocon.inference.saved_model.load import Model
     from cocon.inference.views.kept_chunks import kept_beside
@@ -209,25 +214,28 @@ def _from_videos(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels
     trained = _finetuned(args, machine) if args.classifiers else model
     with reading.applied(), trained.features if trained else _text_model(machine) as features:
         scorer = trained if trained and not args.labels else zero_shot_labeller(args.labels, features)
-        make_predictor = partial(predictor, scorer, args.timeline, args.fast)
+        predict = partial(
+            results_by_video, scorer, timeline=args.timeline, fast=args.fast, per_person=args.per_person
+        )
         classes = scorer.config.classes if isinstance(scorer, Model) else scorer.classes
         with own_files(videos):
             evaluate, true = _evaluation(args, videos, classes, model) if args.evaluate else (None, {})
         if output:
             job = [model and model.config.checksum, args.labels, args.timeline, args.fast]
             job += filter(None, map(Reading.parameters, videos[0].readings.values()))
+            if args.per_person:
+                job.append("per person")
             if args.classifiers:
                 files, weights = _classifiers(args)
                 job += [{view: sha256_of(file) for view, file in files.items()}, weights]
             with (
                 kept_beside(output, job) as kept,
-                resumed(videos, make_predictor(kept), output, job) as scored,
+                resumed(videos, partial(predict, kept=kept), output, job) as scored,
             ):
                 results = _decoded(args, Results(scored, args.timeline))
                 yield results, true
         else:
-            predict = make_predictor()
-            results = _decoded(args, Results(list(predict(videos)), args.timeline))
+            results = _decoded(args, Results(chain.from_iterable(predict(videos)), args.timeline))
             yield results, true
     if isinstance(scorer, Model) and not args.timeline:
         with own_files(videos):
@@ -349,7 +357,8 @@ def _deliver(args: argparse.Namespace, results: Results, true: TrueLabels) -> No
         say(as_text(results.rows(args.top_k or 1)))
     bins = None if args.summary else args.bin_duration  # with a file for the bins, the totals are enough here
     if args.timeline and (rows := results.summary(bins)):
-        summary = [{column: row[column] for column in fixed_columns(bins)} for row in rows]
+        columns = fixed_columns(results, bins)
+        summary = [{column: row[column] for column in columns} for row in rows]
         if not lists_rows:
             say(as_text(summary))
         elif sys.stdout.isatty():
@@ -368,7 +377,9 @@ def _from_shards(args: argparse.Namespace) -> None:
             "--shards needs --classifiers and --output, and takes no videos, model, labels or timeline",
             "to label video files, leave out --shards",
         )
-    unread = "--threshold --min-duration --summary --fast --evaluate --table --column --interpreter"
+    unread = (
+        "--threshold --min-duration --summary --fast --per-person --evaluate --table --column --interpreter"
+    )
     warn_if_given(
         args,
         f"{unread} --unmarked --bin-duration --view --rate --read-as",

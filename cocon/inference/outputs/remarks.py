@@ -4,7 +4,7 @@ import logging
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
-from cocon.inference.outputs.result import UNFAMILIAR, Result
+from cocon.inference.outputs.result import UNFAMILIAR, Result, are_per_person
 from cocon.text.terminal import printable
 from cocon.text.words import joined_clauses
 
@@ -23,7 +23,7 @@ def log_warnings(results: Iterable[Result]) -> None:
     for result in answered:
         for warning in result.warnings:
             for remark in warning.split("; "):
-                videos_by_remark[remark].append(result.video)
+                videos_by_remark[remark].append(_subject(result))
     unfamiliar = videos_by_remark.pop(UNFAMILIAR, [])
     frequent = {remark: videos for remark, videos in videos_by_remark.items() if len(videos) > _MAX_LINES}
 
@@ -31,19 +31,24 @@ def log_warnings(results: Iterable[Result]) -> None:
     for result in answered:
         for warning in result.warnings:
             if rare_remarks := [remark for remark in warning.split("; ") if remark not in said_once]:
-                log.warning("%s", printable(f"{result.video}: {joined_clauses(*rare_remarks)}"))
+                log.warning("%s", printable(f"{_subject(result)}: {joined_clauses(*rare_remarks)}"))
     for remark, videos in frequent.items():
         log.warning("%s", printable(f"{videos[0]} and {len(videos) - 1:,} more: {remark}"))
     if unfamiliar:
-        log.warning("%s", printable(_about_unfamiliar(unfamiliar, len(answered))))
+        log.warning("%s", printable(_about_unfamiliar(unfamiliar, answered)))
 
 
-def _about_unfamiliar(unfamiliar: Sequence[str], video_count: int) -> str:
+def _subject(result: Result) -> str:
+    return f"person {result.person.number} of {result.video}" if result.person else result.video
+
+
+def _about_unfamiliar(unfamiliar: Sequence[str], answered: Sequence[Result]) -> str:
     subject = f"{unfamiliar[0]} is"
     if len(unfamiliar) > 1:
-        subject = f"{len(unfamiliar):,} of {video_count:,} videos are"
+        noun = "persons" if are_per_person(answered) else "videos"
+        subject = f"{len(unfamiliar):,} of {len(answered):,} {noun} are"
     sentence = f"{subject} unlike the training clips, so even a high score may be wrong"
-    if len(unfamiliar) < _SHARE_ELSEWHERE * video_count:
+    if len(unfamiliar) < _SHARE_ELSEWHERE * len(answered):
         return sentence
     return (
         f"{sentence}; for another camera or place, run `cocon adapt VIDEOS --model MODEL --output NEW_MODEL`"

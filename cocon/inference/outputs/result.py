@@ -1,10 +1,11 @@
 """The prediction of a model for one video."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Self
 
+from cocon.datasets.manifest import Video
 from cocon.inference.persons.person import Person
 from cocon.signals.clock import SignalFile
 from cocon.timelines.prediction.scores import Scores, Segment
@@ -45,6 +46,11 @@ class Result:
     threshold: float = field(default=0.0, repr=False)
     person: Person | None = field(default=None, repr=False)
 
+    @classmethod
+    def of(cls, video: Video, reason: str) -> Self:
+        """Return a video's result without any scores."""
+        return cls(video.id, video.path.absolute(), reason, cells=video.cells, signals=video.signals)
+
     @property
     def label(self) -> Any:
         """A whole video's likeliest class; None below the threshold, in a timeline, or if unreadable."""
@@ -55,7 +61,7 @@ class Result:
     @property
     def usable(self) -> bool:
         """Whether the video could be read."""
-        return bool(self.scores) or self.over_time is not None or self.reason.endswith(NO_PERSON)
+        return bool(self.scores) or self.over_time is not None or NO_PERSON in self.reason
 
     @property
     def warnings(self) -> tuple[str, ...]:
@@ -76,3 +82,8 @@ class Result:
         if over_time is not None:
             over_time = replace(over_time, classes=tuple(labels[name] for name in over_time.classes))
         return replace(self, scores={labels[name]: p for name, p in self.scores.items()}, over_time=over_time)
+
+
+def are_per_person(results: Iterable[Result]) -> bool:
+    """Return whether results come from a prediction per person, so that their tables name the person."""
+    return any(result.person or NO_PERSON in result.reason for result in results)

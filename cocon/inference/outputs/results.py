@@ -9,13 +9,13 @@ from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError, DatasetError
 from cocon.files import prepare_for_spreadsheets, write_csv
 from cocon.files.written import refuse_corrected, replacing
-from cocon.inference.outputs.result import Result
+from cocon.inference.outputs.result import Result, are_per_person
 from cocon.inference.outputs.scores_file import read_scores, write_scores
 from cocon.inference.outputs.summary import Row, summary_of
 from cocon.inference.outputs.timeline_files import write_elan, write_label_studio, write_page, write_subtitles
 from cocon.text.terminal import aligned, printable
 from cocon.timelines.prediction.scores import NONE, check_decoding
-from cocon.video import Footage
+from cocon.video import Footage, Region
 
 #: The suffix of a file that keeps all scores.
 KEPT = ".npz"
@@ -27,7 +27,7 @@ _EDITABLE_SUFFIXES = (".csv", ".vtt", ".eaf", _LABEL_STUDIO)
 
 
 class Results(Sequence[Result]):
-    """A :class:`Result` per video, in the order given. Printing shows the table.
+    """A :class:`Result` per video or per person, in the order given. Printing shows the table.
 
     Attributes:
         timeline: whether they have segments, instead of a label of the whole video.
@@ -80,20 +80,20 @@ class Results(Sequence[Result]):
         """Return rows for ``pandas.DataFrame``: one per segment, or the ``top_k`` classes per video.
 
         A video that cannot be read has one row, with its reason and None for the rest. One below the
-        threshold has one row too, with its best score and the label None.
+        threshold has one row too, with its best score and the label None. The rows of persons also have
+        their number, ``person``, and their median box in px: ``x``, ``y``, ``width`` and ``height``.
         """
         if top_k < 1 or (self.timeline and top_k > 1):
             raise ConfigError("top_k must be at least 1, and does not apply to a timeline")
         time_columns = ["start", "end"] if self.timeline else []
         columns = ["video", *time_columns, "label", "score", "reason"]
+        if are_per_person(self):
+            columns = ["video", "person", *time_columns, "label", "score", *Region._fields, "reason"]
         rows = []
         for result in self:
             base_row = dict.fromkeys(columns) | {"video": result.video, "reason": result.reason}
-            predictions = _prediction_rows(result, top_k)
-            if predictions:
-                rows += [base_row | prediction for prediction in predictions]
-            else:
-                rows.append(base_row)
+            for prediction in _prediction_rows(result, top_k) or [{}]:
+                rows.append(base_row | prediction | _person_cells(result, prediction))
         return rows
 
     def summary(self, bin_duration: float | None = None) -> list[Row]:
@@ -230,3 +230,12 @@ def _prediction_rows(result: Result, top_k: int) -> list[Row]:
     segment_rows = [segment._asdict() for segment in result.segments]
     class_rows = [{"label": label, "score": score} for label, score in best]
     return segment_rows + class_rows
+
+
+def _person_cells(result: Result, prediction: Row) -> Row:
+    """Return the number of a result's person, and their box during a segment or during all their time."""
+    person = result.person
+    if person is None:
+        return {}
+    box = person.box(prediction["start"], prediction["end"]) if "start" in prediction else person.box()
+    return {"person": person.number, **box._asdict()}

@@ -13,8 +13,10 @@ from cocon.files import atomic_path
 from cocon.files.checked import parse_object, read_npz, reading
 from cocon.inference.events import StepScores
 from cocon.inference.outputs.result import Result
+from cocon.inference.persons.person import Person
 from cocon.inference.timeline import WindowScores
 from cocon.timelines.prediction.scores import Scores
+from cocon.video import Span
 
 FORMAT = "cocon-scores"
 VERSION = 1
@@ -53,6 +55,10 @@ def to_arrays(results: Sequence[Result], timeline: bool) -> dict[str, np.ndarray
         video: dict[str, Any] = {"video": result.video, "path": str(result.path), "reason": result.reason}
         video["scores"] = list(result.scores.items())  # as keys, labels would lose their type
         video["cells"] = dict(result.cells)
+        if person := result.person:
+            video["person"] = {"number": person.number, "span": person.span}
+            arrays[f"{number}.person.times"] = person.times
+            arrays[f"{number}.person.boxes"] = person.boxes
         if result.over_time is not None:
             video["kind"] = result.over_time.kind
             video["fields"] = {}
@@ -90,5 +96,12 @@ def from_arrays(arrays: Mapping[str, np.ndarray]) -> tuple[list[Result], bool]:
         scores = {label: float(score) for label, score in video["scores"]}
         path = Path(video["path"])
         cells = dict(video.get("cells", {}))
-        results.append(Result(video["video"], path, video["reason"], scores, over_time, cells=cells))
+        person = None
+        if "person" in video:
+            times_T = arrays[f"{number}.person.times"]
+            boxes_T4 = arrays[f"{number}.person.boxes"].reshape(len(times_T), 4)
+            person = Person(int(video["person"]["number"]), Span(*video["person"]["span"]), times_T, boxes_T4)
+        results.append(
+            Result(video["video"], path, video["reason"], scores, over_time, cells=cells, person=person)
+        )
     return results, bool(document["timeline"])

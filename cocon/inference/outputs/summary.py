@@ -1,4 +1,4 @@
-"""The summary of timelines: one tidy table with a row per video, class and time bin."""
+"""The summary of timelines: one tidy table with a row per video or person, class and time bin."""
 
 import math
 from collections.abc import Iterator, Sequence
@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 
 from cocon.errors import ConfigError
-from cocon.inference.outputs.result import Result
+from cocon.inference.outputs.result import Result, are_per_person
 from cocon.timelines.classifier.intervals import covered, merged
 
 Row = dict[str, Any]
@@ -27,15 +27,16 @@ def check_bins(bin_duration: float | None) -> None:
         raise ConfigError(f"a time bin cannot last {bin_duration:g} s", f"give {_SHORTEST_BIN} s or more")
 
 
-def fixed_columns(bin_duration: float | None) -> list[str]:
+def fixed_columns(results: Sequence[Result], bin_duration: float | None) -> list[str]:
     """Return the columns that come before those of the user's table and the warnings."""
-    return ["video", "label", *_MEASURES, *(_BIN if bin_duration else ())]
+    subject = ["video", "person"] if are_per_person(results) else ["video"]
+    return [*subject, "label", *_MEASURES, *(_BIN if bin_duration else ())]
 
 
 def summary_of(results: Sequence[Result], bin_duration: float | None) -> tuple[list[str], list[Row]]:
     """Return the columns and the rows of :meth:`~cocon.inference.outputs.results.Results.summary`."""
     check_bins(bin_duration)
-    fixed = fixed_columns(bin_duration)
+    fixed = fixed_columns(results, bin_duration)
     user_columns = _own_columns(results)
     rows = [
         {column: row[column] for column in fixed}
@@ -50,7 +51,7 @@ def summary_of(results: Sequence[Result], bin_duration: float | None) -> tuple[l
 def _own_columns(results: Sequence[Result]) -> dict[str, str]:
     """Map each column of the user's tables to a name that the summary does not have yet."""
     names = {column: column for result in results for column in result.cells}
-    ours = {"video", "label", *_MEASURES, *_BIN, "warnings"}
+    ours = {*fixed_columns(results, None), *_BIN, "warnings"}
     for column in names.keys() & ours:
         while names[column] in names:
             names[column] = f"table_{names[column]}"
@@ -77,6 +78,7 @@ def _measured(result: Result, bin_duration: float | None) -> Iterator[Row]:
         ):
             yield {
                 "video": result.video,
+                "person": result.person.number if result.person else None,
                 "label": label,
                 "count": len(begun_N2),
                 "total_duration": total,

@@ -16,10 +16,13 @@ from itertools import chain, groupby, islice
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import numpy as np
+
 from cocon.config.schema.extraction import DECODING
 from cocon.datasets.manifest import Video
 from cocon.errors import CheckpointError, ConfigError
 from cocon.export.parameters import settings_of
+from cocon.files import full_disk_named
 from cocon.inference.views.progress import Progress
 from cocon.inference.views.worker import Listener, Worker, new_worker
 from cocon.installation import is_installed
@@ -196,6 +199,29 @@ class Extractor:
                 shutil.rmtree(batch.folder, ignore_errors=True)
             progress.close()
 
+    def detect_persons(self, frames_THWC: np.ndarray) -> np.ndarray:
+        """Return MoveNet's candidates in RGB frames, (T, 6, 5): x1, y1, x2, y2 in px, and the score.
+
+        Raises:
+            CoConError: the detector cannot be downloaded or run.
+        """
+        scratch = self._scratch()
+        python = str(self.machine.interpreters.get("movenet", sys.executable))
+        with tempfile.TemporaryDirectory(dir=scratch, ignore_cleanup_errors=True) as folder:
+            frames_file = Path(folder, "frames.npy")
+            candidates_file = Path(folder, "candidates.npy")
+            with full_disk_named(frames_file):
+                np.save(frames_file, frames_THWC)
+            request = {
+                "frames": str(frames_file),
+                "candidates": str(candidates_file),
+                "threads": self._threads,
+                "device": self.machine.device,
+                "bundles": self._bundles,
+            }
+            self._worker((python, False), 0, scratch).submit(request, lambda _: None).result()
+            return np.asarray(np.load(candidates_file))
+
     def _plan(
         self, videos: Sequence[Video], parameters: Parameters, at_once: int, side_by_side: bool
     ) -> tuple[list[list[Video]], int]:
@@ -233,13 +259,8 @@ class Extractor:
         threads: int,
     ) -> _Batch:
         """Hand a batch to one replica of the workers."""
-        # Cleaners remove old temporary folders, and the workers of a forked process are its parent's.
-        if self._folder is None or not self._folder.is_dir() or self._process != os.getpid():
-            self.close()
-            self._process = os.getpid()
-            self._folder = Path(tempfile.mkdtemp(prefix="cocon-extract-")).absolute()
-            self._cleanup = weakref.finalize(self, _end, self._workers, self._folder, self._process)
-        folder = Path(tempfile.mkdtemp(dir=self._folder))
+        scratch = self._scratch()
+        folder = Path(tempfile.mkdtemp(dir=scratch))
         futures: list[Future[None]] = []
         for key, views in self._groups(parameters).items():
             as_trained = Reading.of(parameters[views[0]])
@@ -259,8 +280,18 @@ class Extractor:
                 "subject": self._subject,
                 "bundles": self._bundles,
             }
-            futures.append(self._worker(key, replica, self._folder).submit(request, listeners[key]))
+            futures.append(self._worker(key, replica, scratch).submit(request, listeners[key]))
         return _Batch(folder, len(videos), replica, futures)
+
+    def _scratch(self) -> Path:
+        """Return the temporary folder of the workers."""
+        # Cleaners remove old temporary folders, and the workers of a forked process are its parent's.
+        if self._folder is None or not self._folder.is_dir() or self._process != os.getpid():
+            self.close()
+            self._process = os.getpid()
+            self._folder = Path(tempfile.mkdtemp(prefix="cocon-extract-")).absolute()
+            self._cleanup = weakref.finalize(self, _end, self._workers, self._folder, self._process)
+        return self._folder
 
     def _worker(self, key: _Key, replica: int, scratch: Path) -> Worker:
         """Return a running worker, and start one if there is none or it has died."""

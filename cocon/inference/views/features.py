@@ -232,6 +232,8 @@ class FeatureExtractor:
             share_shards_of_box(shards, clip.follows)
             for windows in self.windows(shards, [video.id for video in part], views, clip):
                 doubts = self.reference.about_pictures(shards, windows.id, is_clip=are_clips)
+                if not self.untrimmed:
+                    doubts.append(self.reference.about_persons(shards, windows.id))
                 yield _with_doubts(windows, doubts)
 
     def _of_signals(
@@ -257,6 +259,10 @@ class FeatureExtractor:
                     doubts = self.reference.about_signal(name, signal, measures)
                     doubts += about_file(name, video.signals[name], measures)
                     yield _with_doubts(windows, doubts)
+
+    def detect_persons(self, frames_THWC: np.ndarray) -> np.ndarray:
+        """Run :meth:`Extractor.detect_persons` in the process that extracts the views."""
+        return self._extractor.detect_persons(frames_THWC)
 
     def extracted(
         self,

@@ -10,7 +10,14 @@ import numpy as np
 from pydantic import BaseModel
 
 from cocon.files import fingerprint
-from cocon.inference.views.traits import Traits, clip_traits, oddness, picture_traits, signal_traits
+from cocon.inference.views.traits import (
+    Traits,
+    clip_traits,
+    oddness,
+    person_count,
+    picture_traits,
+    signal_traits,
+)
 from cocon.registry.published_models import is_of_student
 from cocon.registry.views import MOBILENET, PHOTOGRAPH, SIGNAL, view_named
 from cocon.shards import ShardSet
@@ -23,6 +30,11 @@ from cocon.student.features import Pictures
 
 #: Begins each sentence on a difference in one view.
 IN_VIEW = "in its view"
+#: Ends the sentence on frames that are tall where those of the training were wide, or the reverse.
+OTHER_SHAPE = "check if the video lies on its side"
+MORE_PERSONS = "it shows more persons than usual in training: `cocon predict --per-person` labels each"
+#: The usual number of persons is not exceeded by this share of the training clips.
+_USUAL_SHARE = 0.9
 #: So many training videos are described, and so many signatures of a view are kept.
 _VIDEOS = 500
 _SIGNATURES = 100
@@ -127,7 +139,7 @@ class ViewReference(BaseModel, frozen=True):
                 value > _OBLONG and high < 1 / _OBLONG
             ):
                 shape = "tall" if value < 1 else "wide"
-                yield f"the frames are {shape}, unlike in training: check if the video lies on its side"
+                yield f"the frames are {shape}, unlike in training: {OTHER_SHAPE}"
 
     @property
     def _is_grey(self) -> bool:
@@ -156,10 +168,12 @@ class Reference(BaseModel, frozen=True):
     Attributes:
         views: by the names that users know them by.
         frames: the numbers of stored frames of the shortest and of the longest video.
+        persons: the usual number of persons in a clip; None without poses or without labels per person.
     """
 
     views: dict[str, ViewReference] = {}
     frames: tuple[float, float] | None = None
+    persons: int | None = None
 
     @classmethod
     def fit(cls, shards: Iterable[ShardSet], signals: Iterable[SignalShard], ids: Iterable[str]) -> Self:
@@ -182,7 +196,9 @@ class Reference(BaseModel, frozen=True):
         for name, view in views.items():
             if media.count(view.medium) == 1:
                 views[name] = view.model_copy(update={"signatures": []})
-        return cls(views=views, frames=_range_of_frames(by_view, sample))
+        return cls(
+            views=views, frames=_range_of_frames(by_view, sample), persons=_usual_persons(by_view, sample)
+        )
 
     def about_pictures(
         self, shards: Mapping[str, ShardSet], video_id: str, *, is_clip: bool = False
@@ -201,6 +217,13 @@ class Reference(BaseModel, frozen=True):
                 traits = picture_traits(Pictures.of(stored, video_id))
             sentences += self.about_frames(_name_of(stored.view), traits)
         return sentences
+
+    def about_persons(self, shards: Mapping[str, ShardSet], video_id: str) -> str:
+        """Return a sentence if a video's poses show more persons than usual in training, and otherwise ""."""
+        poses = shards.get("pose")
+        if not (self.persons and poses and poses.has(video_id)):
+            return ""
+        return MORE_PERSONS if person_count(poses, video_id) > self.persons else ""
 
     def about_frames(self, name: str, traits: Traits) -> list[str]:
         """Return sentences on how pictures of these traits are unlike those of a view in training."""
@@ -285,6 +308,17 @@ def _range_of_frames(shards: Mapping[str, ShardSet], ids: Sequence[str]) -> tupl
             counts = [stored.videos[video].frames for video in ids if stored.has(video)]
             return _range_of(counts, with_exceptions=True) if counts else None
     return None
+
+
+def _usual_persons(shards: Mapping[str, ShardSet], ids: Sequence[str]) -> int | None:
+    """Return how many persons the videos usually show at most; None if that would not help a user."""
+    poses = shards.get("pose")
+    if poses is None or poses.shards[0].codec != "keypoints":
+        return None
+    if any(view_named(view).origin for view in shards):  # extra modalities cannot be divided among persons
+        return None
+    counts = [person_count(poses, video) for video in ids if poses.has(video)]
+    return max(1, int(np.quantile(counts, _USUAL_SHARE, method="higher"))) if counts else None
 
 
 def _of_signals(shard: SignalShard, ids: Sequence[str]) -> ViewReference:

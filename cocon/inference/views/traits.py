@@ -9,6 +9,8 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
+from cocon.data.framing import main_persons
+from cocon.shards import ShardSet
 from cocon.shards.codecs import without_numba
 from cocon.signals.body import length, sure_points
 from cocon.signals.keypoints import Keypoints
@@ -86,6 +88,15 @@ def clip_traits(pictures: Pictures, aspect: float) -> Traits:
         small = [cv2.resize(frame, size, interpolation=cv2.INTER_AREA) for frame in pictures.read(numbers_T)]
         traits.values["movement", ""] = float(np.ptp(np.stack(small), axis=0).max())
     return traits
+
+
+def person_count(poses: ShardSet, video_id: str) -> int:
+    """Return how many persons most frames of a video show, without the bystanders that crops ignore."""
+    row = poses.videos[video_id]
+    counts = [
+        len(main_persons(points_PJ3, row.width / row.height)) for points_PJ3 in poses.keypoints(video_id)
+    ]
+    return int(np.median(counts))
 
 
 def signal_traits(signal: Signal, measures: Measures) -> list[Traits]:

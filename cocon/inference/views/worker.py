@@ -97,7 +97,7 @@ class Worker:
                     self.warned.add(reply["text"])
         status = self._process.wait()
         self._stderr.seek(0)
-        views = ", ".join(view for view, _, _ in request["outputs"])
+        views = ", ".join(view for view, _, _ in request.get("outputs", ())) or "persons"
         last = "".join(f"\n    {line}" for line in self._stderr.read().strip().splitlines()[-20:])
         raise ShardError(f"the extraction of {views} ended with exit status {status}{last}")
 

@@ -1,0 +1,118 @@
+"""Detects the persons in frames, and describes the colours of each for the tracker.
+
+Axes: T frames, P candidates in a frame, B bins of a colour histogram.
+"""
+
+import math
+from collections.abc import Iterator, Sequence
+from itertools import islice
+from typing import NamedTuple
+
+import numpy as np
+
+from cocon.datasets.manifest import Video
+from cocon.inference.persons.person import region_of
+from cocon.inference.views.features import FeatureExtractor
+from cocon.inference.views.kept_chunks import EncodedChunk
+from cocon.inference.views.progress import Progress
+from cocon.video import Footage, Instant, Region, VideoError, open_video
+from cocon.video.borders import without_borders
+from cocon.video.decoder import EARLY_SIDE
+from cocon.video.halving import resized
+
+#: The detector looks at so many frames per second.
+DETECTION_FPS = 5.0
+#: It sees about so many pixels whatever the frame's shape, so that persons in a wide one do not shrink.
+_INPUT_PIXELS = 320 * 180
+#: The network pads its input to a multiple of so many px.
+_STRIDE = 32
+#: The levels of red, green and blue in a histogram.
+_LEVELS = 4
+_FRAMES_AT_ONCE = 32
+
+
+class Detections(NamedTuple):
+    """The candidates for persons in one frame.
+
+    Attributes:
+        boxes_P4: x1, y1, x2, y2, px.
+        scores_P: the detector's confidence, from 0 to 1.
+        colours_PB: unit vectors, whose dot product is the Bhattacharyya coefficient of two persons' colours.
+    """
+
+    boxes_P4: np.ndarray
+    scores_P: np.ndarray
+    colours_PB: np.ndarray
+
+
+def detect(features: FeatureExtractor, frames: Sequence[np.ndarray], scene: Region) -> list[Detections]:
+    """Return the candidates in each of some RGB frames.
+
+    Args:
+        features: runs the detector.
+        frames: ``uint8`` (H, W, 3), at any scale.
+        scene: the part of the whole frame that they show. Boxes are in px of the whole frame.
+    """
+    size = _input_size(scene)
+    inputs_THWC = np.stack([Instant(resized(frame, *size)).brightened().frame for frame in frames])
+    scale_4 = np.tile(np.divide(scene[2:], size), 2)
+    corner_4 = np.tile(scene[:2], 2)
+    detections = []
+    for input_HWC, candidates_P5 in zip(inputs_THWC, features.detect_persons(inputs_THWC), strict=True):
+        boxes_P4 = candidates_P5[:, :4].clip(0, np.tile(size, 2))
+        colours_PB = np.array([_colours(input_HWC, region_of(box_4)) for box_4 in boxes_P4])
+        detections.append(Detections(corner_4 + scale_4 * boxes_P4, candidates_P5[:, 4], colours_PB))
+    return detections
+
+
+def detect_in_chunks(features: FeatureExtractor, chunks: Sequence[Video]) -> Iterator[EncodedChunk]:
+    """Yield the detections of each video or chunk, as arrays that can be cached; none if it is unreadable.
+
+    They are the stacked fields of :class:`Detections`, the ``times`` of these frames, the ``end`` of the
+    chunk in seconds, and the ``scene``: its arena, or its frame without black borders.
+    """
+    progress = Progress(len(chunks), ["detector"], features.machine.quiet)
+    try:
+        for count, chunk in enumerate(chunks, 1):
+            try:
+                detected = _detect_in_chunk(features, chunk)
+            except VideoError as error:
+                detected = EncodedChunk({}, str(error))
+            progress.update("detector", 0, count)
+            yield detected
+    finally:
+        progress.close()
+
+
+def _detect_in_chunk(features: FeatureExtractor, chunk: Video) -> EncodedChunk:
+    path = chunk.path if Footage.of(chunk.path).region else without_borders(chunk.path)
+    times = []
+    detections = []
+    with open_video(path, chunk.span, as_displayed=True) as video:
+        instants = video.instants(DETECTION_FPS, short_side=EARLY_SIDE)
+        while batch := list(islice(instants, _FRAMES_AT_ONCE)):
+            scene = Footage.of(path).region or Region(0, 0, video.width, video.height)
+            times += [instant.time for instant in batch]
+            detections += detect(features, [instant.frame for instant in batch], scene)
+    arrays = {"times": np.array(times), "end": np.array(video.end), "scene": np.array(scene)}
+    for name in Detections._fields:
+        arrays[name] = np.stack([getattr(in_frame, name) for in_frame in detections])
+    return EncodedChunk(arrays, video.reason)
+
+
+def _input_size(scene: Region) -> tuple[int, int]:
+    """Return the width and height, px, at which the detector sees a scene."""
+    long_side = max(scene.width, scene.height)
+    scale = math.sqrt(_INPUT_PIXELS / (scene.width * scene.height))
+    scale = _STRIDE * round(scale * long_side / _STRIDE) / long_side
+    return max(1, round(scene.width * scale)), max(1, round(scene.height * scale))
+
+
+def _colours(frame_HWC: np.ndarray, box: Region) -> np.ndarray:
+    """Describe the upper and the lower half of a person, (B,). The sides of a box are mostly background."""
+    margin = box.width // 4
+    body_HWC = frame_HWC[box.y : box.y + box.height, box.x + margin : box.x + box.width - margin]
+    bins_HW = (body_HWC // (256 // _LEVELS)) @ _LEVELS ** np.arange(3)
+    histograms = [np.bincount(half.ravel(), minlength=_LEVELS**3) for half in np.array_split(bins_HW, 2)]
+    counts_B = np.concatenate(histograms)
+    return np.asarray(np.sqrt(counts_B / max(counts_B.sum(), 1)), np.float32)
