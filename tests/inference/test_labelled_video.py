@@ -23,7 +23,6 @@ from cocon.inference.timeline import WindowScores
 from cocon.signals.clock import SignalFile
 from cocon.timelines.prediction.scores import NONE, Segment
 from cocon.video import Footage, Region, Span, duration, frame_times, open_video
-from cocon.video.reading import Reading
 from tests.inference.project import cocon, write_video
 
 SCORES = {"sit": 0.1, "walk": 0.9}
@@ -181,11 +180,12 @@ def test_joined_files_share_a_clock_even_if_one_is_silent(video: Path) -> None:
     assert beeps(output) == pytest.approx([BEEP, 2 + BEEP], abs=0.005)
 
 
-def test_a_folder_of_frames_keeps_the_rate_of_its_prediction(tmp_path: Path) -> None:
+def test_a_folder_of_frames_keeps_the_rate_of_its_prediction(folder: Path, tmp_path: Path) -> None:
     (tmp_path / "frames").mkdir()
     for number in range(12):
         cv2.imwrite(str(tmp_path / "frames" / f"{number}.png"), np.zeros((24, 32, 3), np.uint8))
-    Results([clip(tmp_path / "frames", reading=Reading(rate=4))], False).save(tmp_path / "a.npz")
+    options = ["--model", folder, "--rate", "video=4", "--output", tmp_path / "a.npz"]
+    assert cocon("predict", tmp_path / "frames", *options) == 0
     assert frame_times(saved(*Results.load(tmp_path / "a.npz"))) == pytest.approx(np.arange(13) / 4)
 
 

@@ -13,8 +13,10 @@ from cocon.files import atomic_path
 from cocon.files.checked import parse_object, read_npz, reading
 from cocon.inference.events import StepScores
 from cocon.inference.outputs.result import Result
+from cocon.inference.persons.person import Person
 from cocon.inference.timeline import WindowScores
 from cocon.timelines.prediction.scores import Scores
+from cocon.video import Span
 from cocon.video.reading import READING, Reading
 
 FORMAT = "cocon-scores"
@@ -54,6 +56,10 @@ def to_arrays(results: Sequence[Result], timeline: bool) -> dict[str, np.ndarray
         video: dict[str, Any] = {"video": result.video, "path": str(result.path), "reason": result.reason}
         video["scores"] = list(result.scores.items())  # as keys, labels would lose their type
         video["cells"] = dict(result.cells)
+        if person := result.person:
+            video["person"] = {"number": person.number, "span": person.span}
+            arrays[f"{number}.person.times"] = person.times
+            arrays[f"{number}.person.boxes"] = person.boxes
         if result.over_time is not None:
             video["kind"] = result.over_time.kind
             video["fields"] = {}
@@ -94,7 +100,21 @@ def from_arrays(arrays: Mapping[str, np.ndarray]) -> tuple[list[Result], bool]:
         path = Path(video["path"])
         cells = dict(video.get("cells", {}))
         read_as = Reading.of(video) if READING in video else None
+        person = None
+        if "person" in video:
+            times_T = arrays[f"{number}.person.times"]
+            boxes_T4 = arrays[f"{number}.person.boxes"].reshape(len(times_T), 4)
+            person = Person(int(video["person"]["number"]), Span(*video["person"]["span"]), times_T, boxes_T4)
         results.append(
-            Result(video["video"], path, video["reason"], scores, over_time, cells=cells, reading=read_as)
+            Result(
+                video["video"],
+                path,
+                video["reason"],
+                scores,
+                over_time,
+                cells=cells,
+                person=person,
+                reading=read_as,
+            )
         )
     return results, bool(document["timeline"])
