@@ -54,7 +54,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
     with cocon.load(args.model).set_params(verbose=False) as model, tempfile.TemporaryDirectory() as folder:
         for _ in range(1 + args.rounds):
             started = cpu_seconds()
-            results = model.timeline(args.video)
+            results = model.annotate(args.video, timeline=True)
             predicted = cpu_seconds()
             results.save(Path(folder, "labelled.mp4"))
             written = cpu_seconds()

@@ -14,7 +14,7 @@ import pytest
 from PIL import features
 
 from cocon.errors import CoConError
-from cocon.inference.outputs.labelled_video import lettering, overlay
+from cocon.inference.outputs.labelled_video import lettering, overlay, write
 from cocon.inference.outputs.labelled_video.lettering import IllegibleError, render_text
 from cocon.inference.outputs.result import NO_PERSON, UNFAMILIAR, Result
 from cocon.inference.outputs.results import Results
@@ -259,6 +259,15 @@ def test_what_cannot_be_shown_is_refused(video: Path) -> None:
     with pytest.raises(CoConError, match="is one of the inputs"):
         Results([clip(Footage((missing.path, video)).path)], False).save(video)
     assert list(video.parent.iterdir()) == [video]
+
+
+def test_a_long_video_shows_progress(
+    video: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setattr(write, "_MANY_FRAMES", 5)
+    with caplog.at_level("INFO", "cocon"):
+        saved(clip(video))
+    assert caplog.messages == ["wrote 5 of 10 frames", "wrote 10 of 10 frames"]
 
 
 def test_a_stop_leaves_no_file(video: Path, monkeypatch: pytest.MonkeyPatch) -> None:
