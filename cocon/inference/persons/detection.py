@@ -17,18 +17,25 @@ from cocon.inference.views.kept_chunks import EncodedChunk
 from cocon.inference.views.progress import Progress
 from cocon.video import Footage, Instant, Region, VideoError, open_video
 from cocon.video.borders import without_borders
-from cocon.video.decoder import EARLY_SIDE
 from cocon.video.halving import resized
 
 #: The detector looks at so many frames per second.
 DETECTION_FPS = 5.0
-#: It sees about so many pixels whatever the frame's shape, so that persons in a wide one do not shrink.
-_INPUT_PIXELS = 320 * 180
+#: A candidate with this score is probably a person.
+CONFIDENT = 0.2
+#: The network sees about so many pixels whatever the frame's shape, so that persons in a wide one do not
+#: shrink. The fine input takes four times as long.
+_COARSE_PIXELS = 320 * 180
+_FINE_PIXELS = 640 * 360
+#: It is used if somebody would be smaller than so many px in the coarse one, as one in so many frames tells.
+_SMALL_PX = 48
+_FRAMES_PER_CHOICE = 16
+#: Frames are decoded to this shorter side, px.
+_DECODED_SIDE = 480
 #: The network pads its input to a multiple of so many px.
 _STRIDE = 32
 #: The levels of red, green and blue in a histogram.
 _LEVELS = 4
-_FRAMES_AT_ONCE = 32
 
 
 class Detections(NamedTuple):
@@ -45,24 +52,52 @@ class Detections(NamedTuple):
     colours_PB: np.ndarray
 
 
-def detect(features: FeatureExtractor, frames: Sequence[np.ndarray], scene: Region) -> list[Detections]:
-    """Return the candidates in each of some RGB frames.
+class Detector:
+    """Detects the persons in the successive frames of one video, at the resolution that they need.
 
     Args:
-        features: runs the detector.
-        frames: ``uint8`` (H, W, 3), at any scale.
-        scene: the part of the whole frame that they show. Boxes are in px of the whole frame.
+        features: runs the network.
     """
-    size = _input_size(scene)
-    inputs_THWC = np.stack([Instant(resized(frame, *size)).brightened().frame for frame in frames])
-    scale_4 = np.tile(np.divide(scene[2:], size), 2)
-    corner_4 = np.tile(scene[:2], 2)
-    detections = []
-    for input_HWC, candidates_P5 in zip(inputs_THWC, features.detect_persons(inputs_THWC), strict=True):
-        boxes_P4 = candidates_P5[:, :4].clip(0, np.tile(size, 2))
-        colours_PB = np.array([_colours(input_HWC, region_of(box_4)) for box_4 in boxes_P4])
-        detections.append(Detections(corner_4 + scale_4 * boxes_P4, candidates_P5[:, 4], colours_PB))
-    return detections
+
+    def __init__(self, features: FeatureExtractor) -> None:
+        self._features = features
+        self._input_pixels = _COARSE_PIXELS
+        self._frames_until_choice = 0
+
+    def __call__(self, frames: Sequence[np.ndarray], scene: Region) -> list[Detections]:
+        """Return the candidates in each of the next frames.
+
+        Args:
+            frames: ``uint8`` RGB (H, W, 3), at any scale.
+            scene: the part of the whole frame that they show. Boxes are in px of the whole frame.
+        """
+        if self._frames_until_choice <= 0:
+            needs_detail = self._shows_small_person(frames[len(frames) // 2], scene)
+            self._input_pixels = _FINE_PIXELS if needs_detail else _COARSE_PIXELS
+            self._frames_until_choice = _FRAMES_PER_CHOICE
+        self._frames_until_choice -= len(frames)
+        return self._detect(frames, scene, self._input_pixels)
+
+    def _shows_small_person(self, frame: np.ndarray, scene: Region) -> bool:
+        area = scene.width * scene.height
+        if area < _FINE_PIXELS:
+            return False
+        ((boxes_P4, scores_P, _),) = self._detect([frame], scene, _FINE_PIXELS)
+        coarse_sizes_P = (boxes_P4[:, 2:] - boxes_P4[:, :2]).max(1) * math.sqrt(_COARSE_PIXELS / area)
+        return bool((coarse_sizes_P[scores_P >= CONFIDENT] < _SMALL_PX).any())
+
+    def _detect(self, frames: Sequence[np.ndarray], scene: Region, input_pixels: int) -> list[Detections]:
+        size = _input_size(scene, input_pixels)
+        inputs_THWC = np.stack([Instant(resized(frame, *size)).brightened().frame for frame in frames])
+        candidates_TP5 = self._features.detect_persons(inputs_THWC)
+        scale_4 = np.tile(np.divide(scene[2:], size), 2)
+        corner_4 = np.tile(scene[:2], 2)
+        detections = []
+        for input_HWC, candidates_P5 in zip(inputs_THWC, candidates_TP5, strict=True):
+            boxes_P4 = candidates_P5[:, :4].clip(0, np.tile(size, 2))
+            colours_PB = np.array([_colours(input_HWC, region_of(box_4)) for box_4 in boxes_P4])
+            detections.append(Detections(corner_4 + scale_4 * boxes_P4, candidates_P5[:, 4], colours_PB))
+        return detections
 
 
 def detect_in_chunks(features: FeatureExtractor, chunks: Sequence[Video]) -> Iterator[EncodedChunk]:
@@ -86,24 +121,25 @@ def detect_in_chunks(features: FeatureExtractor, chunks: Sequence[Video]) -> Ite
 
 def _detect_in_chunk(features: FeatureExtractor, chunk: Video) -> EncodedChunk:
     path = chunk.path if Footage.of(chunk.path).region else without_borders(chunk.path)
+    detect = Detector(features)
     times = []
     detections = []
     with open_video(path, chunk.span, as_displayed=True) as video:
-        instants = video.instants(DETECTION_FPS, short_side=EARLY_SIDE)
-        while batch := list(islice(instants, _FRAMES_AT_ONCE)):
+        instants = video.instants(DETECTION_FPS, short_side=_DECODED_SIDE)
+        while batch := list(islice(instants, _FRAMES_PER_CHOICE)):
             scene = Footage.of(path).region or Region(0, 0, video.width, video.height)
             times += [instant.time for instant in batch]
-            detections += detect(features, [instant.frame for instant in batch], scene)
+            detections += detect([instant.frame for instant in batch], scene)
     arrays = {"times": np.array(times), "end": np.array(video.end), "scene": np.array(scene)}
     for name in Detections._fields:
         arrays[name] = np.stack([getattr(in_frame, name) for in_frame in detections])
     return EncodedChunk(arrays, video.reason)
 
 
-def _input_size(scene: Region) -> tuple[int, int]:
+def _input_size(scene: Region, input_pixels: int) -> tuple[int, int]:
     """Return the width and height, px, at which the detector sees a scene."""
     long_side = max(scene.width, scene.height)
-    scale = math.sqrt(_INPUT_PIXELS / (scene.width * scene.height))
+    scale = math.sqrt(input_pixels / (scene.width * scene.height))
     scale = _STRIDE * round(scale * long_side / _STRIDE) / long_side
     return max(1, round(scene.width * scale)), max(1, round(scene.height * scale))
 

@@ -9,14 +9,13 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from cocon.inference.persons.detection import Detections
+from cocon.inference.persons.detection import CONFIDENT, Detections
 from cocon.inference.persons.person import Person
 from cocon.video import Span
 from cocon.video.tracks import greedy_matches, overlaps
 
-#: A detection needs the first score to continue a track, and the second to start one.
+#: A detection needs this score to continue a track. Only a confident one starts a track.
 _WEAK = 0.1
-_CONFIDENT = 0.2
 #: A track counts as a person after so many confident detections.
 _CONFIRMATIONS = 2
 #: A person who is hidden for more seconds gets a new number.
@@ -68,7 +67,7 @@ class Track:
         self._velocity_2 += _VELOCITY_UPDATE * (velocity_2 - self._velocity_2)
         mixed_B = self._colours_B + _COLOUR_UPDATE * (colours_B - self._colours_B)
         self._colours_B = mixed_B / np.linalg.norm(mixed_B)
-        self.confirmations += score >= _CONFIDENT
+        self.confirmations += score >= CONFIDENT
         self.times.append(time)
         self.boxes.append(box_4)
 
@@ -100,7 +99,7 @@ class Tracker:
         self._time = time
 
         candidates = _without_duplicates(detections)
-        confident = [index for index in candidates if detections.scores_P[index] >= _CONFIDENT]
+        confident = [index for index in candidates if detections.scores_P[index] >= CONFIDENT]
         weak = [index for index in candidates if index not in confident]
         unmatched = self._continue_tracks(detections, confident)
         self._continue_tracks(detections, weak)
