@@ -17,7 +17,7 @@ curl   4 to 9 s           the tail is bent to one side, whatever else the animal
 ====== ================== ========================================================================
 
 These are in ``events.csv``. ``tracks/`` has eight points of the animal and two fixed objects, as DeepLabCut
-would write them. ``visits.csv`` says when the nose is at an object, for 0.4 s on average. The pictures do
+would write them. ``visits.csv`` says when the nose is at an object, for 0.4 s on average. The frames do
 not show the objects, so only the tracks can tell.
 """
 
@@ -35,7 +35,7 @@ import av
 import cv2
 import numpy as np
 
-#: the animal's length from nose to rump, as a share of the picture's width
+#: the animal's length from nose to rump, as a share of the frame's width
 LENGTH = 0.06
 #: how often each bout follows a stretch of background
 SHARES = {"groom": 0.22, "rear": 0.22, "jump": 0.1, "shake": 0.14, "peck": 0.14, "freeze": 0.18}
@@ -118,7 +118,7 @@ class Arena:
     """One recording. The seed decides the floor, the light, the fur and what happens when.
 
     ``events`` are the true behaviours, by start. ``only`` replaces the random ones; the animal wanders and
-    rests between them. At a ``distance`` of 2, the animal is half as long in the picture.
+    rests between them. At a ``distance`` of 2, the animal is half as long in the frame.
     """
 
     def __init__(
@@ -141,7 +141,7 @@ class Arena:
         self.events = _schedule(seconds, np.random.default_rng([seed, 0])) if only is None else list(only)
 
     def frames(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
-        """Yield each picture, RGB uint8 (height, width, 3), with the animal's mask, bool (height, width)."""
+        """Yield each frame, RGB uint8 (height, width, 3), with the animal's mask, bool (height, width)."""
         random = np.random.default_rng([self.seed, 1])
         floor = _floor(self.width, self.height, random)
         fur = random.uniform(45, 80) * np.array([1.1, 1.0, 0.9], np.float32)
@@ -365,7 +365,7 @@ def _floor(width: int, height: int, random: np.random.Generator) -> np.ndarray:
 
 
 def _paint(picture: np.ndarray, animal: _Animal, fur: np.ndarray, length: float) -> np.ndarray:
-    """Draw the animal, ``length`` pixels long, and its shadow; returns where it covers the picture."""
+    """Draw the animal, ``length`` pixels long, and its shadow; returns where it covers the frame."""
     side = 2 * math.ceil(1.4 * length)
     centre = animal.place * length
     left = round(centre.real) - side // 2

@@ -8,7 +8,7 @@ for comparison with DIS and Farneback: rendered pairs whose true flow is known a
 
 - ms: CPU milliseconds per pair, median over the pairs, one thread;
 - error, error_person: mean distance from the true flow, px, over the frame and over the person;
-- photometric: mean absolute difference of the first picture and the second one moved back, grey levels;
+- photometric: mean absolute difference of the first frame and the second one moved back, grey levels;
 - apart: mean distance from OpenCV's flow, px at the stored size (short side 150 px at most).
 
 The last table has the demo's 160 px pairs with its parameters from config.yaml, as its shards store them. The
@@ -47,7 +47,7 @@ FOLDERS = ("ucf101", "hmdb51", "kinetics400")
 
 @dataclass(frozen=True)
 class Pair:
-    """Two grey pictures; rendered pairs also have the true flow and the person's mask."""
+    """Two grey frames; rendered pairs also have the true flow and the person's mask."""
 
     first: np.ndarray
     second: np.ndarray
@@ -134,7 +134,7 @@ def distance(flow: np.ndarray, other: np.ndarray) -> np.ndarray:
 
 
 def photometric(pair: Pair, flow: np.ndarray) -> float:
-    """Return the mean absolute difference between the first picture and the second one warped back."""
+    """Return the mean absolute difference between the first frame and the second one warped back."""
     height, width = pair.first.shape
     y, x = np.mgrid[:height, :width].astype(np.float32)
     back = cv2.remap(

@@ -1,4 +1,4 @@
-"""The part of ``benchmarks.few_labels`` for recordings: what some minutes of annotation teach.
+"""The part of ``benchmarks.few_labels`` for recordings: what some minutes of annotation gain.
 
 The project's table answers in place of a user, without mistakes. Only annotated seconds count, including
 those that ``cocon suggest`` draws for its own test. Each split tests the model on a third of the groups.

@@ -1,6 +1,6 @@
-"""The cosine between the pinned models in a quick precision and in float32, on pictures that are hard for it.
+"""The cosine between the pinned models in a quick precision and in float32, on frames that are hard for it.
 
-Rounding errors cancel over the tokens of an ordinary picture. Where many tokens are equal, they add up.
+Rounding errors cancel over the tokens of an ordinary frame. Where many tokens are equal, they add up.
 Each figure is the smallest cosine of any frame or time step. V-JEPA 2 takes some CPU minutes.
 """
 

@@ -1,10 +1,10 @@
-"""Timelines of tracks or sensors, beside a random forest on the same measures.
+"""Timelines of tracks or sensors, beside a random forest on the same handcrafted features.
 
     python -m benchmarks.signals results/tracks                   # the folds of a finished project
     python -m benchmarks.signals results/tracks --labelled 5      # draws of five labelled groups
     python -m benchmarks.signals results/tracks --predict tracks/ # how many times as fast as they play
 
-A forest on measures and their rolling means is the method of SimBA and B-SOiD; neither program is run.
+A forest on features and their rolling means is the method of SimBA and B-SOiD; neither program is run.
 The last line is one JSON object, with CPU seconds and the means over the draws.
 """
 
@@ -142,7 +142,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("results", type=Path, help="results/<name> of a project with observed views")
+    parser.add_argument("results", type=Path, help="results/<name> of a project with tracks or sensors")
     parser.add_argument("--methods", nargs="+", choices=METHODS, default=METHODS)
     parser.add_argument("--labelled", type=int, help="groups to learn from")
     parser.add_argument("--draws", type=int, default=7, help="of these groups")

@@ -1,12 +1,12 @@
-"""What teaching gains the model of RGB alone, on four folds of a finished project's training groups.
+"""What distillation gains the model of RGB alone, on four folds of a finished project's training groups.
 
     cocon run videos/ --model-views mobilenet
     python -m benchmarks.student results/videos [--with-test]
 
-The student is taught anew for each fold, so it has never seen the clips that it is tested on. With two labels
-per class, the other clips of the fold's training get pseudo-labels: from the model itself if it is untaught,
+The student is distilled anew for each fold, so it has never seen that fold's test clips. With two labels
+per class, the other training clips get pseudo-labels: from the model itself without distillation,
 and otherwise from all views. The control has a head that sees the subject everywhere, which shows what the
-optical flow gives without any teaching. The last line is one JSON object with top-1 in per cent.
+optical flow gives without distillation. The last line is one JSON object with top-1 in per cent.
 """
 
 import argparse
@@ -54,7 +54,7 @@ def taught_views(onnx: bytes, pictures: ShardSet, ids: Sequence[str], clip: Clip
 
 
 def control_network() -> bytes:
-    """Return a student whose only heatmap covers the whole picture evenly."""
+    """Return a student whose only heatmap covers the whole frame evenly."""
     head = Head(heatmaps=1)
     for weights in head.parameters():
         torch.nn.init.zeros_(weights)
@@ -102,9 +102,9 @@ def main(arguments: Sequence[str] | None = None) -> None:
         onnx, _ = teach(videos_of_fold, name, pictures, teacher, seed=number)
         taught = untaught | taught_views(onnx, pictures, ids, config.clip)
         models = {
-            "untaught": (untaught, {}),
+            "no distillation": (untaught, {}),
             "control": (control, {}),
-            "taught": (taught, others),
+            "distilled": (taught, others),
             "all views": (taught | others, {}),
         }
         few = [two_labels(split, seed) for seed in range(args.draws)]

@@ -1,4 +1,4 @@
-"""What crops by the mask of motion add to whole pictures, on short clips of a small rendered animal.
+"""What crops by the mask of motion add to whole frames, on short clips of a small rendered animal.
 
     python -m benchmarks.subject [--workdir DIR] [options of cocon run]
 

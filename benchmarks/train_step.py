@@ -3,7 +3,7 @@
     python -m benchmarks.train_step [--quick]
 
 Networks, 8 x 5 frames, learning rate and loss have the authors' sizes; the batch is smaller, and with
-``--quick`` so are the pictures. Each variant runs in a process of its own, on one thread and on the same
+``--quick`` so are the frames. Each variant runs in a process of its own, on one thread and on the same
 random bytes; the time is CPU time, the smallest of the steps after the first, and the memory the peak of
 the process. The last line is one JSON object; ``ratio`` is the time of the plain step over that of the
 trainer.
@@ -215,7 +215,7 @@ def in_a_process(*arguments: str) -> dict[str, Any]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("--quick", action="store_true", help="smaller pictures and batch, under 50 s")
+    parser.add_argument("--quick", action="store_true", help="smaller frames and batch, under 50 s")
     parser.add_argument("--smoke", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("--variant", help=argparse.SUPPRESS)
     options = parser.parse_args()

@@ -2,7 +2,7 @@
 
     python -m benchmarks.unchanged [--video TAKE.mp4] [--views flow pose]
 
-The take, by default a rendered one, stands between two stretches of its median picture that make up nine
+The take, by default a rendered one, stands between two stretches of its median frame that make up nine
 tenths of the time. All of it gets noise, flicker and a clock. ``times_real_time`` is per core.
 """
 

@@ -18,9 +18,13 @@ ROOT_FILES = {
     "config.yaml": "config.yaml",
     "CITATION.cff": "CITATION.cff",
     "cocon/losses/cocon.py": "cocon/losses/cocon.py",
+    "cocon/losses/terms.py": "cocon/losses/terms.py",
+    "cocon/losses/cpc.py": "cocon/losses/cpc.py",
+    "cocon/losses/sync.py": "cocon/losses/sync.py",
+    "cocon/losses/sim.py": "cocon/losses/sim.py",
 }
 #: whose options the site shows below docs/commands.md
-_COMMANDS = ("run", "predict", "search", "suggest", "embed", "plan")
+_COMMANDS = ("run", "predict", "adapt", "search", "suggest", "embed", "plan")
 _LINK = re.compile(r"(?<=\]\()([^)#:\s]+)(?=[)#])")
 _CODE = re.compile(r"`[^`]+`")
 #: what docs/api.md names, whose docstrings the site shows below its tables

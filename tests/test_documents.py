@@ -13,6 +13,8 @@ from typing import Any
 import pytest
 import yaml
 
+from cocon.config.schema import Loss
+
 FENCE = re.compile(r"^ *```.*?^ *```$", re.M | re.S)
 LINK = re.compile(r"\]\(([^)\s]+)\)")
 
@@ -71,6 +73,31 @@ def test_the_chart_is_drawn_from_the_results(repository: Path) -> None:
     rows = ["| | a | b |", "| --- | --- | --- |", "| `x` − `y` | +1 | +2 |", "| `x`, ours | 3 | 4.5 ± 1 |"]
     page = "\n## Section\n\nText.\n\n" + "\n".join([*rows, "| `x`, for longer | 6 | 7 |"])
     assert script["read_accuracies"](page, "Section", "b") == {"x": 4.5}
+
+
+def test_a_document_names_every_benchmark_and_no_missing_one(repository: Path) -> None:
+    text = "\n".join(document.read_text() for document in documents(repository))
+    named = set(re.findall(r"\bbenchmarks\.(\w+)", text))
+    modules = (repository / "benchmarks").glob("*.py")
+    programs = {module.stem for module in modules if '__name__ == "__main__"' in module.read_text()}
+    assert named == programs
+
+
+def test_the_method_has_the_equation_and_the_constants_of_the_loss(repository: Path) -> None:
+    page = (repository / "docs" / "method.md").read_text()
+    section = page.split("## The paper's loss\n")[1].partition("\n## ")[0]
+    assert "L = Σ_views L_cpc" in section
+    constants = {
+        unicodedata.name(letter).split()[-1]: float(value)
+        for letter, value in re.findall(r"\b(\w) = (\d+(?:\.\d+)?)", section)
+    }
+    loss = Loss()
+    assert constants == {
+        "LAMDA": loss.cooperation,  # as Unicode spells it
+        "ALPHA": loss.similarity,
+        "TAU": loss.temperature,
+        "MU": loss.margin,
+    }
 
 
 def texts_of(source: Path) -> Iterator[str]:

@@ -1,15 +1,15 @@
 """TV-L1: is the GPU's answer the CPU's, and how many pairs per second?
 
-Pictures are frames of a real clip (COCON_SHARED_DATA, default ../shared/data), scaled to the size, or, where
+Frames are those of a real clip (COCON_SHARED_DATA, default ../shared/data), scaled to the size, or, where
 there is none, a rendered texture that moves. A row per size and preset:
 
-- rate: pairs/s from grey pictures in the host's memory to the stored bytes there, by the fused kernels;
+- rate: pairs/s from grey frames in the host's memory to the stored bytes there, by the fused kernels;
   median of the calls. Each call has as many pairs as the GPU works on at once; ``of_30`` and ``of_120``
   are the rates with batches of so many pairs, from which a longer one gains;
 - share: bytes that the iterations move, if no pair leaves a level early, of the copy bandwidth;
 - torch: the same rate by single operations of torch, where there is time for it;
 - mb_per_pair: the largest memory that was in use, per pair;
-- mean, max: distance of the flow from the CPU's, px; photometric: mean difference of the first picture and
+- mean, max: distance of the flow from the CPU's, px; photometric: mean difference of the first frame and
   the second one moved back, grey levels, the GPU's less the CPU's; bytes: share of the stored bytes that
   differ by more than 1;
 - agrees: whether mean is below 0.05 px and photometric within 0.01.
@@ -70,7 +70,7 @@ def rendered(count: int) -> Pictures:
 
 
 def photometric(pictures: Pictures, flows: np.ndarray) -> float:
-    """Return the mean absolute difference between each picture and the next one warped back."""
+    """Return the mean absolute difference between each frame and the next one warped back."""
     height, width = pictures[0].shape
     y, x = np.mgrid[:height, :width].astype(np.float32)
     errors = []
@@ -103,7 +103,7 @@ def stored_size(pictures: Pictures) -> tuple[int, int]:
 
 
 def pairs_per_second(pictures: Pictures, gpu: on_gpu.Tvl1OnGpu, batch: int, seconds: float) -> float:
-    """Return the median rate of calls with ``batch`` pictures; the first compiles and is left out."""
+    """Return the median rate of calls with ``batch`` frames; the first compiles and is left out."""
     starts = range(0, max(1, len(pictures) - batch + 1), max(1, batch - 1))
     rates: list[float] = []
     end = time.perf_counter() + seconds
@@ -139,7 +139,7 @@ def measurements(task: Task) -> Iterator[Measurement]:
 
 
 def row(task: Task, frames: Pictures, size: tuple[int, int], wanted: int, preset: str, fused: bool) -> Row:
-    """Measure one size and preset on ``wanted`` pictures."""
+    """Measure one size and preset on ``wanted`` frames."""
     scaled = [resize(frame, size) for frame in frames[:wanted]]
     there_and_back = itertools.cycle(scaled + scaled[-2:0:-1])
     pictures = list(itertools.islice(there_and_back, wanted))
