@@ -9,10 +9,11 @@ FROM ${BASE}
 ARG TORCH=cpu
 SHELL ["/bin/bash", "-euo", "pipefail", "-c"]
 
-# libarchive reads rar archives; Triton compiles its kernels for a GPU with gcc
+# libarchive reads rar archives; labelled videos need FriBiDi and fonts; Triton compiles its kernels for a GPU with gcc
 # hadolint ignore=DL3008,SC2046
 RUN apt-get update \
     && apt-get install --yes --no-install-recommends ca-certificates libarchive13t64 python3 python3-venv \
+        libfribidi0 fonts-noto-core \
         $(if [ "${TORCH}" = cuda ]; then echo gcc libc6-dev python3-dev; fi) \
     && rm -rf /var/lib/apt/lists/*
 

@@ -1,11 +1,11 @@
-"""How often --per-person misses a person or changes their number, on the twelve rendered clips of two persons.
+"""How often --per-person misses a person or changes their number, on the rendered clips of two persons.
 
     cocon render --persons 2 --root pairs
     python -m benchmarks.tracking pairs
 
 A person counts in the frames in which most of their joints are visible, and is found if a box overlaps theirs
-by 0.3 (intersection over union). A number is exchanged if it goes to the other person, and renewed if a person
-gets one that nobody had.
+by 0.3 (intersection over union). A number is exchanged if it goes to the other person, and renewed if a
+person gets one that nobody had.
 """
 
 import argparse

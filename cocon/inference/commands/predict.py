@@ -52,6 +52,7 @@ _EXAMPLES = """examples:
   cocon predict new/ --model results/videos/model --output labels.csv
   cocon predict new/ --model results/videos/model --threshold 0.7   # or 'none of the classes'
   cocon predict match.mp4 --model results/videos/model --timeline --output match.html --output match.npz
+  cocon predict match.mp4 --model results/videos/model --timeline --per-person --output labelled.mp4
   cocon predict match.npz --timeline --threshold 0.8 --output match.vtt   # from the kept scores
   cocon predict new/ --model results/videos/model --timeline --view tracks=new_dlc/
   cocon predict new/ --labels "climbing stairs" pouring"""
@@ -74,8 +75,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     about += " videos, and the model's own for timelines"
     add("--threshold", type=float, help=about)
-    about = ".csv, or .npz to keep all scores; for timelines also .json (Label Studio), and of one video"
-    about += " .eaf (ELAN), .vtt and .html; may be repeated. Default: the terminal"
+    about = ".csv; .npz to keep all scores; .mp4 for one video with its labels drawn in; for timelines also"
+    about += " .json (Label Studio), and of one video .eaf (ELAN), .vtt and .html; may be repeated."
+    about += " Default: the terminal"
     add("--output", type=output_file, action="append", default=[], metavar="FILE", help=about)
     about = "also print the accuracy: the true labels are the videos' folders, or a table's column label"
     about += "; training videos among them are counted, and the others are also scored alone"
@@ -144,7 +146,7 @@ def _check(args: argparse.Namespace) -> None:
             "cocon predict FOLDER --model MODEL --timeline --evaluate --table FILE",
         )
     if args.output and all(path.suffix.lower() != ".csv" for path in args.output):
-        warn_if_given(args, "--top-k", "a file of scores has all classes")
+        warn_if_given(args, "--top-k", "it applies only to the terminal and to a .csv")
     if not args.table:
         warn_if_given(args, "--unmarked", "it applies only to --table")
     if not args.classifiers:
@@ -184,7 +186,7 @@ def _from_videos(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels
             "there is nothing to predict with", "give --model results/<name>/model, or classes with --labels"
         )
     for path in args.output:  # the videos are known only once the model is open
-        check_format(path, args.timeline)
+        check_format(path, args.timeline, per_person=args.per_person)
     machine = machine_of(args)
     model = Model(args.model, machine, args.batch_size) if args.model else None
     reads_signals = bool(model and model.config.reads_signals and not args.labels)
@@ -311,6 +313,7 @@ def _evaluation(
 @contextlib.contextmanager
 def _from_kept_scores(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels]]:
     """Yield the results in a file of scores, decoded with the present options."""
+    from cocon.inference.outputs.result import are_per_person
     from cocon.inference.outputs.results import Results, check_format
 
     if len(args.videos) > 1 or args.model or args.labels or args.evaluate:
@@ -327,8 +330,13 @@ def _from_kept_scores(args: argparse.Namespace) -> Iterator[tuple[Results, TrueL
         raise ConfigError(f"{args.videos[0]} has the scores of timelines", "add --timeline")
     if args.timeline and not results.timeline:
         raise ConfigError(f"{args.videos[0]} has the scores of whole videos", "leave out --timeline")
+    per_person = are_per_person(results)
+    if args.per_person and not per_person:
+        raise ConfigError(
+            f"{args.videos[0]} has no scores per person", "predict the videos with --per-person"
+        )
     for path in args.output:
-        check_format(path, args.timeline, results)
+        check_format(path, args.timeline, results, per_person)
     yield _decoded(args, results), {}
 
 

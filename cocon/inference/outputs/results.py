@@ -1,7 +1,7 @@
 """The predictions for several videos, with the tables and files that Python and the command line share."""
 
 import os
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 from typing import Any, Self, overload
 
@@ -21,7 +21,11 @@ from cocon.video import Footage, Region
 #: The suffix of a file that keeps all scores.
 KEPT = ".npz"
 #: The writers of the formats that hold the timeline of a single video, by suffix.
-_SINGLE_VIDEO_WRITERS = {".vtt": write_subtitles, ".html": write_page, ".eaf": write_elan}
+_SINGLE_VIDEO_WRITERS: dict[str, Callable[..., None]] = {
+    ".vtt": write_subtitles,
+    ".html": write_page,
+    ".eaf": write_elan,
+}
 _LABEL_STUDIO = ".json"
 _LABELLED_VIDEO = ".mp4"
 #: People correct files of these formats and train on them, so their edits must not be overwritten.
@@ -130,7 +134,7 @@ class Results(Sequence[Result]):
                 is a timeline that somebody has corrected.
         """
         path = Path(path)
-        check_format(path, self.timeline, self)
+        check_format(path, self.timeline, self, are_per_person(self))
         with replacing(path):
             self._write(path, top_k)
 
@@ -148,7 +152,7 @@ class Results(Sequence[Result]):
         elif suffix == _LABELLED_VIDEO:
             write_labelled_video(path, self)
         else:
-            _SINGLE_VIDEO_WRITERS[suffix](path, self[0])
+            _SINGLE_VIDEO_WRITERS[suffix](path, *self)
 
     def save_summary(self, path: str | os.PathLike[str], bin_duration: float | None = None) -> None:
         """Write :meth:`summary` as CSV; a file that somebody has edited is kept as ``NAME.old.csv``."""
@@ -162,13 +166,16 @@ class Results(Sequence[Result]):
             raise ConfigError(f"{what} needs timelines, and these are labels of whole videos")
 
 
-def check_format(path: Path, timeline: bool, videos: Sequence[Video | Result] | None = None) -> None:
+def check_format(
+    path: Path, timeline: bool, videos: Sequence[Video | Result] | None = None, per_person: bool = False
+) -> None:
     """Raise CoConError if results cannot be saved to a file, or would overwrite somebody's corrections.
 
     Args:
         path: the output file, whose suffix chooses the format.
         timeline: whether the results are timelines.
         videos: the videos or their results, if they are known yet.
+        per_person: whether each person has a result.
     """
     suffix = path.suffix.lower()
     timeline_suffixes = [*_SINGLE_VIDEO_WRITERS, _LABEL_STUDIO]
@@ -176,6 +183,12 @@ def check_format(path: Path, timeline: bool, videos: Sequence[Video | Result] | 
     if not is_known:
         hint = f"use .csv, {KEPT} or {_LABELLED_VIDEO}; for a timeline also {', '.join(timeline_suffixes)}"
         raise ConfigError(f"{path}: unknown format", hint)
+    if per_person and suffix in (".eaf", _LABEL_STUDIO):  # they are for training, which knows no persons
+        raise ConfigError(f"{path} cannot hold timelines per person", "write .csv, .html, .vtt or .mp4")
+    if per_person and videos is not None:  # a video counts once, however many persons it has
+        videos = list(
+            {video.id if isinstance(video, Video) else video.video: video for video in videos}.values()
+        )
     if suffix in _SINGLE_VIDEO_WRITERS and videos is not None and len(videos) != 1:
         raise ConfigError(f"{path} holds one video, not {len(videos)}", "write a .csv, or name one video")
     if videos and suffix in (".vtt", ".eaf", _LABEL_STUDIO):

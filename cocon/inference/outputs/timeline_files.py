@@ -21,26 +21,29 @@ log = logging.getLogger(__name__)
 _UNSEEN = 1.0
 
 
-def write_subtitles(path: Path, result: Result) -> None:
-    """Write WebVTT with a cue for every segment that has a class; players stack those that overlap."""
+def write_subtitles(path: Path, *results: Result) -> None:
+    """Write WebVTT of a video or its persons, with a cue for every segment that has a class."""
     from cocon.timelines.annotations import subtitles
 
-    subtitles.write_subtitles(path, result.path, _annotation_segments([result]), result.warnings)
+    subtitles.write_subtitles(path, results[0].path, _annotation_segments(results), _warnings(results))
 
 
-def write_page(path: Path, result: Result) -> None:
+def write_page(path: Path, *results: Result) -> None:
     """Write a page with a lane of bars per label below the video, which it links by a relative path.
 
-    Tracks and channels are stored in the page, and drawn on the video, beside it or in its place.
+    The results are that of one video, or those of its persons. Tracks and channels are stored in the page,
+    and drawn on the video, beside it or in its place.
     """
     from jinja2 import Environment, PackageLoader
 
     from cocon.timelines.annotations import subtitles
 
-    assert result.over_time is not None
+    segments = [segment for result in results for segment in _named_segments(result)]
+    spans = [result.over_time.span for result in results if result.over_time]
+    begin = min((start for start, _ in spans), default=0.0)
+    end = max((stop for _, stop in spans), default=0.0)
+    result = results[0]
     footage = Footage.of(result.path)
-    segments = result.segments
-    (begin, end) = result.over_time.span
     labels = sorted({segment.label for segment in segments}, key=lambda label: (label is None, label))
     lanes = [
         {
@@ -64,7 +67,7 @@ def write_page(path: Path, result: Result) -> None:
             begin=begin,
             length=max(end - begin, 1e-3),
             lanes=lanes,
-            warnings=list(map(printable, result.warnings)),
+            warnings=list(map(printable, _warnings(results))),
             point=subtitles.POINT_SHOWN,
             clock=clock,
         )
@@ -117,6 +120,25 @@ def write_label_studio(path: Path, results: Sequence[Result]) -> None:
     )
 
 
+def _named_segments(result: Result) -> Sequence[Segment]:
+    """Return a result's segments. Of a person, only those with a class, whose label gains their number."""
+    if result.person is None:
+        return result.segments
+    return [
+        segment._replace(label=f"person {result.person.number}: {segment.label}")
+        for segment in result.segments
+        if segment.label is not None
+    ]
+
+
+def _warnings(results: Sequence[Result]) -> list[str]:
+    return [
+        f"person {result.person.number}: {warning}" if result.person else warning
+        for result in results
+        for warning in result.warnings
+    ]
+
+
 def _classes(result: Result) -> list[str]:
     return list(map(str, result.over_time.classes if result.over_time else ()))
 
@@ -129,7 +151,7 @@ def _annotation_segments(results: Sequence[Result]) -> list[Segment]:
     segments = []
     scored_spans = []
     for result in results:
-        for segment in result.segments:
+        for segment in _named_segments(result):
             label = None if segment.label is None else str(segment.label)
             segments.append(segment._replace(label=label))
         if result.over_time:
