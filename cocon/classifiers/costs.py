@@ -12,7 +12,7 @@ from cocon.registry.views import shards_of, view_named
 ALL_VIEWS = "all"
 #: The name of the classifier that a model uses by default.
 DELIVERED = "delivered"
-#: The name of the classifier that lacks the views which the student has been taught.
+#: The name of the classifier without the distilled views.
 UNTAUGHT = "untaught"
 #: The name of the classifier of ``cocon predict --fast``.
 FAST = "fast"
@@ -41,27 +41,25 @@ _WITHOUT_PERSONS = {_SUBJECTS: BACKENDS["mask"]["motion"].cost.per_second, "flow
 _SUBJECT_VIEWS = ("mask", "pose")
 
 
-def cost_of(views: Iterable[str], follows_persons: bool = False, *, follows_mask: bool = False) -> float:
+def cost_of(views: Iterable[str], framing: str = "whole") -> float:
     """Return the CPU seconds that views take per second of video. A pass that they share counts once.
 
     Args:
         views: trained views, the skeleton, and pretrained models by the name of their view.
-        follows_persons: whether the crops of trained views follow the persons, which needs their keypoints.
-        follows_mask: whether they follow the mask of what moves, in videos without persons.
+        framing: the value of ``clip.framing``. With ``persons``, the crops of trained views need keypoints.
+            With ``mask``, they need the mask of what moves, and the videos are assumed to have no persons.
     """
-    seconds = _SECONDS | (_WITHOUT_PERSONS if follows_mask else {})
-    passes = _required_passes(views, follows_persons, follows_mask)
+    seconds = _SECONDS | (_WITHOUT_PERSONS if framing == "mask" else {})
+    passes = _required_passes(views, framing)
     return round(sum(seconds.get(view_named(name).like, UNKNOWN_MODEL.per_second) for name in passes), 6)
 
 
-def view_sets(
-    views: Sequence[str], follows_persons: bool = False, *, follows_mask: bool = False
-) -> list[tuple[str, ...]]:
+def view_sets(views: Sequence[str], framing: str = "whole") -> list[tuple[str, ...]]:
     """Return the subsets of the views to which no view can be added for free.
 
     The cheapest comes first, and the last has all views. The arguments are those of :func:`cost_of`.
     """
-    passes_by_view = {view: _required_passes([view], follows_persons, follows_mask) for view in views}
+    passes_by_view = {view: _required_passes([view], framing) for view in views}
     all_passes = sorted(set[str]().union(*passes_by_view.values()))
     subsets = []
     for size in range(1, len(all_passes) + 1):
@@ -69,16 +67,14 @@ def view_sets(
             subset = tuple(view for view in views if passes_by_view[view].issubset(passes))
             if subset and subset not in subsets:
                 subsets.append(subset)
-    return sorted(subsets, key=lambda subset: cost_of(subset, follows_persons, follows_mask=follows_mask))
+    return sorted(subsets, key=lambda subset: cost_of(subset, framing))
 
 
 def cheapest_views(
     views: Sequence[str],
     score: Callable[[tuple[str, ...]], float],
     tolerance: float,
-    follows_persons: bool = False,
-    *,
-    follows_mask: bool = False,
+    framing: str = "whole",
 ) -> tuple[str, ...]:
     """Return the cheapest subset of the views that scores at most ``tolerance`` below all of them.
 
@@ -87,20 +83,14 @@ def cheapest_views(
         score: the cross-validated score of some views, higher is better. It is called once for all views,
             then for sets of rising cost until one is good enough.
         tolerance: the acceptable loss, in the units of ``score``.
-        follows_persons: whether the crops of trained views follow the persons.
-        follows_mask: whether they follow the mask of what moves.
+        framing: see :func:`cost_of`.
     """
-    *cheaper, all_views = view_sets(views, follows_persons, follows_mask=follows_mask)
+    *cheaper, all_views = view_sets(views, framing)
     min_score = score(all_views) - tolerance
     return next((chosen for chosen in cheaper if score(chosen) >= min_score), all_views)
 
 
-def followed(framing: str) -> dict[str, bool]:
-    """Translate a value of ``clip.framing`` into the keyword arguments of this module's functions."""
-    return {"follows_persons": framing == "persons", "follows_mask": framing == "mask"}
-
-
-def _required_passes(views: Iterable[str], follows_persons: bool, follows_mask: bool) -> set[str]:
+def _required_passes(views: Iterable[str], framing: str) -> set[str]:
     """Return the names of the extraction passes that these views need."""
     passes = set()
     for view in views:
@@ -108,8 +98,8 @@ def _required_passes(views: Iterable[str], follows_persons: bool, follows_mask: 
             passes.add(_FILES)
             continue
         passes.add(_SUBJECTS if shards_of(view) in _SUBJECT_VIEWS else shards_of(view))
-        if (follows_persons or follows_mask) and view_named(view).is_cropped:
+        if framing in ("persons", "mask") and view_named(view).is_cropped:
             passes.add(_SUBJECTS)
-        if shards_of(view) == "mask" and not follows_mask:
+        if shards_of(view) == "mask" and framing != "mask":
             passes.add(_SEGMENTATION)
     return passes

@@ -15,7 +15,7 @@ from cocon.classifiers.clips.self_training import sample_of
 from cocon.classifiers.clips.training_set import TrainingSet, training_weights
 from cocon.classifiers.clips.view_choice import choose_views
 from cocon.classifiers.clips.weighting import Shares
-from cocon.classifiers.costs import DELIVERED, cost_of, followed
+from cocon.classifiers.costs import DELIVERED, cost_of
 from cocon.config.schema import Linear, Retrieval, Section
 from cocon.config.schema.evaluation import NO_HEADS, ClassifierSwitches
 from cocon.datasets.labelled_split import Split
@@ -166,7 +166,7 @@ def fuse_cheapest(
 
 def tradeoff_of(scores: Scores, shares: Shares, framing: str) -> Tradeoff:
     """Return the cost of a classifier's views under a ``clip.framing``, and the accuracy of its scores."""
-    return Tradeoff(tuple(shares), cost_of(shares, **followed(framing)), float(scores.hits().mean()))
+    return Tradeoff(tuple(shares), cost_of(shares, framing), float(scores.hits().mean()))
 
 
 def scores_of(task: Task, split: Split, training: TrainingSet, shares: Shares | None = None) -> ClassScores:

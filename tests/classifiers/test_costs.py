@@ -10,12 +10,12 @@ ALL = ("rgb", "flow", "mask", "pose", "skeleton", "xclip", "dinov2")
 def test_a_network_is_paid_once() -> None:
     assert cost_of(["pose", "skeleton"]) == cost_of(["skeleton"]) == 0.2
     assert cost_of(["mask", "pose", "skeleton"]) == cost_of(["mask"]) == 0.26
-    assert cost_of(ALL) == cost_of(ALL, follows_persons=True) == pytest.approx(0.94)
+    assert cost_of(ALL) == cost_of(ALL, framing="persons") == pytest.approx(0.94)
 
 
 def test_crops_that_follow_persons_need_their_keypoints_and_published_models_do_not() -> None:
-    assert cost_of(["flow"], follows_persons=True) == cost_of(["flow", "pose"]) > cost_of(["flow"])
-    assert cost_of(["xclip"], follows_persons=True) == cost_of(["xclip"])
+    assert cost_of(["flow"], framing="persons") == cost_of(["flow", "pose"]) > cost_of(["flow"])
+    assert cost_of(["xclip"], framing="persons") == cost_of(["xclip"])
 
 
 def test_an_unknown_published_model_is_dear() -> None:
@@ -28,7 +28,7 @@ def test_sets_take_all_views_that_their_networks_give() -> None:
         ("pose", "skeleton"),
         ("rgb", "pose", "skeleton"),
     ]
-    assert view_sets(["rgb", "skeleton"], follows_persons=True) == [("skeleton",), ("rgb", "skeleton")]
+    assert view_sets(["rgb", "skeleton"], framing="persons") == [("skeleton",), ("rgb", "skeleton")]
 
 
 @pytest.mark.parametrize(
@@ -47,4 +47,4 @@ def test_all_views_stay_if_each_adds() -> None:
 
 
 def test_the_mask_of_what_moves_is_cheap_and_trained_views_need_it() -> None:
-    assert cost_of(["rgb"], follows_mask=True) == cost_of(["rgb", "mask"], follows_mask=True) == 0.08
+    assert cost_of(["rgb"], framing="mask") == cost_of(["rgb", "mask"], framing="mask") == 0.08

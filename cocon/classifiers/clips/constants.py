@@ -1,75 +1,83 @@
-"""The tuning constants of the classifier of clips and of its suggestions, with their reasons and their gains.
+"""The hyperparameters of the classifier of clips and of ``cocon suggest``.
 
-They count only while fitting: a model stores all that its predictions depend on. Gains are points of top-1 on
-folds of 336 training clips of JHMDB and of the 120 of UT-Interaction, in this order. They are means over one
-to four labels a class, suggested and random, with equal and unequal classes; standard errors above 0.5 are
-given. To try another value, compare ``python -m benchmarks.few_labels RESULTS --folds`` before and after.
+Only fitting reads them: a model stores all that its predictions depend on.
+
+"Gain: a / b" is the gain in points of top-1 accuracy on JHMDB (336 training clips) / UT-Interaction (120), by
+cross-validation. It is the mean over one to four labels per class, suggested and random, with balanced and
+imbalanced classes. Standard errors above 0.5 are given. To try another value, compare
+``python -m benchmarks.few_labels RESULTS --folds`` before and after.
 """
 
 # ---- Ridge regression and the weights of the views
 
-#: Ridge penalty, for rows of length 1. It gains 2.0 and 1.1 over a penalty of 1; 0.1 does as well.
+#: The L2 penalty of the ridge regression, for L2-normalised features.
+#: Gain over a penalty of 1: 2.0 / 1.1. A penalty of 0.1 is as good.
 PENALTY = 0.3
-#: A weight is this power of the accuracy above chance. One number per view cannot overfit as a search would.
-#: It gains 2.2 ± 1.0 and 0 over equal weights.
+#: A view's weight is its accuracy above chance, raised to this power. A search for the weights would overfit.
+#: Gain over equal weights: 2.2 ± 1.0 / 0.
 WEIGHT_POWER = 3
-#: This value divided by the square root of the number of videos is added to each view's accuracy, which evens
-#: out the weights. It is half the largest standard error. With suggested labels it gains 3.0 ± 1.0 and 0.9.
-EVENING_OUT = 0.25
-#: Videos count as filmed in one place if the mean cosine of their standardised appearance exceeds this. It
-#: gains nothing on these sets. But on rendered videos whose room reveals the class only in training,
-#: retrieval without it reaches 72 %, where the skeleton alone reaches 100 %.
-SAME_PLACE = 0.5
-#: A view with less weight is left out, so that a prediction does not extract it for nothing.
-LEAST_SHARE = 0.01
-#: The targets of a class are divided by this power of its size. Of an event with 6 clips against 120, JHMDB's
-#: folds then find three in four at 2 % false alarms, and with 0.4 a few more at 3 %. Equal weights of the
-#: classes find fewer at the same alarms (``benchmarks/rare_classes.py``).
+#: This value / sqrt(number of videos), half the largest standard error, is added to each view's accuracy,
+#: so that few videos give more equal weights.
+#: Gain with suggested labels: 3.0 ± 1.0 / 0.9.
+ACCURACY_SMOOTHING = 0.25
+#: Videos show one scene, and are held out together, if the mean cosine of their standardised appearance
+#: features exceeds this. That keeps a view from gaining weight by recognising the room.
+#: Gain: 0 / 0. Without it, retrieval reaches 72 % on rendered videos whose room reveals the class only in
+#: training, where the skeleton alone reaches 100 %.
+SAME_SCENE_COSINE = 0.5
+#: A view with less weight is left out, so that a prediction need not extract it.
+MIN_VIEW_WEIGHT = 0.01
+#: The regression targets of a class are divided by its size raised to this power, which helps rare classes.
+#: A class of JHMDB with 6 clips against 120 then has a recall of 75 % at 2 % false alarms. A power of 0.4
+#: has a little more at 3 %, and equal class weights have less at the same rate of false alarms
+#: (``benchmarks/rare_classes.py``).
 RARITY_POWER = 1 / 3
+#: Features are averaged with those of the flipped clip, unless omitting the flip gains this many standard
+#: errors on held-out training videos. JHMDB keeps the flip, and the test costs 0.3 points with five labels
+#: per class. Its left and right are told apart in 95 % instead of 66 % (``benchmarks/direction.py``).
+MIN_DIRECTION_Z_SCORE = 1.0
 
-#: Features lose their mirror image if that gains this many standard errors on held-out training videos. On
-#: JHMDB's folds it then stays, and with five labels per class the choice costs 0.3 points. Left and right in
-#: its file names are told apart in 95 % instead of 66 % (``benchmarks/direction.py``).
-DIRECTION_EVIDENCE = 1.0
+# ---- The weights of the views while most videos have no label
 
-# ---- While most videos have no label
-
-#: A view's weight is this power of how far it separates the classes, over the spread of its cosines.
-#: With two labels per class and V-JEPA 2, on folds of all training clips, this beats weights from accuracies
-#: by 1.9 on JHMDB, by 5.7 if five of its views show a made-up scene, and not at all on UT-Interaction.
+#: A view's weight is its class separation raised to this power, over the standard deviation of its cosines.
+#: Gain over weights from accuracies, with two labels per class, V-JEPA 2 and all training clips: 1.9 / 0,
+#: and 5.7 on JHMDB if five of its views show a synthetic scene.
 SEPARATION_POWER = 2
-#: Pure noise in many dimensions has less spread than this, and must not gain weight by it.
-LEAST_SPREAD = 0.05
-#: Weight of a view that mostly shows the place, as long as labels are too few to tell. It gains 0 and 1.0.
-OF_PLACES = 0.4
-#: Weight of a view that was made to describe what is done, before there is any label. With suggested labels
-#: it gains 1.0 ± 0.7 and nothing.
-OF_ACTIONS = 2.0
+#: The floor of that standard deviation. High-dimensional noise has a smaller one, and would gain weight.
+MIN_COSINE_STD = 0.05
+#: The prior weight of a view that mostly shows the scene, such as rgb; other views have 1.
+#: Gain: 0 / 1.0.
+SCENE_VIEW_WEIGHT = 0.4
+#: The weight of a view that was designed to describe actions, before there is any label.
+#: Gain with suggested labels: 1.0 ± 0.7 / 0.
+ACTION_VIEW_WEIGHT = 2.0
 #: Suggestions compare videos in this many principal components; the others are mostly peculiar to one video.
 #: With all components, the labels cover 2 % fewer of JHMDB's classes, and as many of UT-Interaction's.
 COMPARED_COMPONENTS = 50
 
 # ---- Self-training
 
-#: Rounds of soft labelling. The second gains 0.2 and 0.8.
-SOFT_ROUNDS = 2
-#: Inverse softmax temperature, for scores with a standard deviation of 1. It gains 1.0 and 0.2 over 4.
-SHARPNESS = 2.0
-#: How firmly soft labels are held to the expected class frequencies, from 0 to 1. It gains 1.8 and 0.8 over
-#: 0. With 1, suggested labels of unequal classes lose 6 ± 1.4 on UT-Interaction.
-FIRMNESS = 0.7
-#: With this many labels per class, the predicted classes say as much about the expected frequencies as the
-#: labels do. People label equally many of each class, also of a rare event, which would then get half of the
-#: unlabelled videos. Predictions alone lose 1.7 and 1.4 with two labels per class.
-TRUSTED_LABELS = 3
+#: The number of times that the unlabelled videos get soft pseudo-labels.
+#: Gain over one round: 0.2 / 0.8.
+SELF_TRAINING_ROUNDS = 2
+#: The inverse temperature of their softmax, for scores with a standard deviation of 1.
+#: Gain over a value of 4: 1.0 / 0.2.
+INVERSE_TEMPERATURE = 2.0
+#: How closely the pseudo-labels must follow the class prior, from 0 (not at all) to 1 (exactly).
+#: Gain over 0: 1.8 / 0.8. With 1, suggested labels of imbalanced classes lose 6 ± 1.4 on UT-Interaction.
+PRIOR_STRENGTH = 0.7
+#: The class prior mixes the frequencies of the labels and of the predictions, in equal parts at this many
+#: labels per class. Labels alone overrate a rare class, since people label equally many of each.
+#: Gain over predictions alone, with two labels per class: 1.7 / 1.4.
+PRIOR_BALANCE_LABELS = 3
 
-# ---- Heads. On JHMDB's folds, other temperatures, noises, weights of cooperation and sizes moved the
-# ---- ensemble by about a point. ``python -m benchmarks.heads RESULTS --folds`` compares them.
+# ---- Heads. On JHMDB, the accuracy of the ensemble varies by about a point with their temperature, noise,
+# ---- weight of cooperation and size (``python -m benchmarks.heads RESULTS --folds``).
 
-#: A head reads this many principal components, each divided by this power of its variance.
+#: A head reads this many principal components, each divided by its variance raised to this power.
 HEAD_COMPONENTS = 128
 HEAD_WHITENING = 0.25
-#: The deviation of the noise on each component, which stands in for augmentation.
+#: The standard deviation of the noise on each component, which replaces augmentation.
 HEAD_NOISE = 0.1
 HEAD_FEATURES = 64
 HEAD_TEMPERATURE = 0.4

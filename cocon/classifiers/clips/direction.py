@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 
 import numpy as np
 
-from cocon.classifiers.clips.constants import DIRECTION_EVIDENCE
+from cocon.classifiers.clips.constants import MIN_DIRECTION_Z_SCORE
 from cocon.classifiers.clips.scaling import Scaler
 from cocon.classifiers.clips.weighting import HeldOut, usable_groups
 from cocon.datasets.manifest import TRAIN, Video
@@ -52,4 +52,4 @@ def direction_matters(features: Mapping[str, Features], videos: Sequence[Video],
     without_mirror_N = hits({view: table.without_mirror() for view, table in features.items()})
     gained = int((without_mirror_N & ~with_mirror_N).sum())
     lost = int((with_mirror_N & ~without_mirror_N).sum())
-    return bool(gained - lost > DIRECTION_EVIDENCE * np.sqrt(gained + lost))
+    return bool(gained - lost > MIN_DIRECTION_Z_SCORE * np.sqrt(gained + lost))

@@ -1,44 +1,43 @@
-"""Leaves out views that are weak or costly.
+"""Removes views from an ensemble if their weight is small, or if cheaper views are as accurate.
 
-Retrieval and suggestions do without weak views. A model's classifier has all but negligible ones,
-except in projects of 0.5.0 and 0.6.0.
+A model's classifier loses only the negligible views. Retrieval and ``cocon suggest`` also lose the weak
+ones. Only the classifiers of projects of 0.5.0 and 0.6.0 lose the costly ones.
 """
 
 from collections.abc import Sequence
 
-from cocon.classifiers.clips.constants import LEAST_SHARE
+from cocon.classifiers.clips.constants import MIN_VIEW_WEIGHT
 from cocon.classifiers.clips.weighting import HeldOut, Shares
-from cocon.classifiers.costs import cheapest_views, cost_of, followed
+from cocon.classifiers.costs import cheapest_views, cost_of
 from cocon.registry.views import by_origin
 
 #: Views below this fraction of the largest weight are left out if they add nothing.
-_WEAK = 0.2
+_WEAK_WEIGHT_RATIO = 0.2
 #: Cheaper views may lose this much accuracy, including one standard error of the loss.
-_MARGIN = 0.02
+_MAX_ACCURACY_LOSS = 0.02
 
 
 def without_negligible(shares: Shares) -> Shares:
-    """Return the weights without the views that have next to none among those of their camera or sensor.
+    """Drop views with a negligible part of their camera's or sensor's weight, and renormalise the weights.
 
     Each camera and sensor keeps some views, since it must answer alone for a video that lacks the others.
     """
     negligible = set()
     for views in by_origin(shares).values():
-        of_origin = sum(shares[view] for view in views)
-        negligible |= {view for view in views if shares[view] < LEAST_SHARE * of_origin}
-    left = 1 - sum(shares[view] for view in sorted(negligible))
-    return {view: share / left for view, share in shares.items() if view not in negligible}
+        modality_weight = sum(shares[view] for view in views)
+        negligible |= {view for view in views if shares[view] < MIN_VIEW_WEIGHT * modality_weight}
+    remaining_weight = 1 - sum(shares[view] for view in sorted(negligible))
+    return {view: share / remaining_weight for view, share in shares.items() if view not in negligible}
 
 
 def without_weak(held_out: HeldOut, views: Sequence[str]) -> Shares:
     """Return the weights of the views, leaving out the weak ones unless that costs accuracy."""
     all_shares = held_out.shares(views)
-    strong_shares = held_out.shares(
-        view for view in views if all_shares[view] >= _WEAK * max(all_shares.values())
-    )
-    # A weak view may be the only one that tells two classes apart.
+    min_weight = _WEAK_WEIGHT_RATIO * max(all_shares.values())
+    strong_shares = held_out.shares(view for view in views if all_shares[view] >= min_weight)
     if strong_shares == all_shares:
         return all_shares
+    # A weak view may be the only one that tells two classes apart.
     if held_out.accuracy(all_shares) > held_out.accuracy(strong_shares) + held_out.noise:
         return all_shares
     return strong_shares
@@ -53,12 +52,12 @@ def without_costly(held_out: HeldOut, views: Sequence[str], framing: str) -> Sha
         framing: the value of ``clip.framing``, which affects what views cost.
     """
     all_shares = without_weak(held_out, views)
-    crops = followed(framing)
 
     def accuracy_lower_bound(subset: tuple[str, ...]) -> float:
         shares = without_weak(held_out, subset)
         standard_error = held_out.error_of_difference(shares, all_shares) if len(subset) < len(views) else 0
         return held_out.accuracy(shares) - standard_error
 
-    cheapest = without_weak(held_out, cheapest_views(views, accuracy_lower_bound, _MARGIN, **crops))
-    return min(all_shares, cheapest, key=lambda shares: cost_of(shares, **crops))
+    cheap_views = cheapest_views(views, accuracy_lower_bound, _MAX_ACCURACY_LOSS, framing)
+    cheap_shares = without_weak(held_out, cheap_views)
+    return min(all_shares, cheap_shares, key=lambda shares: cost_of(shares, framing))

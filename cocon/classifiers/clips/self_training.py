@@ -12,7 +12,12 @@ from typing import NamedTuple
 import numpy as np
 
 from cocon.classifiers.clips.balance import balanced_targets
-from cocon.classifiers.clips.constants import FIRMNESS, SHARPNESS, SOFT_ROUNDS, TRUSTED_LABELS
+from cocon.classifiers.clips.constants import (
+    INVERSE_TEMPERATURE,
+    PRIOR_BALANCE_LABELS,
+    PRIOR_STRENGTH,
+    SELF_TRAINING_ROUNDS,
+)
 from cocon.classifiers.clips.logistic import softmax
 from cocon.classifiers.clips.ridge import kernel_scores
 from cocon.data.training_videos import sorted_by_hash
@@ -68,10 +73,10 @@ def pseudo_labels(kernel_NN: np.ndarray, labels_L: np.ndarray, *, balanced: bool
     frequencies_K = _frequencies_of_labels(counts_K)
     if balanced:
         predicted_K = np.bincount(scores_UK.argmax(1), minlength=class_count) + 1
-        trust = counts_K.mean() / (counts_K.mean() + TRUSTED_LABELS)
+        trust = counts_K.mean() / (counts_K.mean() + PRIOR_BALANCE_LABELS)
         frequencies_K = (1 - trust) * frequencies_K + trust * predicted_K / predicted_K.sum()
     soft_UK = with_frequencies(scores_UK, frequencies_K)
-    for _ in range(SOFT_ROUNDS - 1):
+    for _ in range(SELF_TRAINING_ROUNDS - 1):
         scores_UK = scores_after_fitting(np.r_[labels_LK, soft_UK])
         soft_UK = with_frequencies(scores_UK, frequencies_K)
     return soft_UK
@@ -148,9 +153,9 @@ def with_frequencies(
     This is Sinkhorn's iteration for unbalanced transport (Chizat et al. 2018, arXiv 1607.05816).
     The videos count by their ``weights_U``, by default equally.
     """
-    odds_UK = softmax(SHARPNESS * scores_UK / max(scores_UK.std(), 1e-6)) + 1e-12
+    odds_UK = softmax(INVERSE_TEMPERATURE * scores_UK / max(scores_UK.std(), 1e-6)) + 1e-12
     factors_K = np.ones(len(frequencies_K))
     for _ in range(15):
         soft_UK = odds_UK * factors_K / (odds_UK @ factors_K)[:, None]
-        factors_K = (factors_K * frequencies_K / np.average(soft_UK, 0, weights_U)) ** FIRMNESS
+        factors_K = (factors_K * frequencies_K / np.average(soft_UK, 0, weights_U)) ** PRIOR_STRENGTH
     return np.asarray(soft_UK)

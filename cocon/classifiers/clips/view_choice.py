@@ -3,7 +3,7 @@
 from cocon.classifiers.clips.pruning import without_costly
 from cocon.classifiers.clips.training_set import TrainingSet
 from cocon.classifiers.clips.weighting import Shares
-from cocon.classifiers.costs import ALL_VIEWS, DELIVERED, FAST, cost_of, followed, view_sets
+from cocon.classifiers.costs import ALL_VIEWS, DELIVERED, FAST, cost_of, view_sets
 from cocon.classifiers.view_choice import fast_views
 
 
@@ -18,12 +18,11 @@ def choose_views(training: TrainingSet, framing: str) -> dict[str, Shares]:
     """
     held_out = training.held_out
     views = list(training.features)
-    crops = followed(framing)
     delivered = without_costly(held_out, views, framing) if training.prunes else training.shares
     chosen = {ALL_VIEWS: training.shares, DELIVERED: delivered}
-    shares_by_subset = {subset: training.shares_of(subset) for subset in view_sets(views, **crops)}
+    shares_by_subset = {subset: training.shares_of(subset) for subset in view_sets(views, framing)}
     shares_by_subset[tuple(delivered)] = delivered
-    costs = {subset: cost_of(subset, **crops) for subset in shares_by_subset}
+    costs = {subset: cost_of(subset, framing) for subset in shares_by_subset}
     fast = fast_views(costs, tuple(delivered), lambda subset: held_out.accuracy(shares_by_subset[subset]))
     if fast:
         chosen[FAST] = shares_by_subset[fast]

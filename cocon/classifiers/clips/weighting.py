@@ -6,11 +6,11 @@ import numpy as np
 
 from cocon.classifiers.clips.balance import balanced_sample, has_other_groups
 from cocon.classifiers.clips.constants import (
-    EVENING_OUT,
-    LEAST_SPREAD,
-    OF_ACTIONS,
-    OF_PLACES,
-    SAME_PLACE,
+    ACCURACY_SMOOTHING,
+    ACTION_VIEW_WEIGHT,
+    MIN_COSINE_STD,
+    SAME_SCENE_COSINE,
+    SCENE_VIEW_WEIGHT,
     SEPARATION_POWER,
     WEIGHT_POWER,
 )
@@ -27,15 +27,16 @@ _MAX_VIDEOS = 2000
 
 
 def unlabelled_weights(views: Iterable[str]) -> Shares:
-    """Return the weights to use without labels, which favour views of actions over views of places."""
-    return _normalised({view: OF_ACTIONS if view in _ACTION_VIEWS else _prior_weight(view) for view in views})
+    """Return the weights to use without labels, which favour views of actions over views of scenes."""
+    weights = {view: ACTION_VIEW_WEIGHT if view in _ACTION_VIEWS else _prior_weight(view) for view in views}
+    return _normalised(weights)
 
 
 def _prior_weight(view: str) -> float:
-    """Return a lower weight for views that mostly show the place: rgb and pretrained image models."""
+    """Return a lower weight for views that mostly show the scene: rgb and pretrained image models."""
     entry = view_named(view)
-    shows_place = entry.content == "photograph" or (entry.is_pretrained and view not in _ACTION_VIEWS)
-    return OF_PLACES if shows_place else 1.0
+    shows_scene = entry.content == "photograph" or (entry.is_pretrained and view not in _ACTION_VIEWS)
+    return SCENE_VIEW_WEIGHT if shows_scene else 1.0
 
 
 class HeldOut:
@@ -72,7 +73,7 @@ class HeldOut:
         self._places_N = joined_by_place(z, self._labels_N, groups_N[rows])
         self._sizes_C = np.bincount(self._labels_N)
         self._kernels = {view: z_ND.astype(float) @ z_ND.T for view, z_ND in z.items()}
-        self.noise = EVENING_OUT / np.sqrt(len(rows))
+        self.noise = ACCURACY_SMOOTHING / np.sqrt(len(rows))
         self._hits: dict[tuple[tuple[str, float], ...], np.ndarray] = {}
 
     def hits(self, shares: Mapping[str, float]) -> np.ndarray:
@@ -134,7 +135,7 @@ def spread_of(z_ND: np.ndarray) -> float:
     if len(z_ND) < 3:  # a view that shows nothing gets the least weight
         return 1.0
     cosines_NN = z_ND @ z_ND.T
-    return max(float(cosines_NN[np.triu_indices(len(z_ND), 1)].std()), LEAST_SPREAD)
+    return max(float(cosines_NN[np.triu_indices(len(z_ND), 1)].std()), MIN_COSINE_STD)
 
 
 def _normalised(weights: Mapping[str, float]) -> Shares:
@@ -178,7 +179,7 @@ def joined_by_place(z: Mapping[str, np.ndarray], labels_N: np.ndarray, groups_N:
     sizes_C = np.bincount(labels_N)
     member = list(range(len(labels_N)))  # a video of each cluster, by the numbers that linkage gives them
     for first, second, distance, _ in linkage(distances, "average"):
-        if distance > 1 - SAME_PLACE:
+        if distance > 1 - SAME_SCENE_COSINE:
             break
         member.append(member[int(first)])
         place = places_N[member[int(first)]]

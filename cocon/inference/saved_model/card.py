@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from statistics import mean
 from typing import Any
 
-from cocon.classifiers.costs import COST_IN_WORDS, DELIVERED, FAST, cost_of, followed
+from cocon.classifiers.costs import COST_IN_WORDS, DELIVERED, FAST, cost_of
 from cocon.evaluation.by_class import ByClass
 from cocon.evaluation.class_tables import class_note, class_table, threshold_note, threshold_table
 from cocon.evaluation.headline import Headline
@@ -392,7 +392,7 @@ def _speed(config: ModelConfig, weights: Mapping[str, float], fast: Sequence[str
     }
     lines = ["| classifier | views | cost | top-1 |", "| --- | --- | --- | --- |"]
     for name, classifier_views in views.items():
-        cost = cost_of(classifier_views, **followed(config.clip.framing))
+        cost = cost_of(classifier_views, config.clip.framing)
         top1 = f"{100 * tested[name].top1:.1f} %" if tested else "not measured"
         lines.append(f"| {TRADEOFFS[name]} | {', '.join(classifier_views)} | {cost:.2f} | {top1} |")
     return "\n".join(["\n## Accuracy against cost\n", *lines, f"\n{COST_IN_WORDS}\n"])

@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 
-from cocon.classifiers.costs import cost_of, followed, view_sets
+from cocon.classifiers.costs import cost_of, view_sets
 from cocon.classifiers.view_choice import cheap_views, fast_views
 from cocon.files import atomic_path, write_json
 from cocon.machine.workers import results_of
@@ -222,11 +222,11 @@ def _view_sets(views: Sequence[str], framing: str) -> dict[Views, float]:
     local = [
         view for view in video_views if not view_named(view).is_pretrained and view not in whole.values()
     ]
-    costs = {chosen: cost_of(chosen, **followed(framing)) for chosen in view_sets(local, **followed(framing))}
+    costs = {chosen: cost_of(chosen, framing) for chosen in view_sets(local, framing)}
     for chosen in view_sets(list(whole)) if whole else ():
         costs[tuple(whole[view] for view in chosen)] = cost_of(chosen)
     paid = [view for view in views if view not in whole.values()]
-    return costs | {tuple(views): cost_of(paid, **followed(framing))}
+    return costs | {tuple(views): cost_of(paid, framing)}
 
 
 def write_trained(folder: Path, evaluation: Evaluation, classifiers: Mapping[str, StepClassifier]) -> None:
