@@ -54,7 +54,7 @@ def restore_rows(settings: FolderDataset) -> None:
     listed = _cells_by_path(settings).keys()
     clips = []
     for clip in known.clips:
-        has_row = not listed.isdisjoint(whereabouts.video for whereabouts in clip.whereabouts)
+        has_row = not listed.isdisjoint(location.video for location in clip.locations)
         clips.append(clip if has_row else replace(clip, is_gone=True))
     write_known_clips(settings.table, replace(known, clips=tuple(clips)))
 

@@ -28,7 +28,7 @@ from cocon.datasets.own.folder_table import clips_below, natural_key
 from cocon.datasets.own.known_clips import (
     KnownClip,
     KnownClips,
-    Whereabouts,
+    PreviousLocation,
     known_clips_file,
     read_known_clips,
 )
@@ -91,7 +91,7 @@ class _Clip:
         self.labels = as_read if is_edited else self.known.labels
 
     @property
-    def last_time_here(self) -> Whereabouts | None:
+    def last_time_here(self) -> PreviousLocation | None:
         """What was known about it when it last lay in today's folders, if it has just returned to them."""
         if self.place == self.known.place:
             return None
@@ -276,12 +276,12 @@ class _Merge:
             The rows, and the clip as it was known when these were written.
         """
         taken = []
-        for whereabouts in clip.whereabouts:
-            path = whereabouts.video
+        for location in clip.locations:
+            path = location.video
             is_own = path == clip.file.video and not clip.is_gone
             is_free = path not in self._former_paths and path not in self._paths
             if (is_own or is_free) and path in self._rows_by_path:
-                taken.append((self._rows_by_path.pop(path), clip.as_at(whereabouts)))
+                taken.append((self._rows_by_path.pop(path), clip.as_at(location)))
         return taken[0] if taken else ([], clip)
 
     def clip_of(self, file: SeenFile, place: Place, known: KnownClip | None) -> _Clip:
@@ -475,8 +475,8 @@ def _as_absent(clip: KnownClip) -> SplitClip:
 
 def _remembered(clip: _Clip) -> KnownClip:
     """Return what the next run will know about a file of the folder."""
-    by_path = {whereabouts.video: whereabouts for whereabouts in clip.known.whereabouts}
-    earlier = tuple(whereabouts for path, whereabouts in by_path.items() if path != clip.file.video)
+    by_path = {location.video: location for location in clip.known.locations}
+    earlier = tuple(location for path, location in by_path.items() if path != clip.file.video)
     role = clip.as_split_clip().role
     as_written = [(clip.place.label, cells["label"]) for _, cells in clip.rows[:1]]
     labels = tuple(dict.fromkeys([*as_written, *clip.labels]))

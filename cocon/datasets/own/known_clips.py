@@ -23,7 +23,7 @@ Cells = dict[str, str]
 """The cells of a row, by column."""
 
 
-class Whereabouts(NamedTuple):
+class PreviousLocation(NamedTuple):
     """A path that a clip has had, with the attributes of :class:`KnownClip` that belonged to it."""
 
     video: str
@@ -55,20 +55,20 @@ class KnownClip:
     split: str
     group: str
     is_tested: bool = False
-    earlier: tuple[Whereabouts, ...] = ()
+    earlier: tuple[PreviousLocation, ...] = ()
     is_gone: bool = False
     last_rows: tuple[Cells, ...] = ()
     is_left_out: bool = False
     labels: tuple[tuple[str, str], ...] = ()
 
     @property
-    def whereabouts(self) -> tuple[Whereabouts, ...]:
+    def locations(self) -> tuple[PreviousLocation, ...]:
         """All paths that it has had, the latest first."""
-        return Whereabouts(self.file.video, self.place, self.split, self.group), *self.earlier
+        return PreviousLocation(self.file.video, self.place, self.split, self.group), *self.earlier
 
-    def as_at(self, whereabouts: Whereabouts) -> Self:
+    def as_at(self, location: PreviousLocation) -> Self:
         """Return the clip as it was known at one of its paths."""
-        video, place, split, group = whereabouts
+        video, place, split, group = location
         return replace(self, file=replace(self.file, video=video), place=place, split=split, group=group)
 
 
