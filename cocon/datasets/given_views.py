@@ -1,7 +1,7 @@
 """Validates ``--view``, ``--training-view``, ``--rate`` and ``--read-as``, and their Python equivalents."""
 
 import os
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Self, cast, get_args
@@ -30,6 +30,24 @@ def _absolute(folders: Folders | None) -> dict[str, Path]:
     return {name: Path(folder).absolute() for name, folder in (folders or {}).items()}
 
 
+def _keep_spelling(previous: Path, given: Path) -> Path:
+    """Return ``given``, or ``previous`` if it is the same folder, so that the settings do not change."""
+    return previous if previous.resolve() == given.resolve() else given
+
+
+def _updated(view: ObservedView, **changes: object) -> ObservedView:
+    """Return a validated copy of a view. ``model_copy`` would keep its cached ``is_video``."""
+    return ObservedView.model_validate(view.model_dump(mode="json") | changes)
+
+
+def _has_frame_folders(dataset: Dataset, modalities: Iterable[ObservedView]) -> bool:
+    """Return whether any camera of a user's dataset has folders of images, which need a frame rate."""
+    if not isinstance(dataset, OwnDataset):
+        return False
+    folders = [dataset.videos, *(view.files for view in modalities if view.files)]
+    return any(map(holds_frame_folders, folders))
+
+
 @dataclass(frozen=True)
 class GivenViews:
     """The folders of second videos, tracks and sensors and their rates (Hz), by the name of their view.
@@ -48,7 +66,7 @@ class GivenViews:
     def __post_init__(self) -> None:
         if both := self.views.keys() & self.training_views.keys():
             raise ConfigError(f"'{min(both)}' is given as a view and as a training view", "leave out one")
-        for name, folder in {**self.views, **self.training_views}.items():
+        for name, folder in self._folders.items():
             try:
                 if name not in self.precomputed:
                     check_name_of_view(name)
@@ -89,12 +107,16 @@ class GivenViews:
         return cls(_absolute(views), _absolute(training_views), rates)
 
     @property
+    def _folders(self) -> dict[str, Path]:
+        return {**self.views, **self.training_views}
+
+    @property
     def precomputed(self) -> dict[str, Path]:
-        """The folders of flow and masks, which are views of the video and no observed ones."""
+        """The folders of flow and masks, which are views of the video and not extra modalities."""
         return {name: folder for name, folder in self.views.items() if name in PRECOMPUTED}
 
     def without_precomputed(self) -> Self:
-        """Return all else that is given."""
+        """Return these options without the folders of flow and masks."""
         return replace(
             self, views={name: path for name, path in self.views.items() if name not in PRECOMPUTED}
         )
@@ -104,7 +126,10 @@ class GivenViews:
         return self.rates.get(name, self.rates.get(ANY_VIEW, otherwise))
 
     def split_frame_rate(self, has_signals: bool) -> tuple[float | None, Self]:
-        """Return the rate that is given for the videos, and the rest. Signals come first for a plain rate."""
+        """Return the frame rate of the main videos, and these options without it.
+
+        A rate without a name belongs to the tracks and sensors if there are any, and otherwise to the videos.
+        """
         keys = [_VIDEO] if has_signals else [_VIDEO, ANY_VIEW]
         frame_rate = next((self.rates[key] for key in keys if key in self.rates), None)
         others = {name: rate for name, rate in self.rates.items() if name not in keys}
@@ -116,26 +141,31 @@ class GivenViews:
         Raises:
             ConfigError: a name is taken, or a rate applies to nothing.
         """
-        rest = self.without_precomputed()
-        folders = {**rest.views, **rest.training_views}
-        observed = section.observed | {name: ObservedView(files=folder) for name, folder in folders.items()}
-        frame_rate, rest = rest.split_frame_rate(not all(view.is_video for view in observed.values()))
-        keys: dict[str, Any] = {"observed": rest.on_top_of(section.observed)} if rest else {}
+        options = self.without_precomputed()
+        given_modalities = {name: ObservedView(files=folder) for name, folder in options._folders.items()}
+        modalities = section.observed | given_modalities
+        has_signals = not all(view.is_video for view in modalities.values())
+        frame_rate, modality_options = options.split_frame_rate(has_signals)
+
+        keys: dict[str, Any] = {}
+        if modality_options:
+            keys["observed"] = modality_options.on_top_of(section.observed)
         if frame_rate:
-            seconds = [view.files for view in observed.values() if view.files]
-            places = [section.videos, *seconds] if isinstance(section, OwnDataset) else []
-            if not any(map(holds_frame_folders, places)):
+            if not _has_frame_folders(section, modalities.values()):
                 raise ConfigError(*_NEEDS_NO_RATE)
             keys["frame_rate"] = frame_rate
-        roots = dict(section.precomputed)
-        for view, root in self.precomputed.items():
-            if view not in roots or roots[view].resolve() != root.resolve():
-                roots[view] = root
-        if roots and section.in_place_of_videos:
+        keys["precomputed"] = self._precomputed_on_top_of(section)
+        current = section.model_dump(mode="json", exclude_none=True)
+        return {key: value for key, value in keys.items() if value != current.get(key)}
+
+    def _precomputed_on_top_of(self, section: Dataset) -> dict[str, str]:
+        """Return the new value of a data set's key ``precomputed``."""
+        folders = dict(section.precomputed)
+        for view, folder in self.precomputed.items():
+            folders[view] = _keep_spelling(folders.get(view, folder), folder)
+        if folders and section.in_place_of_videos:
             raise ConfigError(_NEED_VIDEOS)
-        keys["precomputed"] = {view: str(root) for view, root in roots.items()}
-        present = section.model_dump(mode="json", exclude_none=True)
-        return {key: value for key, value in keys.items() if value != present.get(key)}
+        return {view: str(folder) for view, folder in folders.items()}
 
     def roles_on_top_of(self, earlier: Mapping[str, ColumnRole]) -> dict[str, ColumnRole]:
         """Merge the given roles of columns into earlier ones. The role ``auto`` removes an earlier one."""
@@ -159,35 +189,41 @@ class GivenViews:
         """
         if self.precomputed:
             raise ConfigError(_NEED_VIDEOS)
-        sections = {name: view.model_dump(mode="json") for name, view in observed.items()}
-        for name, folder in {**self.views, **self.training_views}.items():
-            previous_folder = observed[name].files if name in observed else folder
-            if previous_folder is None:
-                raise ConfigError(f"'{name}' is the name of the folder's own files", "choose another name")
-            files = previous_folder if previous_folder.resolve() == folder.resolve() else folder
-            sections[name] = sections.get(name, {}) | {
-                "files": str(files),
-                "training_only": name in self.training_views,
-            }
-            if ObservedView(**sections[name]).is_video:
-                sections[name]["content"] = "videos"  # so that no job has to look
-        self.check_rates(sections)
-        has_videos = all(section["files"] for section in sections.values())
-        for name, section in sections.items():
-            if section.get("content") == "videos" and not has_videos:
-                raise ConfigError(
-                    f"the view '{name}' has videos: {VIDEOS_COME_FIRST}", "swap the two folders"
-                )
-        # A plain rate is meant for what this command names, and not for the views of earlier ones.
-        for name, section in sections.items():
-            is_named = not section["files"] or name in {*self.views, *self.training_views, *self.rates}
-            if section.get("content") == "videos":
-                section["rate"] = self.rates.get(name, section.get("rate"))
-            elif is_named or not (self.views or self.training_views):
-                section["rate"] = self.rate_of(name, section.get("rate"))
-            if section.get("content") != "videos":
-                section["read_as"] = self.roles_on_top_of(section.get("read_as") or {}) or None
+        modalities = dict(observed)
+        for name in self._folders:
+            modalities[name] = self._with_folder(name, observed.get(name))
+        self.check_rates(modalities)
+
+        # A modality without a folder is the data set's own files, which then are not videos.
+        has_main_videos = all(view.files for view in modalities.values())
+        cameras = [name for name, view in modalities.items() if view.content == "videos"]
+        if cameras and not has_main_videos:
+            raise ConfigError(
+                f"the view '{cameras[0]}' has videos: {VIDEOS_COME_FIRST}", "swap the two folders"
+            )
         return {
-            name: ObservedView(**section).model_dump(mode="json", exclude_none=True)
-            for name, section in sections.items()
+            name: self._with_rate_and_roles(name, view).model_dump(mode="json", exclude_none=True)
+            for name, view in modalities.items()
         }
+
+    def _with_folder(self, name: str, existing: ObservedView | None) -> ObservedView:
+        """Return a modality with its given folder. One that exists keeps its other settings."""
+        folder = self._folders[name]
+        if existing is not None:
+            if existing.files is None:
+                raise ConfigError(f"'{name}' is the name of the folder's own files", "choose another name")
+            folder = _keep_spelling(existing.files, folder)
+        training_only = name in self.training_views
+        view = _updated(existing or ObservedView(), files=str(folder), training_only=training_only)
+        # With the content in the settings, no job has to search the folder for it.
+        return _updated(view, content="videos") if view.is_video else view
+
+    def _with_rate_and_roles(self, name: str, view: ObservedView) -> ObservedView:
+        """Return a modality with what ``--rate`` and ``--read-as`` say about it."""
+        if view.content == "videos":
+            return _updated(view, rate=self.rates.get(name, view.rate))
+        # In `--view gyro=DIR --rate 50`, the rate is not meant for the folders of earlier commands.
+        is_named = not view.files or name in self._folders or name in self.rates
+        rate = self.rate_of(name, view.rate) if is_named or not self._folders else view.rate
+        roles = self.roles_on_top_of(view.read_as or {})
+        return _updated(view, rate=rate, read_as=roles or None)

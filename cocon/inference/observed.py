@@ -19,7 +19,7 @@ from cocon.datasets.partners.placing import place_signals
 from cocon.datasets.partners.search import PartnerSearch, ViewSource
 from cocon.datasets.precomputed import with_precomputed
 from cocon.errors import ConfigError, DatasetError
-from cocon.inference.readings import reading_for, split_frame_rate, with_readings
+from cocon.inference.readings import MAIN_CAMERA, reading_for, split_frame_rate, with_readings
 from cocon.inference.saved_model.config import ModelConfig
 from cocon.inference.views.observed import ObservedModel
 from cocon.registry.views import SECOND_VIDEO, SIGNAL
@@ -182,7 +182,7 @@ def _warn_of_lacking(videos: Sequence[Video], name: str, given: GivenViews) -> N
 @contextmanager
 def own_files(videos: Sequence[Video]) -> Iterator[None]:
     """Apply the reading of the videos, and let those that are tracks or channels count as recordings."""
-    reading = next((video.readings[""] for video in videos if video.readings), current_reading())
+    reading = next((video.readings[MAIN_CAMERA] for video in videos if video.readings), current_reading())
     files = (file for video in videos for file in video.signals.values() if file.path == video.path)
     with reading.applied(), as_recordings(files):
         yield

@@ -1,4 +1,8 @@
-"""Reads the pictures of a prediction as those of the training, unless the user gives another rate."""
+"""Chooses the decoder options of a prediction: those of the training, unless the user gives another rate.
+
+A :class:`Reading` holds these options for one camera: the frame rate of image folders, the series of images
+to read, and the scale of 16-bit grey.
+"""
 
 import logging
 from collections.abc import Sequence
@@ -16,35 +20,48 @@ from cocon.video.whole import USUAL_FPS
 
 log = logging.getLogger(__name__)
 
+#: The key of the main camera in ``Video.readings``. Other cameras have the names that ``--view`` gave them.
+MAIN_CAMERA = ""
+
 
 def split_frame_rate(config: ModelConfig, given: GivenViews) -> tuple[float | None, GivenViews]:
-    """Return the rate that is given for the videos themselves, and all else that is given."""
-    return given.split_frame_rate(any(name + SECOND_VIDEO not in config.views for name in config.observed))
+    """Return the frame rate that the user gave for the main camera, and the user's other options."""
+    has_signals = any(name + SECOND_VIDEO not in config.views for name in config.observed)
+    return given.split_frame_rate(has_signals)
 
 
-def reading_for(config: ModelConfig, given: GivenViews, origin: str = "") -> Reading:
-    """Return how a model reads the videos, or the second videos of the name ``origin``."""
-    views = by_origin(config.extraction).get(origin)
-    trained = Reading.of(config.extraction_as_read[views[0]]) if views else Reading()
-    rate, _ = split_frame_rate(config, given)
-    if origin:
-        rate = given.rates.get(origin) or config.observed[origin].rate or rate
-    return replace(trained, rate=rate or trained.rate, series=origin or trained.series)
+def reading_for(config: ModelConfig, given: GivenViews, camera: str = MAIN_CAMERA) -> Reading:
+    """Return the decoder options with which a model reads the videos of one camera."""
+    views = by_origin(config.extraction).get(camera)
+    as_trained = Reading.of(config.extraction_as_read[views[0]]) if views else Reading()
+    main_rate, _ = split_frame_rate(config, given)
+    if camera == MAIN_CAMERA:
+        return replace(as_trained, rate=main_rate or as_trained.rate)
+    camera_rate = given.rates.get(camera) or config.observed[camera].rate
+    return replace(as_trained, rate=camera_rate or main_rate or as_trained.rate, series=camera)
 
 
 def with_readings(videos: Sequence[Video], config: ModelConfig, given: GivenViews) -> list[Video]:
-    """Return the videos with their readings. Raises ConfigError if a given rate applies to none of them."""
-    origins = {"", *(name for video in videos for name in video.second_videos)}
-    readings = {origin: reading_for(config, given, origin) for origin in sorted(origins)}
-    rate, _ = split_frame_rate(config, given)
-    if rate and not any(example_folder(video.files) for video in videos):
+    """Return the videos with the decoder options of each camera.
+
+    Raises:
+        ConfigError: a frame rate is given, but no video is a folder of images.
+    """
+    cameras = {MAIN_CAMERA, *(name for video in videos for name in video.second_videos)}
+    readings = {camera: reading_for(config, given, camera) for camera in sorted(cameras)}
+    main_rate, _ = split_frame_rate(config, given)
+    if not main_rate:
+        _log_assumed_rate(videos, readings[MAIN_CAMERA])
+    elif not any(example_folder(video.files) for video in videos):
         raise ConfigError("a rate is for tracks and sensors or folders of frames, and these are only videos")
-    folder = example_folder([video.path for video in videos])
-    with readings[""].applied():
-        is_assumed = folder and not rate and not has_timestamps(folder)
-    if is_assumed:
-        assumed = readings[""].rate or USUAL_FPS
-        log.info(
-            "image folders are assumed to have %g frames per second; --rate video=HZ changes this", assumed
-        )
     return [replace(video, readings=readings) for video in videos]
+
+
+def _log_assumed_rate(videos: Sequence[Video], reading: Reading) -> None:
+    """Say which frame rate is assumed, if the videos are folders of images without timestamps."""
+    folder = example_folder([video.path for video in videos])
+    with reading.applied():
+        if not folder or has_timestamps(folder):
+            return
+    rate = reading.rate or USUAL_FPS
+    log.info("image folders are assumed to have %g frames per second; --rate video=HZ changes this", rate)

@@ -8,11 +8,15 @@ from dataclasses import dataclass
 from cocon.signals.formats.cells import cell_kind, split_cells
 from cocon.signals.formats.lines import Lines
 
-#: None stands for blanks. The first one wins where several fit.
+#: None stands for whitespace. The first one wins where several fit.
 _SEPARATORS = ("\t", ";", "|", ",", None)
-#: The dialect is told from so many lines, which are spread over the file.
+#: The dialect is detected from about this many lines, which are spread over the file.
 _SAMPLE_LINES = 30
-_LONGEST_HEADER = 1000
+#: The longest text above and below a table that is expected, in lines.
+_MAX_HEADER_LINES = 1000
+_MAX_FOOTER_LINES = 30
+#: The column names are looked for in this many lines, from the first line that looks like a row.
+_MAX_METADATA_LINES = 10
 _DIGIT = re.compile(r"\d")
 
 
@@ -21,7 +25,7 @@ class Dialect:
     """How the rows of a table are written.
 
     Attributes:
-        separator: the character between the cells; None for blanks.
+        separator: the character between the cells; None for whitespace.
         width: the number of cells in a row.
         values: the columns that hold numbers or times.
         texts: the columns that hold text, including times such as ``10:00:00``.
@@ -46,9 +50,11 @@ class Dialect:
         return kinds["number"] + kinds["clock"] > kinds["text"]
 
     def is_header(self, line: str) -> bool:
-        """Return whether a line has different words wherever the rows have values."""
-        different_cells = len(set(split_cells(line, self.separator)))
-        return 1 < len(self.values) == self.count_kinds(line)["text"] <= different_cells
+        """Return whether a line names the columns: it has distinct words where the rows have values."""
+        column_count = len(self.values)
+        if column_count < 2 or self.count_kinds(line)["text"] != column_count:
+            return False
+        return len(set(split_cells(line, self.separator))) >= column_count
 
     def count_kinds(self, line: str) -> Counter[str]:
         """Count the kinds of cells that a line has in the columns of values."""
@@ -58,45 +64,83 @@ class Dialect:
 
 def find_dialect(lines: Lines) -> Dialect:
     """Return the dialect whose separator turns the most cells into values."""
-    body = range(min(len(lines) // 2, _LONGEST_HEADER), len(lines))
-    sample = [lines[index] for index in body[:: max(1, len(body) // _SAMPLE_LINES)]]
-    if not _DIGIT.search("".join(sample)):  # The animal is rarely seen.
-        sample = list(deque(filter(_DIGIT.search, lines), maxlen=_SAMPLE_LINES))
+    sample = _sample_lines(lines)
+    if _is_one_column_with_decimal_commas(lines, sample):
+        return _dialect_with("\t", sample)  # These lines have no tab, so each stays one cell.
     dialects = [_dialect_with(separator, sample) for separator in _SEPARATORS]
-    is_one_column_with_decimal_commas = (
-        "," not in lines[0]
-        and all(re.fullmatch(r"-?\d+(,\d+)?", line) for line in sample)
-        and (len(lines) < 2 or cell_kind(lines[1]) == "number")
-    )
-    if is_one_column_with_decimal_commas:
-        return dialects[0]
     return max(dialects, key=lambda dialect: (dialect.width > 1, dialect.share_of_values))
 
 
 def find_rows(lines: Lines, dialect: Dialect) -> range:
-    """Return the indices of the table's rows, without the text above and below them."""
+    """Return the indices of the table's data rows.
+
+    A file has these parts, of which all but the data are optional::
+
+        rate,50,1        metadata, which may look like data
+        time,x,y         the column names
+        ,,               empty rows, before the tracker has found anything; they count as data
+        0.02,3.1,4.5     data
+        0.04,3.          a footer: totals, a remark, or a row that was cut off
+    """
     if not dialect.values:
         return range(0)
-    # The file may end with a sum, a remark, or the row at which the battery ran out.
-    end = len(lines)
-    while end > max(0, len(lines) - _SAMPLE_LINES):
-        kinds = dialect.count_kinds(lines[end - 1])
+    end = _footer_start(lines, dialect)
+    start = _first_filled_row(lines, dialect, end)
+    while 0 < start < end and _is_empty_row(lines[start - 1], dialect):
+        start -= 1
+    return range(start, end)
+
+
+def _sample_lines(lines: Lines) -> list[str]:
+    """Return some lines that are likely to be data rows."""
+    body = range(min(len(lines) // 2, _MAX_HEADER_LINES), len(lines))
+    step = max(1, len(body) // _SAMPLE_LINES)
+    sample = [lines[index] for index in body[::step]]
+    if any(map(_DIGIT.search, sample)):
+        return sample
+    # A tracker writes empty cells or NaN while it detects nothing, so an even sample can miss all numbers.
+    # Of the lines with a digit, the last ones are the least likely to belong to the header.
+    return list(deque(filter(_DIGIT.search, lines), maxlen=_SAMPLE_LINES))
+
+
+def _is_one_column_with_decimal_commas(lines: Lines, sample: Sequence[str]) -> bool:
+    """Return whether a line such as ``3,5`` is one number, because the header names a single column."""
+    return (
+        "," not in lines[0]
+        and all(re.fullmatch(r"-?\d+(,\d+)?", line) for line in sample)
+        and (len(lines) < 2 or cell_kind(lines[1]) == "number")
+    )
+
+
+def _footer_start(lines: Lines, dialect: Dialect) -> int:
+    """Return the index after the last row that has all columns of values, and no text in them."""
+    earliest = max(0, len(lines) - _MAX_FOOTER_LINES)
+    for index in reversed(range(earliest, len(lines))):
+        kinds = dialect.count_kinds(lines[index])
         if not kinds["text"] and kinds.total() == len(dialect.values):
-            break
-        end -= 1
-    first = next((index for index in range(end) if dialect.is_row(lines[index])), end)
-    # Facts about the recording may look like rows; the names of the columns stand below them.
-    for index in range(first, min(first + 10, end - 1)):
+            return index + 1
+    return earliest
+
+
+def _first_filled_row(lines: Lines, dialect: Dialect, end: int) -> int:
+    """Return the index at which the data begin, or ``end`` if there are none. Empty rows may lie above."""
+    start = _skip_metadata(lines, dialect, end)
+    # A line with a number between the column names and the data is a damaged row, and no second header.
+    has_line_between = 1 < start < end and dialect.is_header(lines[start - 2])
+    if has_line_between and dialect.count_kinds(lines[start - 1])["number"]:
+        return start - 1
+    return start
+
+
+def _skip_metadata(lines: Lines, dialect: Dialect, end: int) -> int:
+    """Return the index of the first line that looks like data, or the one after column names below it."""
+    first_numeric = next((index for index in range(end) if dialect.is_row(lines[index])), end)
+    nearby = range(first_numeric, min(first_numeric + _MAX_METADATA_LINES, end - 1))
+    for index in reversed(nearby):
+        # Column names that only repeat earlier ones lie within the data.
         if dialect.is_header(lines[index]) and lines[index] not in lines.between(0, index):
-            first = index + 1
-    # A row with a wrong cell is no header, if there is one above it.
-    has_header_above = 1 < first < end and dialect.is_header(lines[first - 2])
-    if has_header_above and dialect.count_kinds(lines[first - 1])["number"]:
-        first -= 1
-    # Rows in which nothing was seen count as frames.
-    while 0 < first < end and _is_empty_row(lines[first - 1], dialect):
-        first -= 1
-    return range(first, end)
+            return index + 1
+    return first_numeric
 
 
 def _is_empty_row(line: str, dialect: Dialect) -> bool:
@@ -106,9 +150,11 @@ def _is_empty_row(line: str, dialect: Dialect) -> bool:
 
 
 def _dialect_with(separator: str | None, sample: Sequence[str]) -> Dialect:
+    """Return the columns that a separator gives; none if it hardly ever isolates a number."""
     rows = [list(map(cell_kind, split_cells(line, separator))) for line in sample]
     rows = [row for row in rows if "number" in row]
-    if 10 * len(rows) <= sum(bool(_DIGIT.search(line)) for line in sample):
+    lines_with_digits = sum(bool(_DIGIT.search(line)) for line in sample)
+    if len(rows) <= lines_with_digits / 10:
         return Dialect(separator, 0, [], [])
     width, _ = Counter(map(len, rows)).most_common(1)[0]
     values = []

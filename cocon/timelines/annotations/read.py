@@ -1,4 +1,8 @@
-"""Tells the format of each file of annotations, reads them all, and says what was understood."""
+"""Reads files of annotations in any supported format, and merges them into one list of events.
+
+Each file or sheet is parsed into an :class:`Export`. Then :func:`_merge` resolves what depends on several
+exports, such as two observers of one recording. Last, the log says what was read and what was left out.
+"""
 
 import contextlib
 import logging
@@ -38,7 +42,7 @@ from cocon.timelines.annotations.video_names import VideoNames
 log = logging.getLogger(__name__)
 
 #: Files with these suffixes are mostly something else, so in a folder they need not even be text.
-_SELDOM = (".txt", ".xls")
+_AMBIGUOUS_SUFFIXES = (".txt", ".xls")
 _SUFFIXES = (
     ".csv",
     ".tsv",
@@ -49,16 +53,16 @@ _SUFFIXES = (
     ".vtt",
     ".srt",
     ".xml",
-    *_SELDOM,
+    *_AMBIGUOUS_SUFFIXES,
     *foreign.SUFFIXES,
 )
 #: The header is looked for among so many rows, since BORIS lists files and variables above it.
 _FIRST_ROWS = 200
 _FORMATS = "BORIS, ELAN, Label Studio, a 0/1 column per behaviour, WebVTT or SRT"
-#: So many classes, most of them with one event, are remarks or speech.
-_MANY_CLASSES = 50
+#: If this many classes have a single event, the labels are probably remarks or speech.
+_FREE_TEXT_CLASSES = 50
 #: At most so many lines are logged on what was read, and so many on what was not.
-_MOST_LINES = 12
+_MAX_LOG_LINES = 12
 
 
 @dataclass(frozen=True)
@@ -84,12 +88,26 @@ class Reading:
 
 
 @dataclass
-class _Collected:
+class _ParsedFiles:
     """The exports of some files, the errors of those that are refused, and the names of unknown ones."""
 
     exports: list[Export] = field(default_factory=list)
     refused: list[NoAnnotationsError] = field(default_factory=list)
     unknown: list[str] = field(default_factory=list)
+
+    @property
+    def used(self) -> list[Export]:
+        """The exports that say something about a recording."""
+        return [export for export in self.exports if export.watched or export.annotations]
+
+
+@dataclass(frozen=True)
+class _Merged:
+    """The events of all exports, those of second observers, and a sentence on each part that was left out."""
+
+    annotations: list[Annotation]
+    second_opinions: list[SecondOpinion]
+    left_out: list[str]
 
 
 def read_annotations(
@@ -119,47 +137,64 @@ def read_annotations(
     """
     if not (source.is_file() or source.is_dir()):
         return None
-    files = [path for path in annotation_files(source) if not path.name.endswith(CONFIGURATION)]
-    files = [path for path in files if not (layout and path.stem == "layout" and source.is_dir())]
-    alone = sum(path.suffix.lower() not in (*_SELDOM, ".xml", *foreign.SUFFIXES) for path in files) <= 1
+    files = _files_to_parse(source, has_layout=bool(layout))
+    unlikely_suffixes = (*_AMBIGUOUS_SUFFIXES, ".xml", *foreign.SUFFIXES)
+    is_single_file = sum(path.suffix.lower() not in unlikely_suffixes for path in files) <= 1
     names = VideoNames(videos, {recording.id: recording.video for recording in layout})
-    if all(has_saved_columns(path, list(SAVED_TIME_COLUMNS.values())) for path in files):
-        columns = None
-    context = Context(names, columns or Columns(), source.is_dir(), alone, literal, maybe_clips)
-    collected = _Collected()
+    # The tables that the labelling page saves have fixed column names.
+    are_saved_tables = all(has_saved_columns(path, list(SAVED_TIME_COLUMNS.values())) for path in files)
+    if columns is None or are_saved_tables:
+        columns = Columns()
+    context = Context(names, columns, source.is_dir(), is_single_file, literal, maybe_clips)
+
+    parsed = _ParsedFiles()
     for path in files:
-        _read(path, context, collected)
-    if not (exports := collected.exports):
-        _check_is_table(source, collected)
+        _parse_file(path, context, parsed)
+    exports = parsed.exports
+    if not exports:
+        _check_is_table(source, parsed)
         return None
-    check_found(source, context.columns, {name for export in exports for name in export.named})
-    dropped = label_tiers([export for export in exports if isinstance(export, Tiers)], context.columns)
+    check_found(source, columns, {name for export in exports for name in export.named})
+
+    merged = _merge(source, exports, columns, layout)
+    is_table = all(export.form == TABLE for export in exports)
+    if not is_table and not any(event.label for event in merged.annotations):
+        raise DatasetError(f"{source} has no annotated recording", "annotate one, and export again")
+    if not columns.label:
+        _check_classes(source, merged.annotations)
+    _log_outcome(source, parsed, merged)
+    our_timelines = [export for export in exports if export.ours and export.form != TABLE]
+    return Reading(
+        merged.annotations,
+        classes={label for export in exports for label in export.classes},
+        timelines={video for export in our_timelines for video in export.watched},
+        is_table=is_table,
+        is_complete=not (parsed.refused or parsed.unknown),
+        second_opinions=merged.second_opinions,
+    )
+
+
+def _files_to_parse(source: Path, *, has_layout: bool) -> list[Path]:
+    """Return the files of a source, without Label Studio's configuration and the table of the layout."""
+    files = [path for path in annotation_files(source) if not path.name.endswith(CONFIGURATION)]
+    if has_layout and source.is_dir():
+        return [path for path in files if path.stem != "layout"]
+    return files
+
+
+def _merge(source: Path, exports: Sequence[Export], columns: Columns, layout: Sequence[LaidOut]) -> _Merged:
+    """Merge the exports. They are changed in place, and afterwards hold only the events that are used."""
+    # Events can only be compared once each has its label, its observer, and its time in a recording.
+    speech_tiers = label_tiers([export for export in exports if isinstance(export, Tiers)], columns)
     _name_observers(source, exports)
     move_to_recordings(exports, layout)
-    dropped += drop_predictions(exports)
-    second_opinions = join_saved_tables(exports, context.columns.reference)
-    second_opinions += take_second_opinions(exports, context.columns.reference)
-    annotations = joined(exports)
-    is_table = all(export.form == TABLE for export in exports)
-    if not is_table and not any(event.label for event in annotations):
-        raise DatasetError(f"{source} has no annotated recording", "annotate one, and export again")
-    if not context.columns.label:
-        _check_classes(source, annotations)
-    for level, text in _messages(source, collected, annotations, dropped):
-        log_once(log, level, source.absolute(), printable(text, keep="\n"))
-    doubts = [doubt for export in exports for doubt in export.doubts]
-    for doubt in [*second_opinions, *doubts][:_MOST_LINES]:
-        log_once(log, logging.WARNING, source.absolute(), printable(str(doubt)))
-    return Reading(
-        annotations,
-        classes={label for export in exports for label in export.classes},
-        timelines={
-            video for export in exports if export.ours and export.form != TABLE for video in export.watched
-        },
-        is_table=is_table,
-        is_complete=not (collected.refused or collected.unknown),
-        second_opinions=second_opinions,
-    )
+
+    # Where exports cover the same time, one wins: a person over a prediction, a later saved answer over an
+    # earlier one, and the reference observer over the others.
+    replaced_predictions = list(drop_predictions(exports))
+    second_opinions = join_saved_tables(exports, columns.reference)
+    second_opinions += take_second_opinions(exports, columns.reference)
+    return _Merged(joined(exports), second_opinions, left_out=speech_tiers + replaced_predictions)
 
 
 def _name_observers(source: Path, exports: Sequence[Export]) -> None:
@@ -188,18 +223,18 @@ def annotation_files(source: Path) -> list[Path]:
     return sorted(path for path in paths if path.is_file())
 
 
-def _read(path: Path, context: Context, collected: _Collected) -> None:
+def _parse_file(path: Path, context: Context, parsed: _ParsedFiles) -> None:
     """Add what a file holds; a workbook has an export for each sheet."""
 
     def add(export: Export | None, place: str) -> None:
         if export is None:
-            collected.unknown.append(place)
+            parsed.unknown.append(place)
         else:
             export.predicted |= export.ours and is_unchanged(path)
-            collected.exports.append(export)
+            parsed.exports.append(export)
 
     suffix = path.suffix.lower()
-    with _refusals_kept(collected):
+    with _refusals_kept(parsed):
         foreign.check_file(path)
         if recording := signal_at(path):
             add(read_sample_labels(recording, context), str(path))
@@ -211,21 +246,23 @@ def _read(path: Path, context: Context, collected: _Collected) -> None:
             content = read_json(path)
             foreign.check_json(path, content)
             add(read_label_studio(path, content, context), str(path))
-        elif context.in_folder and (suffix == ".xml" or (suffix in _SELDOM and not _is_text(path))):
+        elif context.in_folder and (
+            suffix == ".xml" or (suffix in _AMBIGUOUS_SUFFIXES and not _is_text(path))
+        ):
             add(None, str(path))
         else:
             with open_sheets(path) as sheets:
                 for sheet in sheets:
-                    with _refusals_kept(collected):
+                    with _refusals_kept(parsed):
                         add(_read_sheet(sheet, context), sheet.place)
 
 
 @contextlib.contextmanager
-def _refusals_kept(collected: _Collected) -> Iterator[None]:
+def _refusals_kept(parsed: _ParsedFiles) -> Iterator[None]:
     try:
         yield
     except NoAnnotationsError as error:
-        collected.refused.append(error)
+        parsed.refused.append(error)
 
 
 def _is_text(path: Path) -> bool:
@@ -250,15 +287,13 @@ def _read_sheet(sheet: Sheet, context: Context) -> Export | None:
     return read_event_table(sheet, context)
 
 
-def _check_is_table(source: Path, collected: _Collected) -> None:
+def _check_is_table(source: Path, parsed: _ParsedFiles) -> None:
     """Raise DatasetError unless a source without annotations may be a table of videos."""
     is_table = source.is_file() and source.suffix.lower() != ".json"
-    if is_table and (
-        not collected.refused or any(isinstance(error, NoTimesError) for error in collected.refused)
-    ):
+    if is_table and (not parsed.refused or any(isinstance(error, NoTimesError) for error in parsed.refused)):
         return
-    if collected.refused:
-        error = collected.refused[0]
+    if parsed.refused:
+        error = parsed.refused[0]
         others = f"; {source} holds no other annotations" if source.is_dir() else ""
         raise DatasetError(error.message + others, error.hint)
     raise DatasetError(
@@ -270,7 +305,7 @@ def _check_classes(source: Path, annotations: Sequence[Annotation]) -> None:
     """Raise DatasetError if the labels seem to be free text, since most of them occur once."""
     counts = Counter(event.label for event in annotations if event.label not in ("", NONE))
     single = [label for label, count in counts.items() if count == 1]
-    if len(single) >= max(_MANY_CLASSES, len(counts) / 2):
+    if len(single) >= max(_FREE_TEXT_CLASSES, len(counts) / 2):
         raise DatasetError(
             f"{source} has {len(counts):,} classes, and {len(single):,} of them have one event, as "
             f"{listed(label[:40] for label in single[:3])}",
@@ -278,44 +313,63 @@ def _check_classes(source: Path, annotations: Sequence[Annotation]) -> None:
         )
 
 
-def _messages(
-    source: Path, collected: _Collected, annotations: Sequence[Annotation], dropped: Sequence[str]
-) -> Iterator[tuple[int, str]]:
-    """Yield the log level and the text of each message on what was read and what was left out."""
+def _log_outcome(source: Path, parsed: _ParsedFiles, merged: _Merged) -> None:
+    """Log what was read, what was left out and what is in doubt, each once per source."""
 
-    def short(place: str) -> str:
-        return place.removeprefix(f"{source if source.is_dir() else source.parent}/")
+    def say(level: int, text: str) -> None:
+        log_once(log, level, source.absolute(), printable(text, keep="\n"))
 
-    events = {event[:4] for event in annotations if event.label not in ("", NONE)}
+    say(logging.INFO, "\n  ".join(_summary_lines(source, parsed, merged.annotations)))
+
+    left_out = [*merged.left_out, *(f"{error.message} ({error.hint})" for error in parsed.refused)]
+    for sentence in left_out[:_MAX_LOG_LINES]:
+        say(logging.WARNING, f"left out: {sentence}")
+    if len(left_out) > _MAX_LOG_LINES:
+        say(logging.WARNING, f"{len(left_out) - _MAX_LOG_LINES:,} more are left out; -v names them")
+    for sentence in left_out[_MAX_LOG_LINES:]:
+        say(logging.DEBUG, f"left out: {sentence}")
+
+    if predicted := [_relative(export.place, source) for export in parsed.used if export.predicted]:
+        names = listed(predicted, quoted=False)
+        say(
+            logging.WARNING, f"nobody has changed the predictions in {names}: these events are model-labelled"
+        )
+    doubts = [doubt for export in parsed.exports for doubt in export.doubts]
+    for doubt in [*merged.second_opinions, *doubts][:_MAX_LOG_LINES]:
+        say(logging.WARNING, printable(str(doubt)))
+
+
+def _summary_lines(source: Path, parsed: _ParsedFiles, annotations: Sequence[Annotation]) -> list[str]:
+    """Return the totals of the events, and a line for each set of files that were read in the same way."""
+    labelled = [event for event in annotations if event.label not in ("", NONE)]
+    events = {(event.video, event.start, event.end, event.label) for event in labelled}
+    classes = {event.label for event in labelled}
     recordings = {event.video for event in annotations if event.label}
-    read = [export for export in collected.exports if export.watched or export.annotations]
-    classes = {label for *_, label in events}
-    head = (
+    totals = (
         f"{source.name}: {counted(len(events), 'event')} of "
         f"{counted(len(classes), 'behaviour')} in {counted(len(recordings), 'recording')}"
     )
-    alike: dict[str, list[str]] = defaultdict(list)
-    for export in read:
-        how = "; ".join(dict.fromkeys([f"read as {export.form}", *export.notes]))
-        alike[how].append(short(export.place))
-    if len(read) == 1 and read[0].place == str(source):
-        lines = [f"{head}, {next(iter(alike))}"]
+    files_by_format: dict[str, list[str]] = defaultdict(list)
+    for export in parsed.used:
+        description = "; ".join(dict.fromkeys([f"read as {export.form}", *export.notes]))
+        files_by_format[description].append(_relative(export.place, source))
+
+    if [export.place for export in parsed.used] == [str(source)]:
+        (description,) = files_by_format
+        lines = [f"{totals}, {description}"]
     else:
-        lines = [head, *(f"{listed(places, 3, quoted=False)}: {how}" for how, places in alike.items())]
-        if len(alike) > _MOST_LINES:
-            lines[_MOST_LINES + 1 :] = [f"and {len(alike) - _MOST_LINES:,} more"]
-    if collected.unknown:
-        names = listed(map(short, collected.unknown), quoted=False)
-        lines.append(f"{counted(len(collected.unknown), 'file')} of no known format left out: {names}")
-    yield logging.INFO, "\n  ".join(lines)
-    left_out = [*dropped, *(f"{error.message} ({error.hint})" for error in collected.refused)]
-    yield from ((logging.WARNING, f"left out: {sentence}") for sentence in left_out[:_MOST_LINES])
-    if len(left_out) > _MOST_LINES:
-        yield logging.WARNING, f"{len(left_out) - _MOST_LINES:,} more are left out; -v names them"
-        yield from ((logging.DEBUG, f"left out: {sentence}") for sentence in left_out[_MOST_LINES:])
-    if predicted := [short(export.place) for export in read if export.predicted]:
-        names = listed(predicted, quoted=False)
-        yield (
-            logging.WARNING,
-            f"nobody has changed the predictions in {names}: these events are model-labelled",
-        )
+        lines = [totals]
+        for description, files in islice(files_by_format.items(), _MAX_LOG_LINES):
+            lines.append(f"{listed(files, 3, quoted=False)}: {description}")
+        if len(files_by_format) > _MAX_LOG_LINES:
+            lines.append(f"and {len(files_by_format) - _MAX_LOG_LINES:,} more")
+    if parsed.unknown:
+        names = listed((_relative(place, source) for place in parsed.unknown), quoted=False)
+        lines.append(f"{counted(len(parsed.unknown), 'file')} of no known format left out: {names}")
+    return lines
+
+
+def _relative(place: str, source: Path) -> str:
+    """Return the name of a file or sheet without the folder of the source."""
+    folder = source if source.is_dir() else source.parent
+    return place.removeprefix(f"{folder}/")
