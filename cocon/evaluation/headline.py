@@ -28,6 +28,7 @@ from cocon.registry.views import (
 
 _NOTICEABLE = 0.01  # the accuracy that clips of one scene must add to be worth a warning
 _FAR_BEHIND = 0.1  # likewise, the accuracy that a model must lose against all views
+_FAR_ABOVE_CHANCE = 0.2  # only a small test set leaves such a lead over a guess in doubt
 
 
 class Headline:
@@ -152,13 +153,23 @@ class Headline:
                     f"The model is {100 * behind:.0f} points behind that of all views, which "
                     "`--model-views all` saves instead."
                 )
-        if self.class_mean:
-            if self.class_mean.interval.low <= self.class_mean.chance:
-                chance = f"{100 * self.class_mean.chance:.1f} %"
-                yield f"On the test videos, the mean per class is not clearly better than chance ({chance})."
-        elif result.low <= result.chance:
-            guess = "always predicting the most frequent class" if self.table.unequal else "chance"
-            yield f"The result is not clearly better than {guess} ({100 * result.chance:.1f} %)."
+        if warning := self._chance_warning():
+            yield warning
+
+    def _chance_warning(self) -> str:
+        """Return a sentence if the interval of the leading figure reaches down to a guess; otherwise ""."""
+        figure = self.class_mean or self.accuracy
+        low = self.class_mean.interval.low if self.class_mean else self.accuracy.low
+        if low > figure.chance:
+            return ""
+        is_majority_baseline = self.table.unequal and not self.class_mean
+        guess = "always predicting the most frequent class" if is_majority_baseline else "chance"
+        baseline = f"{guess} ({100 * figure.chance:.1f} %)"
+        if figure.value - figure.chance >= _FAR_ABOVE_CHANCE:
+            accuracy = f"{100 * figure.value:.1f} %"
+            return f"The test set is too small to show that {accuracy} is better than {baseline}."
+        subject = "On the test videos, the mean per class" if self.class_mean else "The result"
+        return f"{subject} is not clearly better than {baseline}."
 
 
 def _without(rows: Sequence[tuple[float, int | None, float | None]]) -> tuple[int, float | None]:

@@ -87,6 +87,18 @@ def test_the_accuracy_without_copies_and_without_the_same_scenes(capsys: pytest.
     assert shown(duplicates, Inputs(Path())).texts("h3") == ["Same scene 1 test video"]
 
 
+@pytest.mark.parametrize(("test_clips", "is_too_small"), [(2, True), (12, False)])
+def test_a_perfect_result_on_two_clips_blames_the_size_of_the_test_set(
+    test_clips: int, is_too_small: bool, capsys: pytest.CaptureFixture[str]
+) -> None:
+    numbers = range(8 + test_clips)
+    clips = {f"{n}": ("ab"[n % 2], "train" if n < 8 else "test", scene(n, 4, 8)) for n in numbers}
+    text = evaluated(clips, np.eye(2)[[n % 2 for n in numbers]], capsys)
+    warning = "The test set is too small to show that 100.0 % is better than chance (50.0 %)."
+    assert (warning in text) == is_too_small
+    assert "not clearly better" not in text
+
+
 def test_unequal_classes_have_the_most_frequent_one_as_baseline(capsys: pytest.CaptureFixture[str]) -> None:
     clips = {
         f"{n}": ("normal" if n % 10 else "fault", "train" if n < 30 else "test", scene(n, 4, 8))
