@@ -31,9 +31,9 @@ datasets:
     recipe: demo
     shards: 2
     root: data/demo
-    train_subjects: 8   # people to learn from
-    test_subjects: 10   # other people to be tested on
-    validation_subjects: 0   # again other people, to choose settings with: see demo_validation
+    train_subjects: 8   # people in the training split
+    test_subjects: 10   # other people, in the test split
+    validation_subjects: 0   # further people, in the validation split: see demo_validation
     takes: 1            # clips per person and action
     frames: 24          # per clip, at 16 frames/s
     size: 128           # px
@@ -57,9 +57,9 @@ ablations:
   demo_validation: {dataset: demo_validation, seeds: 3}
 
 # ------------------------------------------------------------------------------------------ recipes
-release: 0.17.0  # whose recipes these are; an existing project keeps those that it was made with (docs/upgrade.md)
+release: 0.17.0  # the release of these recipes; an existing project keeps those that it was made with (docs/upgrade.md)
 recipes:
-  # ---- For a few dozen to a few hundred videos, small enough for two cores: contrast and cooperation
+  # ---- For a few dozen to a few hundred videos, small enough for two cores: contrastive and cooperative losses
   # between the views, as docs/method.md describes.
   # Command:   cocon run videos/; or eval_<name> of your own dataset, with `recipe: small`
   # Expected:  see docs/results.md
@@ -67,7 +67,7 @@ recipes:
     extraction: &small_extraction
       fps: 10                     # stored frames per second
       brighten: true              # dark frames are amplified
-      as_displayed: true          # HDR, pixels that are not square, 16-bit grey
+      as_displayed: true          # HDR, non-square pixels and 16-bit grey are converted for display
       skip_unchanged: true        # nothing is computed twice for a frame that has not changed
       scale_early: true           # large frames are scaled as they are decoded
       cut_borders: true           # black bars are cut off your own videos
@@ -88,15 +88,15 @@ recipes:
             follow: true          # most frames are searched only around known persons
       pose: {short_side: 36, sigma: 1.0, movenet: *followed}
       published:
-        halve_short: true         # half as many frames of clips of up to 1.6 s
+        halve_short: true         # pretrained models see half as many frames of clips of up to 1.6 s
     clip: &small_clip
       blocks: 8
-      frames_per_block: 3         # 24 frames: 2.4 s. Of a shorter video, some are repeated
+      frames_per_block: 3         # 24 frames: 2.4 s; a shorter video repeats frames
       stride: 1
       predicted_blocks: 3
       crop: {rgb: 44, flow: 44, mask: 32, pose: 32}           # px
       framing: persons            # crops follow the persons
-      pooling: temporal           # features say how a clip changes, too
+      pooling: temporal           # features include their standard deviation and trend over time
     network:
       layers: [1, 1, 1, 1]
       width: 16
@@ -105,7 +105,7 @@ recipes:
       keypoint_encoder: true      # pose is encoded from coordinates, not from pixels
       views: {rgb: {width: 24}}
     pretraining: &small_pretraining
-      # Few videos train for this many steps, many for min_epochs.
+      # Training lasts for `steps` or for `min_epochs`, whichever is longer.
       stage1: {steps: 100, batch_size: 8, learning_rate: 5.0e-3}
       stage2: &small_stage2
         steps: 350
@@ -120,8 +120,8 @@ recipes:
         temperature: 0.07
         queue: 160
         cooperation: 1            # with 10, the representations can collapse
-        earned: 20                # the cooperation gains weight as the contrastive loss falls
-      augmentation:               # all views are mirrored
+        earned: 20                # the weight of L_sync grows to this value as the contrastive loss falls
+      augmentation:               # random horizontal flips, in all views
         flow_flip: 0.5
         mask_flip: 0.5
         pose_flip: 0.5
@@ -133,7 +133,7 @@ recipes:
       finetune_probe: {optimiser: muon, learning_rate: 5.0e-3, refit: true}
       ensemble: {rgb: 1, flow: 1, mask: 1, pose: 1}
       skeleton: true              # statistics of the keypoints are a view
-      learn_direction: true       # the training labels say whether left and right tell classes apart
+      learn_direction: true       # features are invariant to flips, unless the classes depend on left and right
       ensemble_views: weighted    # weights are learned on training videos
       self_training: true         # the classifier learns from unlabelled videos too
       cheapest_views: true        # `cocon predict --fast` extracts only cheap views
@@ -141,11 +141,11 @@ recipes:
         standardise: true         # false: as in published figures
       relations: {neighbours: 3, shared: 2}
 
-  # ---- For clips with a second camera, tracks or a sensor, on two cores: cheap encoders, and many steps of contrast.
+  # ---- For clips with a second camera, tracks or a sensor, on two cores: cheap encoders, and many contrastive training steps.
   # Command:   cocon run videos/ --table table.csv --view imu=imu/
   # Expected:  see docs/results.md
   observed:
-    extraction: {<<: *small_extraction, fps: 15, brighten: false}   # in depth, dark means near or far
+    extraction: {<<: *small_extraction, fps: 15, brighten: false}   # in a depth video, brightness is distance
     clip:
       <<: *small_clip
       stride: 4                   # a clip of up to 6.4 s is seen whole
@@ -165,8 +165,8 @@ recipes:
         resized_crop: [rgb, flow, mask]
         crop_area: [0.6, 1.0]
         crop_candidates: 1
-        rgb_flip: 0               # a sensor tells left from right
-        grey: 0                   # colours that change from frame to frame would drown the movement
+        rgb_flip: 0               # a flipped video would not match its sensor
+        grey: 0                   # colour jitter per frame would hide the motion
         brightness: 0
         contrast: 0
         saturation: 0
@@ -174,7 +174,7 @@ recipes:
         dropped_measures: 0
     evaluation: {<<: *small_evaluation, cheapest_views: false}
 
-  # ---- For long recordings of a fixed camera, on two cores: small encoders see the full frame, and keep where things are.
+  # ---- For long recordings of a fixed camera, on two cores: small encoders see the full frame, and keep its spatial layout.
   # For a small subject, `cocon run` adds crops.
   # Command:   cocon run recordings/ --table events.csv
   # Expected:  see docs/results_timelines.md
@@ -218,7 +218,7 @@ recipes:
         resized_crop: [rgb, flow, mask]
         crop_area: [0.6, 1.0]
         crop_candidates: 1
-        rgb_flip: 0               # left and right count; the skeleton ignores them
+        rgb_flip: 0               # left and right matter, but skeleton features are invariant to flips
         pose_flip: 0.5
         grey: 0.1
         brightness: 0.3
@@ -232,7 +232,7 @@ recipes:
       skeleton: true
       motion: true
 
-  # ---- For long recordings, if you name it: the encoders of `small`, on crops around the subject.
+  # ---- For long recordings, on request: the encoders of `small`, on crops around the subject.
   recordings_cropped:
     <<: *small
     extraction: {<<: *small_extraction, fill_gaps: true}
@@ -262,16 +262,16 @@ recipes:
         recordings_per_batch: 4   # negatives come from the same recording
         measures: 3               # encoders of tracks and sensors also predict their handcrafted features
       augmentation:
-        time_shift: 12            # of the same moment, one view would only be computed from the other
-        dropped_measures: 0       # dropout would hide the faint features that are to be predicted
+        time_shift: 12            # without a shift, matching movement to posture would be trivial
+        dropped_measures: 0       # dropout would hide the faint handcrafted features that are to be predicted
       validation_fraction: 0.0
     evaluation:
       pretrainings: [random, cmc]
       protocols: [segmentation]
 
-  # ---- Contrast between views, at the paper's size of network and frames, for a thousand videos or more.
+  # ---- Contrastive learning across views, at the paper's size of network and frames, for a thousand videos or more.
   # Command:   cocon run eval_<name> of your own dataset, with `recipe: large`
-  # Hardware:  one GPU; no run of ours
+  # Hardware:  one GPU; we have not run it
   large:
     extraction:
       cut_borders: true
@@ -319,5 +319,5 @@ recipes:
         steps: 200
     evaluation:
       <<: *small_evaluation
-      learn_direction: false      # none of its actions has one
-      cheapest_views: false       # no second classifier
+      learn_direction: false      # no class of the demo depends on left and right
+      cheapest_views: false       # no second classifier for --fast

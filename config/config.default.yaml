@@ -93,13 +93,13 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # the views, modalities and pretrained models that the table, the model and the export may use, such as [mobilenet]
     # or [rgb]; other views only help to train it; empty: all [list, each text]
     model_views: []
-    # frozen models used as extra views: xclip, dinov2, vjepa2, mobilenet, or another encoder of transformers by its
+    # pretrained models as frozen views: xclip, dinov2, vjepa2, mobilenet, or another encoder of transformers by its
     # name on the model hub or its folder [list, each text]
     published_models: []
     # the published_models that model_views leaves out are extracted too, and help to label the unlabelled clips for the
     # model; --published-models sets it
     published_teachers: false
-    # second videos, keypoint tracks or sensors, as --view sets them: {gyro: {files: gyro, rate: 50, training_only:
+    # extra modalities (cameras, tracks, sensors), as --view sets them: {gyro: {files: gyro, rate: 50, training_only:
     # false}} [for any name: files, rate, training_only, read_as, content, grey_levels]
     observed: {}
     precomputed: {}  # folders of images that replace inference: {flow: rawframes} [for flow or mask: path]
@@ -164,7 +164,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     frame_rate: null  # frames per second of image folders; null: 25 [number > 0, ≤ 1e+06 or null]
     timestamps: false  # Unix timestamps in image names override frame_rate
     series: null  # a word in the names of the images to read; null: the colour frames [text or null]
-    # [black, white] in 16-bit levels; null: measured once; each: per video [list of 2, each integer or each or null]
+    # the values of 16-bit videos that become [black, white]; null: measured once for all videos; each: measured per
+    # video [list of 2, each integer or each or null]
     grey_levels: null
     kind: folder  # your own videos and their table
     videos: /path/to/videos  # folder that the paths of the table are relative to [path]
@@ -182,8 +183,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # each run updates the table that cocon run FOLDER has written with the clips that were added, moved or deleted, and
     # keeps your edits; --follow-folders sets it for an earlier project
     follow_folders: false
-    # where runs note the files of a dataset with use_unlabelled or untrimmed, so that moved ones keep their partners
-    # and splits; null: known_files.json among its results [path or null]
+    # where runs record the files of a dataset with use_unlabelled or untrimmed, so that moved ones keep their paired
+    # files and splits; null: known_files.json among its results [path or null]
     known_files: null
     # all videos of the folder are recordings that are stored whole, and the table marks events in them; cocon run
     # FOLDER sets it for a table with times, and for long unlabelled videos
@@ -197,7 +198,9 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # number of recurring behaviours that are found while the table has no event; null: none [integer 2 to 99 or null]
     motifs: null
     motif_names: null  # table with the columns motif, name; equal names merge motifs [path or null]
-    max_hours: 10  # largest number of hours that are extracted: half a sample, then chunks with events [number > 0]
+    # largest number of hours that are extracted; of longer footage, half of them are a sample of all recordings, and
+    # the rest favours chunks with events [number > 0]
+    max_hours: 10
     columns:  # how the table is read, where its names are unusual; --column sets it
       video: ''  # the column with the video
       # the columns, tiers or Label Studio's tags with the labels; tier: the names of ELAN's tiers are the labels [list,
@@ -277,7 +280,7 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
           iterations: 3  # iterations per level [integer ≥ 1]
           neighbourhood: 5  # width of the polynomial's neighbourhood, px [5 or 7]
           sigma: 1.2  # width of the Gaussian of the polynomial, px [number > 0]
-        raft:  # RAFT (Teed and Deng 2020) through torchvision, with its published weights.
+        raft:  # RAFT (Teed and Deng 2020) through torchvision, with its pretrained weights.
           model: large  # small: four times faster on a CPU, errors on Sintel a third larger [large or small]
           updates: 12  # updates (iterations) of the recurrent network [integer ≥ 1]
         files:  # Precomputed flow.
@@ -307,7 +310,7 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
         torchvision:  # Mask R-CNN or Keypoint R-CNN (He et al. 2017).
           score: 0.8  # detections below this score, 0 to 1, are left out; 0.8: Rai et al. 2021 [number 0 to 1]
           persons: 10  # largest number of persons per frame; those with the highest scores are kept [integer ≥ 1]
-          # shorter side of the frames that the network sees, px; the published weights expect 800 [integer ≥ 1]
+          # shorter side of the frames that the network sees, px; the pretrained weights expect 800 [integer ≥ 1]
           frame_short_side: 480
         detectron2:  # Panoptic FPN (Kirillov et al. 2019).
           # as in mask.torchvision: all keys
@@ -328,7 +331,7 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
         detectron2: {}  # Mask R-CNN or Keypoint R-CNN (He et al. 2017).
           # as in mask.torchvision: all keys
         mmpose:  # RTMPose (Jiang et al. 2023): the keypoints of the persons that a detector has found.
-          model: rtmpose-m  # published network, from tiny to large [rtmpose-t, rtmpose-s, rtmpose-m or rtmpose-l]
+          model: rtmpose-m  # pretrained network, from tiny to large [rtmpose-t, rtmpose-s, rtmpose-m or rtmpose-l]
           # the person detector: RTMDet (Lyu et al. 2022); frame: none, one person fills the frame [rtmdet-m,
           # rtmdet-tiny or frame]
           detector: rtmdet-m

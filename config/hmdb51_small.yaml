@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../workflow/schemas/config.schema.json
-# HMDB51 for a laptop or an afternoon: its own videos alone, the official splits, and the recipe and the views that
-# `cocon run videos/` takes. config.yaml includes this file.
+# HMDB51 for a laptop or an afternoon: pretraining on HMDB51 itself, the official splits, and the recipe of
+# `cocon run videos/`. Beside X-CLIP it has DINOv2, where that command takes MobileNet. config.yaml includes this file.
 # Command:   snakemake --cores 8 eval_hmdb51_small
 # Hardware:  no GPU is needed; the command says how long it takes
-# Expected:  no run of ours on all of HMDB51; on its subset JHMDB, docs/results.md. These are linear probes on frozen
-#            features, so the paper's fine-tuned figures are no comparison.
+# Expected:  we have run only its subset JHMDB: see docs/results.md. These are linear probes on frozen
+#            features, so the paper's fine-tuned figures are not comparable.
 datasets:
   hmdb51_small:
     kind: hmdb51

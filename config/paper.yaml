@@ -53,11 +53,11 @@ ablations:
   ucf101: {dataset: ucf101, seeds: 1, splits: ["1"], protocols: [linear, retrieval, finetune]}
 
 # ------------------------------------------------------------------------------------------ recipes
-release: 0.13.0  # in which these recipes last changed; an existing project keeps those that it was made with
+release: 0.13.0  # the last release that changed these recipes; an existing project keeps its own
 recipes:
   # ---- CoCon on UCF101, ResNet-18 at 128 px (Rai et al., CVPR workshop 2021, arXiv 2104.14764).
   # Command:   snakemake --cores all eval_ucf101 eval_hmdb51
-  # Hardware:  1, 2 or 4 GPUs, 64 clips per step (the paper has 4; no run of ours)
+  # Hardware:  1, 2 or 4 GPUs, 64 clips per step (the paper has 4; we have not run it)
   # Expected:  fine-tune top-1, mean of 3 splits (the paper gives no range): UCF101 RGB 70.5 (71.0 in its text),
   #            ensemble 82.4, random initialisation 46.7; HMDB51 RGB 38.4, ensemble 52.0, random 20.6
   # Masks and poses come from Detectron2 and MMPose where these can run; the authors took both from Detectron2. A run
@@ -94,7 +94,7 @@ recipes:
 
   # ---- CoCon on Kinetics-400, ResNet-18 at 128 px.
   # Command:   snakemake --cores all eval_ucf101_by_kinetics eval_hmdb51_by_kinetics
-  # Hardware:  1, 2 or 4 GPUs, 64 clips per step (the paper has 4; no run of ours)
+  # Hardware:  1, 2 or 4 GPUs, 64 clips per step (the paper has 4; we have not run it)
   # Expected:  fine-tune top-1 (the paper, two views): UCF101 RGB 71.6, ensemble 78.1; HMDB51 RGB 46.0, ensemble 52.0
   r18_128_kinetics:
     extraction:
@@ -107,7 +107,7 @@ recipes:
 
   # ---- CoCon on UCF101 at 224 px: ResNet-34 for rgb, ResNet-18 at 128 px or less for the other views.
   # Command:   snakemake --cores all eval_ucf101, with `recipe: r34_224`
-  # Hardware:  4 GPUs (the paper's; no run of ours)
+  # Hardware:  4 GPUs (the paper's; we have not run it)
   # Expected:  the paper has no such run; it fine-tunes at 224 px from Kinetics-400 only
   r34_224:
     extraction: {<<: *extraction, rgb: {short_side: 256}}
@@ -116,11 +116,11 @@ recipes:
       layers: [2, 2, 2, 2]
       views: {rgb: {layers: [3, 4, 6, 3]}}
     evaluation: &evaluation_224
-      finetune: {epochs: 200, batch_size: 8, milestones: [0.3, 0.6]}   # a tenth at 60 and at 120 epochs
+      finetune: {epochs: 200, batch_size: 8, milestones: [0.3, 0.6]}   # learning rate / 10 at epochs 60 and 120
 
   # ---- CoCon on Kinetics-400 at 224 px.
   # Command:   snakemake --cores all eval_ucf101_224 eval_hmdb51_224
-  # Hardware:  4 GPUs (the paper's; no run of ours)
+  # Hardware:  4 GPUs (the paper's; we have not run it)
   # Expected:  fine-tune top-1 (the paper, two views): UCF101 RGB 79.1, ensemble 82.0; HMDB51 RGB 48.5, ensemble 53.1
   r34_224_kinetics:
     extraction: {<<: *extraction, rgb: {short_side: 256}, flow: *kinetics_flow}

@@ -185,7 +185,7 @@ def add_views_of_split(parser: argparse.ArgumentParser) -> None:
     add("--manifest", required=True, type=Path, help="table of the videos")
     add("--features", required=True, nargs="+", metavar="VIEW=FILE", help="features of the same encoders")
     add("--split", required=True, help="split whose test videos are compared")
-    add("--seed", type=int, default=0, help="seed of the encoders, noted in the output")
+    add("--seed", type=int, default=0, help="seed of the encoders, recorded in the output")
     add("--output", required=True, type=output_file, help=".json")
 
 
@@ -283,7 +283,7 @@ def add_views(parser: argparse.ArgumentParser, *, training: bool = False) -> Non
     about += "flow and mask name folders of precomputed images"
     add("--view", metavar="NAME=FOLDER", help=about)
     if training:
-        about = "the same, but it only helps to pretrain the other views: no prediction needs it"
+        about = "like --view, but used only in pretraining: no prediction needs it"
         add("--training-view", metavar="NAME=FOLDER", help=about)
     about = "frames per second of image folders, or rows per second of files without timestamps; default: "
     add(

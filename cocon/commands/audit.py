@@ -36,7 +36,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--view",
         choices=EncodedViews(VIEWS),
         default=PHOTOGRAPH,
-        help="whose frames are compared; default: rgb",
+        help="the view whose frames are compared; default: rgb",
     )
     add("--splits", nargs="+", default=["1"], metavar="SPLIT", help="names of the splits; default: 1")
     add("--features", nargs="+", default=[], metavar="VIEW=FILE", help="features of the ensemble's views")

@@ -18,7 +18,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--protocol",
         required=True,
         choices=[*protocols_on(FEATURES), *protocols_on(FRAMES)],
-        help="whose results are fused",
+        help="the protocol whose results are fused",
     )
     parser.add_argument(
         "--inputs",
@@ -32,7 +32,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         nargs="+",
         default=[],
         metavar="VIEW=FILE",
-        help="features of further views, which only help to label the unlabelled videos",
+        help="features of further views, which only help to pseudo-label the unlabelled videos",
     )
     parser.add_argument(
         "--output", required=True, type=output_file, help=".json of metrics; scores are written next to it"

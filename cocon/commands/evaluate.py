@@ -28,7 +28,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--output", required=True, type=output_file, help=".json of metrics; scores are written next to it")
     add("--name", default="", help="name of the row in the table; default: the protocol")
     add("--settings", default="{}", help="JSON or a file: <the protocol>")
-    add("--seed", type=int, default=0, help="seed of the encoder, noted in the row")
+    add("--seed", type=int, default=0, help="seed of the encoder, recorded with the metrics")
 
 
 def run(args: argparse.Namespace) -> None:

@@ -43,7 +43,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--manifest", type=Path, help="table whose labelled videos get features; default: all videos")
     add_shards(parser)
     add("--view", required=True, help=f"{', '.join(VIEWS)}, {SKELETON}, or the view of a pretrained model")
-    add("--checkpoint", type=Path, help="the encoder of a trained view, or the taught mobilenet.onnx")
+    add("--checkpoint", type=Path, help="the encoder of a trained view, or the distilled mobilenet.onnx")
     add(
         "--pretraining",
         default=RANDOM,

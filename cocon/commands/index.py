@@ -29,7 +29,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--output", type=output_file, required=True, help="the manifest, a CSV file")
     add("--shard", type=int, metavar="K", help="list part K of the videos (from 0); default: all")
     add("--shards", type=int, default=1, metavar="N", help="of N parts, assigned by id (default 1)")
-    add("--second-video", metavar="NAME", help="list the files of this view under `observed` instead")
+    add(
+        "--second-video",
+        metavar="NAME",
+        help="list the files of this extra modality (key `observed`) instead",
+    )
     add("--sample", type=int, metavar="N", help="list only N videos whose files exist, evenly spaced")
     add("--split", help="list the roles of this split only, or of common, all, any")
     add(

@@ -4,7 +4,7 @@ Stage 1 trains one view from scratch with L_cpc; stage 2 trains several views to
 of stage 1. The same command resumes an interrupted run; if SIGTERM, SIGUSR1 or SIGINT stopped it, its exit
 status is 75. Under ``torchrun`` every process takes its part of the batch.
 
-With ``--stage teach``, the view pose or mask teaches the pretrained model mobilenet where to look.
+With ``--stage teach``, the view pose or mask is distilled into a heatmap head on the pretrained MobileNet.
 """
 
 import argparse
@@ -72,8 +72,10 @@ def run(args: argparse.Namespace) -> None:
 def _teach(args: argparse.Namespace) -> None:
     """Teach the student, and write its network and the log."""
     if args.views not in (["pose"], ["mask"]):
-        raise ConfigError(f"one view teaches {MOBILENET}", "give --views pose, or --views mask")
-    warn_if_given(args, "--preset --init --state --resume --settings --device", "teaching has no use for it")
+        raise ConfigError(
+            f"distillation into {MOBILENET} needs one teacher view", "give --views pose, or --views mask"
+        )
+    warn_if_given(args, "--preset --init --state --resume --settings --device", "it is for stages 1 and 2")
     from cocon.datasets.manifest import read_manifest
     from cocon.shards import ShardSet
     from cocon.student.teaching import teach, write_student

@@ -64,7 +64,7 @@ examples:
   cocon run videos/                                 everything, for your own videos
   cocon run videos/ --table labels.csv              with the labels of some of them
   cocon run videos/ --view side=camera2/            with a second camera, tracks or a sensor
-  cocon run videos/ --model-views mobilenet         a quick model of RGB that the other views teach
+  cocon run videos/ --model-views mobilenet         a fast RGB model, distilled from the other views
   cocon run recordings/                             long recordings without labels: their motifs
   cocon run recordings/ --table actions.xlsx        with labels and times from a table
   cocon run tracks/ --table events.csv --rate 30    keypoint tracks or a sensor, without videos
@@ -134,7 +134,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--published-models",
         type=model_names,
         metavar="NAMES",
-        help="frozen models used as extra views, separated by commas: xclip, dinov2, vjepa2, mobilenet, "
+        help="pretrained models as frozen views, separated by commas: xclip, dinov2, vjepa2, mobilenet, "
         "a name on the Hugging Face Hub or a folder; none: run without them. A new folder of videos gets "
         + f"{','.join(PUBLISHED_MODELS)}, and with a GPU vjepa2; for recordings, none",
     )

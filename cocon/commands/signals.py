@@ -28,7 +28,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
     add = parser.add_argument
     add("--settings", required=True, help="the dataset's section of config.yaml, as JSON")
-    add("--view", required=True, help="its name under `observed` there")
+    add("--view", required=True, help="the modality's name under the dataset's key `observed`")
     add("--time-step", type=float, default=STEP, metavar="S", help="seconds between the steps of a timeline")
     scale = parser.add_mutually_exclusive_group().add_argument
     scale("--encoder", type=Path, metavar="FILE", help="a trained encoder of the view, whose scale is used")

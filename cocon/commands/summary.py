@@ -77,9 +77,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--audit", type=Path, help="what `cocon audit` wrote: adds the accuracies without duplicates"
     )
-    parser.add_argument("--protocol", default="", help="that of the saved model, which gives the headline")
+    parser.add_argument(
+        "--protocol", default="", help="the saved model's protocol, which gives the main result"
+    )
     add_table_files(parser)
-    about = "a .csv to write with the headline's prediction for each test clip (not with --show or --paper)"
+    about = "a .csv to write with the main prediction for each test clip (not with --show or --paper)"
     parser.add_argument("--predictions", type=output_file, metavar="FILE", help=about)
 
 

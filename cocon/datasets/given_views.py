@@ -211,7 +211,7 @@ class GivenViews:
         folder = self._folders[name]
         if existing is not None:
             if existing.files is None:
-                raise ConfigError(f"'{name}' is the name of the folder's own files", "choose another name")
+                raise ConfigError(f"'{name}' already names the dataset's main files", "choose another name")
             folder = _keep_spelling(existing.files, folder)
         training_only = name in self.training_views
         view = _updated(existing or ObservedView(), files=str(folder), training_only=training_only)

@@ -45,7 +45,7 @@ _AFTER_PICTURES = (
 _ORIGINS = {
     SKELETON: "Keypoint statistics, no training",
     ENSEMBLE_LOCAL: "CoCon's encoders and keypoint statistics",
-    **dict.fromkeys(TAUGHT_VIEWS, "MobileNet, taught here by the other views without labels"),
+    **dict.fromkeys(TAUGHT_VIEWS, "MobileNet, distilled here from the other views without labels"),
     ENSEMBLE: "All views together",
 }
 
@@ -144,7 +144,7 @@ class AccuracyTable:
             origins |= dict.fromkeys([*statistics, SKELETON], "Statistics, no training")
             origins[ENSEMBLE_LOCAL] = "CoCon's encoders and statistics"
         if any(row.tradeoffs for row in results) or not self.has_encoders:
-            origins[ENSEMBLE] = "The views that the model takes"
+            origins[ENSEMBLE] = "The views that the model uses"
         self.groups = grouped(
             self.cells, lambda view: origins.get(view, "Pretrained models") if with_frozen_views else ""
         )

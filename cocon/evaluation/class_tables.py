@@ -56,7 +56,7 @@ def class_warnings(result: ByClass) -> Iterator[str]:
         )
     if unjudged := [counts.name for counts in result.classes if not counts.clips]:
         yield printable(
-            f"Nothing tells how often the model finds {listed(unjudged, _NAMED)}, for lack of test clips. "
+            f"It is unknown how often the model finds {listed(unjudged, _NAMED)}, for lack of test clips. "
             "Add such clips from another person or place."
         )
 

@@ -24,7 +24,7 @@ TRADEOFFS = {
     ALL_VIEWS: "all views",
     DELIVERED: "the model",
     FAST: "the model with --fast",
-    UNTAUGHT: "the model untaught",
+    UNTAUGHT: "the model without distillation",
 }
 """The titles of the classifiers whose accuracy is compared with their cost, by name."""
 

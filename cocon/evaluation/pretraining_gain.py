@@ -50,8 +50,8 @@ def gain_sentence(pretrained: Accuracy, gain: PairedDifference, table: AccuracyT
     untrained = pretrained.value - gain.difference
     cause = "Pretraining changes"
     if not table.has_encoders:
-        baseline = "Untaught, the model gives"
-        cause = "Its taught views change"
+        baseline = "Without distillation, the model gives"
+        cause = "Its distilled views change"
     elif table.only_view:
         baseline = f"With an untrained encoder, {table.only_view} gives"
     else:

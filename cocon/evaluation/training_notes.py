@@ -38,7 +38,7 @@ def notes_of_training(log: Path, name: str) -> list[str]:
     notes = [f"{name}: {finding}" for finding in last.get("findings", [])]
     if weights := _initial_weights(log.with_name(f"{PHOTOGRAPH}.safetensors")):
         notes.append(
-            f"The {PHOTOGRAPH} encoder starts from published weights, trained with the labels of "
+            f"The {PHOTOGRAPH} encoder starts from pretrained weights, trained with the labels of "
             f"{source(weights).title}: its figures and its ensembles' are not self-supervised."
         )
     return notes

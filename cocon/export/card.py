@@ -58,7 +58,7 @@ tags: [video, self-supervised, feature-extraction]
 
 Embeddings of videos from {source}, learned {labels}. Each view has a network of its own.{lacking}
 
-| view | encoder, width | numbers in the embedding | input | extracted by |
+| view | encoder, width | embedding size | input | extracted by |
 | --- | --- | --- | --- | --- |
 {table}
 
@@ -117,7 +117,7 @@ def _describe_observed(config: EncoderConfig) -> str:
     if any(view_named(view).is_signal_of_recording for view in config.views):
         means = " Tracks and sensors give the mean of the last convolution over a window's time steps."
     return f"""
-It reads the files of {", ".join(config.observed)} on the scales of its training. Name each folder that
+It reads the files of {", ".join(config.observed)}, normalised as in training. Name each folder that
 accompanies the videos:
 `cocon embed new/ --encoder exported/ --view NAME=FOLDER --output embeddings.h5`,
 or in Python `observed={{NAME: FOLDER}}`.{means}

@@ -23,7 +23,7 @@ class ObservedSettings(Section):
     """The settings about observed and training views of ``cocon model`` and ``cocon export``."""
 
     observed: dict[str, ObservedView] = Field({}, description="as in the data set")
-    namings: dict[str, Naming] = Field({}, description="how the files of the observed views are named")
+    namings: dict[str, Naming] = Field({}, description="how the files of the extra modalities are named")
     training_views: tuple[str, ...] = Field((), description="for the card: views that only pretraining had")
     untrimmed: bool = Field(False, description="as in the data set")
 

@@ -55,7 +55,7 @@ def measured(path: Path, name: str, measure: Callable[[], Value]) -> Value:
         of_video[name] = measure()
     elif name not in of_video:
         raise DatasetError(
-            f"{path} is not on this machine, and no run has noted its {name}",
+            f"{path} is not on this machine, and no run has recorded its {name}",
             "run the project once where the videos are, and copy its results again",
         )
     value: Value = of_video[name]

@@ -62,7 +62,7 @@ def summarise(config: Config, target: str, files: Sequence[Path], cores: int | N
 
 def summary_lines(summary: Mapping[str, Any], file: Path) -> list[str]:
     """Return the estimate of a summary for a terminal; ``file`` is where the summary is stored."""
-    time = f"roughly {roughly(3600 * summary['hours'])}" if summary["hours"] else "this much of the cluster"
+    time = f"roughly {roughly(3600 * summary['hours'])}" if summary["hours"] else "these hours on the cluster"
     return [
         f"The smoke test has passed. At its speeds, all of {summary['target']} takes {time}:",
         *(f"  {line}" for line in table_of(summary["stages"]).splitlines()),

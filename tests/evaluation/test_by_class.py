@@ -102,7 +102,7 @@ def test_a_clip_counts_once_over_splits_and_the_audit() -> None:
 def test_a_class_that_cannot_be_held_out_is_not_called_seldom_found() -> None:
     result = judge_classes([], {"a": Answer("normal", "normal", 0.9)}, SIZES, {})
     (warning,) = class_warnings(result)
-    assert warning.startswith("Nothing tells how often the model finds 'fall'")
+    assert warning.startswith("It is unknown how often the model finds 'fall'")
 
 
 def test_equal_classes_have_no_mean_of_their_own_and_the_worst_come_first() -> None:

@@ -99,7 +99,7 @@ class _Dataset(Section):
     )
     published_models: tuple[str, ...] = Field(
         (),
-        description="frozen models used as extra views: xclip, dinov2, vjepa2, mobilenet, or another encoder "
+        description="pretrained models as frozen views: xclip, dinov2, vjepa2, mobilenet, or another encoder "
         "of transformers by its name on the model hub or its folder",
     )
     published_teachers: bool = Field(
@@ -109,7 +109,7 @@ class _Dataset(Section):
     )
     observed: dict[ObservedName, ObservedView] = Field(
         {},
-        description="second videos, keypoint tracks or sensors, as `--view` sets them: "
+        description="extra modalities (cameras, tracks, sensors), as `--view` sets them: "
         "{gyro: {files: gyro, rate: 50, training_only: false}}",
     )
     precomputed: dict[PrecomputedName, Path] = Field(
@@ -385,7 +385,9 @@ class OwnDataset(_Dataset):
         None, description="a word in the names of the images to read; null: the colour frames"
     )
     grey_levels: GreyLevels | None = Field(
-        None, description="[black, white] in 16-bit levels; null: measured once; each: per video"
+        None,
+        description="the values of 16-bit videos that become [black, white]; null: measured once for all "
+        "videos; each: measured per video",
     )
 
 
@@ -438,8 +440,8 @@ class FolderDataset(OwnDataset):
     )
     known_files: Place | None = Field(
         None,
-        description="where runs note the files of a dataset with `use_unlabelled` or `untrimmed`, so that "
-        "moved ones keep their partners and splits; null: known_files.json among its results",
+        description="where runs record the files of a dataset with `use_unlabelled` or `untrimmed`, so that "
+        "moved ones keep their paired files and splits; null: known_files.json among its results",
     )
     untrimmed: bool = Field(
         False,
@@ -470,7 +472,8 @@ class FolderDataset(OwnDataset):
     max_hours: float = Field(
         10,
         gt=0,
-        description="largest number of hours that are extracted: half a sample, then chunks with events",
+        description="largest number of hours that are extracted; of longer footage, half of them are a "
+        "sample of all recordings, and the rest favours chunks with events",
     )
     budget_by_rows: bool = Field(
         False,

@@ -49,7 +49,7 @@ KEEP_VIEWS = (
 )
 LEGACY_CLASSIFIER = (
     "clips are classified as in release 0.14.0: every clip weighs the same, so a rare class is seldom found; "
-    "a single view gets a plain linear probe; and views outside the model do not teach it"
+    "a single view gets a plain linear probe; and views outside the model give it no pseudo-labels"
 )
 NO_HEADS: Final = "none"
 Heads = Literal["none", "cmc", "cmc_sync"]

@@ -85,7 +85,7 @@ class FarnebackParameters(Section):
 
 
 class RaftParameters(Section):
-    """RAFT (Teed and Deng 2020) through torchvision, with its published weights."""
+    """RAFT (Teed and Deng 2020) through torchvision, with its pretrained weights."""
 
     model: Literal["large", "small"] = Field(
         "large", description="small: four times faster on a CPU, errors on Sintel a third larger"

@@ -30,7 +30,7 @@ class RcnnParameters(Section):
     )
     frame_short_side: PositiveInt = Field(
         480,
-        description="shorter side of the frames that the network sees, px; the published weights expect 800",
+        description="shorter side of the frames that the network sees, px; the pretrained weights expect 800",
     )
 
 
@@ -129,7 +129,7 @@ class MmposeParameters(Section):
     """RTMPose (Jiang et al. 2023): the keypoints of the persons that a detector has found."""
 
     model: Literal["rtmpose-t", "rtmpose-s", "rtmpose-m", "rtmpose-l"] = Field(
-        "rtmpose-m", description="published network, from tiny to large"
+        "rtmpose-m", description="pretrained network, from tiny to large"
     )
     detector: Literal["rtmdet-m", "rtmdet-tiny", "frame"] = Field(
         "rtmdet-m",

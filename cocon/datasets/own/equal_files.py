@@ -67,7 +67,7 @@ def notes_on_copies(manifest: Sequence[Video]) -> list[str]:
     contradicted = _contradicted(manifest)
     if contradicted:
         examples = [" = ".join(video.id for video in copies[:_NAMED]) for copies in contradicted.values()]
-        consequence = "They are neither learned nor tested."
+        consequence = "They are used for neither training nor testing."
         if _needs_contradicted(manifest):
             consequence = "Too few other clips are left to do without them, so the result means little."
         notes.append(

@@ -90,7 +90,7 @@ class FolderTable:
             lines.append(f"without a label, since none of their videos is trained on: {', '.join(dropped)}")
         if self.by_content and not self.every_video_alone:
             lines.append(
-                f"Copies and clips of one scene stay on one side: {len(group_sizes):,} groups by names and "
+                f"Copies and clips of one scene stay in one split: {len(group_sizes):,} groups by names and "
                 "content. If you know persons or recordings, correct the columns 'group' and 'split'."
             )
         elif self.labels and self.every_video_alone and not self.split_by_folders:

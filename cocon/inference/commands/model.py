@@ -30,9 +30,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument_group("to fit a new model, as the workflow does").add_argument
     add("--manifest", type=Path, help="table of the videos")
     add_shards(parser, required=False)
-    about = "one file per trained view, and the taught mobilenet.onnx"
+    about = "one file per trained view, and the distilled mobilenet.onnx"
     add("--encoders", type=Path, nargs="*", metavar="FILE", help=about)
-    add("--pretraining", default=RANDOM, help="without encoders: that of the features and the accuracies")
+    add("--pretraining", default=RANDOM, help="name of the pretraining, if the model has no encoders")
     about = "the fine-tuned classifier of each encoder, which replaces the linear classifier"
     add("--classifiers", nargs="+", default=[], metavar="VIEW=FILE", help=about)
     add("--frozen", nargs="+", default=[], metavar="VIEW", help="further views: skeleton, pretrained models")
@@ -48,9 +48,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         nargs="+",
         default=[],
         metavar="VIEW=FILE",
-        help="features of further views, which only help to label the unlabelled videos",
+        help="features of further views, which only help to pseudo-label the unlabelled videos",
     )
-    add("--split", help="whose training videos fit the similarity of search; default: the first")
+    add("--split", help="the split on which search's similarity is fitted; default: the first")
     add("--summary", type=Path, help="summary.json, for the accuracies in the card")
     add("--metrics", type=Path, nargs="+", default=[], metavar="FILE", help="accuracies, without --summary")
     add("--events", type=Path, help="events.json of `cocon events`, for timelines of untrimmed recordings")

@@ -285,8 +285,8 @@ def _origin(view: str, config: ModelConfig, training: str) -> str:
     if view_named(view).is_observed:
         return "statistics of the handcrafted features of its files"
     if view in TAUGHT_VIEWS:
-        what = "the places and the optical flow" if view == MOVEMENT else "the appearance"
-        return f"{what} of the subject's parts, which {MOBILENET} was taught here to find, without labels"
+        what = "the positions and the optical flow" if view == MOVEMENT else "the appearance"
+        return f"{what} of the subject's parts, found by {MOBILENET} after distillation without labels"
     if view not in config.published:
         return "statistics of the keypoints of a pretrained pose estimator"
     model = published_model(config.published[view])

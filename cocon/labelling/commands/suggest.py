@@ -1,4 +1,4 @@
-"""Choose the videos whose labels would teach most, and write a page to label them on.
+"""Choose the videos that are most useful to label, and write a page to label them on.
 
 First come typical videos that cover the set, then those that the classifier is unsure of.
 While there are too few test videos, a quarter is drawn at random and kept for the test.

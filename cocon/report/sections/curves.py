@@ -95,7 +95,9 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         with missing.on_failure(f"The log {teaching_log} cannot be read"):
             teaching: dict[str, Lines] = {}
             _read_log(teaching_log, teaching, view=MOBILENET)
-            runs.append(_run(inputs, "Teaching MobileNet where to look", teaching, unfolded=not runs))
+            runs.append(
+                _run(inputs, "Distillation: training MobileNet's heatmap head", teaching, unfolded=not runs)
+            )
     if not runs and not missing:
         missing.append("No encoder was trained, so there are no training curves.")
     return {"runs": runs}

@@ -27,13 +27,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("--table", type=Path, required=True, help="the annotated time, from `cocon index --events`")
     add("--instants", nargs="+", required=True, metavar="VIEW=FILE", help="files of `cocon instants`")
-    add("--framing", default="centre", help="clip.framing of the encoders: what crops follow has a cost")
+    add("--framing", default="centre", help="clip.framing of the encoders, for the cost of views")
     add("--self-training", action="store_true", help=argparse.SUPPRESS)
-    add("--events-first", action="store_true", help="only a part is stored, and events were preferred")
+    add("--events-first", action="store_true", help="the stored time is a sample that favours events")
     add(
         "--frame-rate",
         type=float,
-        help="of the videos, for the figures of points; default: that of the steps",
+        help="the videos' frame rate, to score point events; default: one frame per time step",
     )
     add("--dataset", metavar="JSON", help="its section of config.yaml, for its observers and frame rates")
     add("--seen-views", nargs="+", default=[], help="training views that pretraining saw of held-out groups")

@@ -31,9 +31,7 @@ from cocon.timelines.features.thumbnails import thumbnails_of
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
     add = parser.add_argument
-    add(
-        "--manifest", type=Path, required=True, help="the table for pretraining: its recordings give the axes"
-    )
+    add("--manifest", type=Path, required=True, help="the pretraining's recordings, to fit the PCA on")
     add_shards(parser)
     add(
         "--view",

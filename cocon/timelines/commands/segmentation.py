@@ -18,11 +18,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     add("--table", type=Path, required=True, help="the annotated time, from `cocon index --events`")
     add("--instants", nargs="+", required=True, metavar="VIEW=FILE", help="files of `cocon instants`")
-    add("--pretraining", required=True, help="of their encoders, for the row")
+    add("--pretraining", required=True, help="the encoders' pretraining, recorded with the metrics")
     add("--view", default=ENSEMBLE, help="name of the view or the ensemble in the row")
     add("--name", default=SEGMENTATION, help="name of the protocol in the row")
     add("--split", default="1", help="name of the split in the row")
-    add("--seed", type=int, default=0, help="seed of the encoders, noted in the row")
+    add("--seed", type=int, default=0, help="seed of the encoders, recorded with the metrics")
     add("--output", type=output_file, required=True, help=".json of metrics; scores are written next to it")
 
 

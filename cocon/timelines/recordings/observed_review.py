@@ -53,7 +53,7 @@ def describe_view(view: str, settings: FolderDataset, listing: Untrimmed) -> lis
     for clock, count in clocks.most_common():
         lines.append(f"clock: {clock}" + (f", in {counted(count, 'file')}" if len(clocks) > 1 else ""))
     if placed := [f"{name} {text}" for name, file in files.items() if (text := _describe_placement(file))]:
-        lines.append(f"against the recording: {listed(placed, _MOST_FILES, quoted=False)}")
+        lines.append(f"timing relative to the recording: {listed(placed, _MOST_FILES, quoted=False)}")
     if columns := dict.fromkeys(name for file in files.values() for name in file.outline.details.left_out):
         lines.append(f"columns left out: {listed(columns, MOST_COLUMNS)} (--read-as changes this)")
     if paths := _files_left_out(view, settings, listing):
@@ -94,7 +94,7 @@ def _describe_camera(view: str, folder: Path, listing: Untrimmed) -> Iterator[st
         if shown and whole and (text := _describe_ends(Footage.of(file).offset, shown.end - whole.end)):
             placed.append(f"{name} {text}")
     if placed:
-        yield f"  against the recording: {listed(placed, _MOST_FILES, quoted=False)}"
+        yield f"  timing relative to the recording: {listed(placed, _MOST_FILES, quoted=False)}"
     paths = [
         *recordings.values(),
         *(path for camera_files in listing.second_videos.values() for path in camera_files.values()),

@@ -79,7 +79,8 @@ def step_for(listed: Untrimmed | None, stored: Path | None, name: str) -> TimeSt
         return needed_step(listed)
     keys = flat(read_file(stored, str(stored))[0] or {})
     recipe = f"recipes.{keys.get(f'datasets.{name}.recipe')}"
-    return TimeStep(float(keys.get(f"{recipe}.evaluation.time_step", STEP)), "the stored frames have it")
+    seconds = float(keys.get(f"{recipe}.evaluation.time_step", STEP))
+    return TimeStep(seconds, "the frames were extracted for it")
 
 
 def finer_step_keys(config: Config, name: str, listed: Untrimmed) -> dict[str, Any]:

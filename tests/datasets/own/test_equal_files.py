@@ -46,7 +46,7 @@ def test_a_file_with_two_labels_is_neither_learned_nor_tested(tmp_path: Path) ->
     assert left_out_copies(videos) == (videos[4:6], [])
     (note,) = notes_on_copies(videos)
     assert note.startswith(
-        "Copies of 1 file have different labels: e = f. They are neither learned nor tested."
+        "Copies of 1 file have different labels: e = f. They are used for neither training nor testing."
     )
 
 
