@@ -148,3 +148,25 @@ def test_a_clip_of_another_length(reference):
     assert "far longer" in reference.about_length(1200, typical_frames=20)
     assert not reference.about_length(8, typical_frames=20)
     assert not reference.about_length(60, typical_frames=20)
+
+
+def test_a_further_main_person_is_named_unless_the_training_often_had_one():
+    person_J3 = np.column_stack([np.linspace(0, 0.2, 17), np.linspace(0, 0.8, 17), np.ones(17)])
+    bystander_J3 = person_J3 * [0.2, 0.2, 1]
+    persons = {"one": [person_J3], "watched": [person_J3, bystander_J3], "two": [person_J3, person_J3]}
+    poses = SimpleNamespace(
+        view="pose",
+        shards=[SimpleNamespace(codec="keypoints")],
+        videos=dict.fromkeys(persons, SimpleNamespace(width=40, height=30, frames=3)),
+        has=persons.__contains__,
+        keypoints=lambda video: [np.array(persons[video])] * 3,
+    )
+
+    def named_by(reference):
+        return [
+            video for video in persons if "--per-person" in reference.about_persons({"pose": poses}, video)
+        ]
+
+    assert named_by(Reference.fit([poses], [], ["one"] * 19 + ["two"])) == ["two"]
+    assert named_by(Reference.fit([poses], [], ["one"] * 15 + ["two"] * 5)) == []
+    assert named_by(Reference()) == []
