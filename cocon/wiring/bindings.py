@@ -76,7 +76,7 @@ class Bindings:
                 # Of given encoders the content counts, and not the time of their copy.
                 return ancient(files) if GIVEN_ENCODERS in job.depends else files
             may_hide_inputs = workflow.is_main_process and not workflow.touch
-            if may_hide_inputs and kind in job.spare_inputs(self._session.reruns.is_forced):
+            if may_hide_inputs and kind in job.ignored_inputs(self._session.reruns.is_forced):
                 return []
             return self.stored(files) if kind == "shards" else files
 

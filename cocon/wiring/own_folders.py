@@ -5,19 +5,26 @@ Nothing here has an effect on a public data set.
 
 import os
 from collections import defaultdict
+from collections.abc import Collection
 from typing import Any
 
 from snakemake.logging import logger
 
 from cocon.config.schema import FolderDataset
+from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.known.refusals import refuse_likely_mistakes
 from cocon.datasets.own.followed_table import TableUpdate
 from cocon.datasets.own.following import is_followed
+from cocon.datasets.own.unlabelled import takes_any_table
+from cocon.registry.views import view_named
 from cocon.text.terminal import printable
 from cocon.wiring.reruns import Reruns
 from cocon.workflow.checks.locks import RunLocks
+from cocon.workflow.jobs import Job
 from cocon.workflow.project import Project
-from cocon.workflow.records.leeway import Leeway, forget_pretrained_clips
+from cocon.workflow.records.moved import hand_over_frames
+from cocon.workflow.records.retraining import RetrainingThreshold, forget_pretrained_clips
+from cocon.workflow.stages.pretrained_clips import threshold_of_job
 
 
 class OwnFolders:
@@ -30,6 +37,18 @@ class OwnFolders:
         self._reruns = reruns
         self._locks = locks
         self._prepared_nodes: set[Any] = set()
+        self._thresholds: dict[tuple[str, ...], RetrainingThreshold | None] = {}
+        project.records.excused_changes = self._changes_below_threshold
+
+    def _threshold_of(self, job: Job) -> RetrainingThreshold | None:
+        """Return a job's threshold as the planning has found it, since the run replaces what it reads."""
+        if job.results not in self._thresholds:
+            self._thresholds[job.results] = threshold_of_job(self._project, job)
+        return self._thresholds[job.results]
+
+    def _changes_below_threshold(self, job: Job) -> Collection[str]:
+        threshold = self._threshold_of(job)
+        return threshold.excused(self._project.records.settings(job)) if threshold else ()
 
     def check(self) -> None:
         """Stop at changes of the files that are seldom meant, unless the user has forced their listing."""
@@ -50,9 +69,8 @@ class OwnFolders:
             return
         trainings = defaultdict(list)
         for node, job in self._reruns.with_jobs(dag.jobs):
-            if isinstance(job.leeway, Leeway) and (
-                drift := job.leeway.drift(self._project.records.settings(job))
-            ):
+            threshold = self._threshold_of(job)
+            if threshold and (drift := threshold.drift(self._project.records.settings(job))):
                 trainings[job.dataset].append((drift, node))
         for _, drifts in sorted(trainings.items()):
             drift = max((drift for drift, _ in drifts), key=lambda drift: drift.share)
@@ -81,10 +99,26 @@ class OwnFolders:
         nodes = [node for node in self._workflow.dag.needrun_jobs() if node not in self._prepared_nodes]
         self._prepared_nodes.update(nodes)
         for node, job in self._reruns.with_jobs(nodes):
-            if not job.take_over or self._reruns.starts_afresh(node, job):
+            shard = node.wildcards.get("shard")
+            is_extraction = bool(shard and job.caches)
+            if not is_extraction or not takes_any_table(self._config.datasets[job.dataset]):
                 continue
-            if self._project.records.has_only_other_videos(job):
-                job.take_over()
+            if self._project.records.has_only_other_videos(job) and not self._reruns.starts_afresh(node, job):
+                self._reuse_moved_clips(job, int(shard))
+
+    def _reuse_moved_clips(self, extraction: Job, shard: int) -> None:
+        """Give an extraction the frames of those of its clips that are stored under other names."""
+        dataset = extraction.dataset
+        lists = self._project.lists
+        paths = [self._config.results / result for result in extraction.results]
+        origin = view_named(paths[0].parent.name).origin
+        videos = lists.shards(dataset)[shard]
+        if origin:
+            videos = lists.listing(dataset).second_videos_of(origin, videos)
+        sources = lists.states(dataset, videos, origin)
+        with reading_of(self._config.datasets[dataset], origin).applied():
+            for path in paths:
+                hand_over_frames(path, videos, sources, self._project.contents(dataset))
 
     def save(self) -> None:
         """Store which clips each pretraining has, so that later runs can tell how many have changed."""
@@ -94,5 +128,5 @@ class OwnFolders:
                 # Deleting this table asks for a new pretraining, also if the run is interrupted.
                 forget_pretrained_clips(self._config.results / dataset)
         for node, job in self._reruns.with_jobs(dag.jobs):
-            if isinstance(job.leeway, Leeway):
-                job.leeway.note(self._project.records.settings(job), will_run=dag.needrun(node))
+            if threshold := self._threshold_of(job):
+                threshold.note(self._project.records.settings(job), will_run=dag.needrun(node))

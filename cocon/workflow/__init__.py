@@ -21,10 +21,11 @@ Only other content makes a file newer: see ``records.times`` for results, ``reco
 Pretraining, which may have taken weeks, is protected further:
 
 * Its table and its shards also hold the test videos, which it never reads. If only those have changed, these
-  files are its *spare inputs*: they are hidden from Snakemake, and the record alone decides. See
+  files are its *ignored inputs*: they are hidden from Snakemake, and the record alone decides. See
   ``stages.training_data``.
 * A round of labelling does not change the videos that it has learned from. See ``records.rounds``.
-* In a folder that grows, it stays until a quarter of its clips is new or gone. See ``records.leeway``.
+* In a user's folder, it stays until a quarter of its clips is new or gone. The stages need not know of that:
+  :mod:`cocon.wiring.own_folders` applies this *retraining threshold*.
 * When it does run again, the former encoders stay until the new ones are complete. See
   ``records.backups``.
 

@@ -4,7 +4,7 @@ import json
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, Protocol, Self
+from typing import Any, Self
 
 from pydantic import BaseModel
 
@@ -19,15 +19,8 @@ IsForced = Callable[[Collection[str], Collection[str]], bool]
 """Takes names of rules and files that they make, and tells whether the command line repeats any of these."""
 
 
-def _no_spare_inputs(is_forced: IsForced) -> Collection[str]:
+def _no_ignored_inputs(is_forced: IsForced) -> Collection[str]:
     return ()
-
-
-class Tolerance(Protocol):
-    """Lets a result outlast small changes of its data; see :mod:`cocon.workflow.records.leeway`."""
-
-    def excused(self, recorded: Document) -> Collection[str]:
-        """Return the entries that differ from a job's record, but too little to repeat it."""
 
 
 @dataclass(frozen=True)
@@ -42,12 +35,10 @@ class Job:
         title: what messages call the result.
         read_provenance: recovers parts of ``depends`` from a result that has no record.
         file: a file that exists once the job has finished, if ``results`` are no real files.
-        spare_inputs: returns the kinds of inputs to leave out, because newer ones must not repeat the job.
+        ignored_inputs: returns the kinds of inputs to leave out, since newer ones must not repeat the job.
         code: the version of the source code whose edits would change the results.
         is_training: whether finished results are so costly that they are kept until new ones are complete.
         caches: files from which the job takes over its former work, unless it is forced.
-        take_over: hands work that other jobs have stored to this one, before any of them starts.
-        leeway: says which changes of its videos are too small to repeat it.
         rows: what messages call the rows of its table of videos.
         names_videos: whether a run says that its videos have changed. Otherwise only the manifest's job does.
         gone: the ids of the videos that it would extract, and whose files are gone.
@@ -60,12 +51,10 @@ class Job:
     title: str = ""
     read_provenance: Callable[[], Document] = field(default=dict, compare=False)
     file: str = ""
-    spare_inputs: Callable[[IsForced], Collection[str]] = field(default=_no_spare_inputs, compare=False)
+    ignored_inputs: Callable[[IsForced], Collection[str]] = field(default=_no_ignored_inputs, compare=False)
     code: CodeVersion = field(default_factory=dict)
     is_training: bool = False
     caches: Sequence[Path] = ()
-    take_over: Callable[[], None] | None = field(default=None, compare=False)
-    leeway: Tolerance | None = field(default=None, compare=False)
     rows: str = "videos"
     names_videos: bool = True
     gone: Sequence[str] = ()

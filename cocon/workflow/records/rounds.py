@@ -33,7 +33,7 @@ def as_pretrained(
 
     They stay as they are without ``use_unlabelled``, before a pretraining has ended, where labels choose
     the encoders, and once a video is added, removed or changed, or enters the training. From then on, the
-    :mod:`leeway <cocon.workflow.records.leeway>` of each training decides.
+    :mod:`retraining threshold <cocon.workflow.records.retraining>` of each training decides.
 
     Args:
         config: the configuration.

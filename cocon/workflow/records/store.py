@@ -14,7 +14,7 @@ import json
 import os
 import shlex
 import time
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
@@ -39,11 +39,13 @@ class Records:
 
     Attributes:
         repeats_edited_code: whether an edit of the source code is a reason to repeat a job.
+        excused_changes: returns the entries that differ from a job's record, but too little to repeat it.
     """
 
     def __init__(self, root: Path) -> None:
         self.root = root
         self.repeats_edited_code = False
+        self.excused_changes: Callable[[Job], Collection[str]] = lambda job: ()
         self._defaults = cache(self._read_defaults)
         self.path = cache(self._path)  # a plan asks for each record many times
         self._notes: dict[Path, Document] = {}
@@ -73,9 +75,8 @@ class Records:
         changes = differences(recorded, job.depends, self._defaults(job.dataset))
         if recorded.get(GIVEN_ENCODERS) != job.depends.get(GIVEN_ENCODERS):  # also if only one has the key
             return ["other encoders"]
-        if changes and job.leeway:
-            excused = job.leeway.excused(recorded)
-            changes = {key: pair for key, pair in changes.items() if key.partition(".")[0] not in excused}
+        excused = self.excused_changes(job)
+        changes = {key: pair for key, pair in changes.items() if key.partition(".")[0] not in excused}
         reasons = [in_words(key, *changes[key], job.rows) for key in _keys_to_name(changes, recorded)]
         if self.repeats_edited_code:
             reasons += [f"{folder} was edited" for folder in self.edited_code(job)]

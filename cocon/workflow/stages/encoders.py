@@ -1,7 +1,7 @@
 """Jobs that initialise and pretrain encoders.
 
 The arguments of these functions are the wildcards of their rules. :mod:`cocon.workflow` describes them, and
-explains records and the spare inputs of a training.
+explains records and the ignored inputs of a training.
 """
 
 import os
@@ -26,11 +26,10 @@ from cocon.training.source_code import network_code, training_code
 from cocon.versions import STAGES
 from cocon.workflow.jobs import IsForced, Job, changed_keys
 from cocon.workflow.project import Project
-from cocon.workflow.records.leeway import Leeway
 from cocon.workflow.stages.batches import pretraining_of
 from cocon.workflow.stages.evaluated import with_starts
 from cocon.workflow.stages.given_encoders import check_given, check_start
-from cocon.workflow.stages.pretrained_clips import contents_of_videos, has_leeway, leeway_of
+from cocon.workflow.stages.pretrained_clips import formerly_trained
 from cocon.workflow.stages.teaching import teach
 from cocon.workflow.stages.training_data import TrainingData
 
@@ -114,10 +113,9 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
         read_provenance=partial(data.read_provenance, training),
         code=training_code(stage, map(recipe.network.of, views), preset, recipe.pretraining.loss),
         is_training=True,
-        leeway=leeway_of(project, dataset, split, training.depends),
     )
 
-    def spare_inputs(is_forced: IsForced) -> tuple[str, ...]:
+    def ignored_inputs(is_forced: IsForced) -> tuple[str, ...]:
         """Hide the table and the shards, unless the training runs again for another reason and needs them."""
         encoders = paths.encoders(dataset, run, pretraining, views)
         rule_outputs = encoders if stage == STAGE1 else [f"{os.path.dirname(log)}/together"]
@@ -131,7 +129,7 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
             return ()
         return ("videos", "shards")
 
-    return replace(training, spare_inputs=spare_inputs)
+    return replace(training, ignored_inputs=ignored_inputs)
 
 
 def _initial_encoders_are_kept(
@@ -143,9 +141,9 @@ def _initial_encoders_are_kept(
     views = project.config.encoded_views_of(dataset, in_training=True)
     start_run = project.paths.start_run(run, pretraining)
     if start_of(pretraining) == STAGE1:
-        # Stage 1 reads the same changed table, so it is kept exactly if that is among its spare inputs too.
+        # Stage 1 reads the same changed table, so it is kept exactly if that is among its ignored inputs too.
         jobs = [pretrain_stage1(project, dataset, start_run, view) for view in views]
-        return all(job.spare_inputs(is_forced) for job in jobs)
+        return all(job.ignored_inputs(is_forced) for job in jobs)
     # Random encoders have no inputs, so only their records and the command line can repeat them.
     jobs = [initialise(project, dataset, start_run, view) for view in views]
     if any(project.records.reasons(job) or project.records.is_pending(job) for job in jobs):
@@ -159,17 +157,11 @@ def seen(project: Project, dataset: str, encoders: Iterable[tuple[str, str]]) ->
     ``encoders`` are pairs of a run and a pretraining. Those that have outlasted a change of the clips count
     with the clips that they have learned from.
     """
-    source = project.config.trained_on(dataset)
-    learned: set[str] = set()
-    if has_leeway(project, source) and not project.paths.given_encoders(dataset):
-        for job in _trainings(project, source, list(encoders)):
-            if isinstance(job.leeway, Leeway) and job.spare_inputs(project.is_forced):
-                learned.update(job.leeway.learned(project.records.settings(job)))
-    if not learned:
+    if project.paths.given_encoders(dataset):
         return project.lists.seen(dataset)
-    contents = contents_of_videos(project, source)
-    formerly = [video for video in project.lists.videos(source) if contents[video.id] in learned]
-    return project.lists.seen(dataset, formerly)
+    source = project.config.trained_on(dataset)
+    trainings = _trainings(project, source, list(encoders))
+    return project.lists.seen(dataset, formerly_trained(project, source, trainings))
 
 
 def _trainings(project: Project, dataset: str, encoders: Sequence[tuple[str, str]]) -> Iterator[Job]:

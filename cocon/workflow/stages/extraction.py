@@ -7,7 +7,7 @@ import os
 import shlex
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from functools import lru_cache, partial
+from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
@@ -15,7 +15,6 @@ from cocon.config import merged
 from cocon.config.keys_read import Document
 from cocon.config.schema import Config, Recipe
 from cocon.config.schema.extraction import DECODING
-from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.identity import as_text, identity_of_table
 from cocon.datasets.own.unlabelled import takes_any_table
 from cocon.datasets.splits import ANY
@@ -31,7 +30,6 @@ from cocon.versions import STAGES, extraction_version
 from cocon.workflow.jobs import Job, as_json, changed_keys, chosen_keys, cli_options
 from cocon.workflow.project import Project, split_of_suffix
 from cocon.workflow.records.lists import said_by_shard
-from cocon.workflow.records.moved import hand_over_frames
 from cocon.workflow.records.rounds import has_kept_encoders
 from cocon.workflow.setup.backend_choice import uses_conda
 from cocon.workflow.stages.readings import reading_options, reading_settings
@@ -199,22 +197,13 @@ def extract(project: Project, dataset: str, shard: str, view: str = "") -> Job:
         {name: getattr(recipe.extraction, name).in_use() for name in views if name in VIEWS}
     )
     caches = [previous_shard(Path(path)) for path in paths]
-    job = replace(job, code=code, caches=caches, gone=project.lists.gone_from(dataset, int(shard), origin))
-    if takes_any_table(project.config.datasets[dataset]):
-        take_over = partial(_take_over_moved, project, dataset, int(shard), origin, paths)
-        return replace(job, take_over=take_over, names_videos=False)
-    return job
-
-
-def _take_over_moved(project: Project, dataset: str, shard: int, origin: str, paths: Sequence[str]) -> None:
-    """Give the shards at some paths the frames of their clips that are stored under other names."""
-    videos = project.lists.shards(dataset)[shard]
-    if origin:
-        videos = project.lists.listing(dataset).second_videos_of(origin, videos)
-    sources = project.lists.states(dataset, videos, origin)
-    with reading_of(project.config.datasets[dataset], origin).applied():
-        for path in paths:
-            hand_over_frames(Path(path), videos, sources, project.contents(dataset))
+    return replace(
+        job,
+        code=code,
+        caches=caches,
+        gone=project.lists.gone_from(dataset, int(shard), origin),
+        names_videos=not takes_any_table(project.config.datasets[dataset]),
+    )
 
 
 @lru_cache

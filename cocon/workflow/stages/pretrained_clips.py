@@ -1,7 +1,7 @@
-"""The clips of a pretraining by their content, from which its leeway is measured."""
+"""The clips of a pretraining by their content, which are compared with its retraining threshold."""
 
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache, partial
 from pathlib import Path
 from typing import Any
@@ -16,8 +16,9 @@ from cocon.datasets.own.unlabelled import is_untrimmed, takes_any_table
 from cocon.datasets.splits import role_in
 from cocon.files import fingerprint
 from cocon.signals.clock import SignalFile
+from cocon.workflow.jobs import Job
 from cocon.workflow.project import Project
-from cocon.workflow.records.leeway import Clips, Leeway
+from cocon.workflow.records.retraining import Clips, RetrainingThreshold
 from cocon.workflow.stages.time_step import time_step
 
 #: The entries of a training's record that identify files. The last two end with the name of a view.
@@ -29,7 +30,7 @@ _PICTURES = "pictures of "
 _NO_SIGNALS = fingerprint([])
 
 
-def has_leeway(project: Project, dataset: str) -> bool:
+def _has_threshold(project: Project, dataset: str) -> bool:
     """Return whether the encoders of a data set may outlast a small change of its training clips.
 
     That holds for a folder of clips or recordings, unless labels choose the encoders.
@@ -39,13 +40,13 @@ def has_leeway(project: Project, dataset: str) -> bool:
     return takes_any_table(section) and tracked(section) and not reads_labels
 
 
-def leeway_of(project: Project, dataset: str, split: str, depends: Document) -> Leeway | None:
-    """Return the leeway of a pretraining on a split that has these entries in its record, if it has any."""
-    if not has_leeway(project, dataset):
+def threshold_of(project: Project, dataset: str, split: str, depends: Document) -> RetrainingThreshold | None:
+    """Return the threshold of a pretraining on a split, if it has one, given the entries of its record."""
+    if not _has_threshold(project, dataset):
         return None
     of_files = (_VIDEOS, _SIGNALS, _SECOND_VIDEOS, _PICTURES)
     are_recordings = is_untrimmed(project.config.datasets[dataset])
-    return Leeway(
+    return RetrainingThreshold(
         project.config.results / project.config.original_of(dataset),
         {key: value for key, value in depends.items() if key.startswith(of_files)},
         today=partial(_clips_of_today, project, dataset, split),
@@ -56,6 +57,28 @@ def leeway_of(project: Project, dataset: str, split: str, depends: Document) -> 
         renamed=project.contents(dataset).renamed,
         noun="excerpt" if are_recordings else "clip",
     )
+
+
+def threshold_of_job(project: Project, job: Job) -> RetrainingThreshold | None:
+    """Return the threshold of a job that pretrains or distils on a user's folder, and None for any other."""
+    if not job.is_training or _VIDEOS not in job.depends:
+        return None
+    return threshold_of(project, job.dataset, job.depends["split"], job.depends)
+
+
+def formerly_trained(project: Project, dataset: str, trainings: Iterable[Job]) -> list[Video]:
+    """Return the videos of those trainings that are kept although the clips of their folder have changed."""
+    if not _has_threshold(project, dataset):
+        return []
+    learned: set[str] = set()
+    for job in trainings:
+        threshold = threshold_of_job(project, job)
+        if threshold and job.ignored_inputs(project.is_forced):
+            learned.update(threshold.learned(project.records.settings(job)))
+    if not learned:
+        return []
+    contents = contents_of_videos(project, dataset)
+    return [video for video in project.lists.videos(dataset) if contents[video.id] in learned]
 
 
 @lru_cache

@@ -16,7 +16,7 @@ from cocon.registry.views import view_named
 from cocon.workflow.project import Project
 from cocon.workflow.records.store import FOLDER, read
 from cocon.workflow.stages.given_encoders import read_metadata
-from cocon.workflow.stages.pretrained_clips import leeway_of
+from cocon.workflow.stages.pretrained_clips import threshold_of
 
 
 class TrainedEncoder(NamedTuple):
@@ -67,12 +67,12 @@ def kept_encoder(
 
 
 def _has_same_files(project: Project, dataset: str, recorded: Document, current: Document) -> bool:
-    """Return whether some entries of a training's record hold today, exactly or within its leeway."""
+    """Return whether some entries of a training's record hold today, exactly or within its threshold."""
     values = flat(recorded)
     if all(values.get(key) == value for key, value in flat(current).items()):
         return True
-    leeway = leeway_of(project, dataset, recorded.get("split", ""), current)
-    return leeway is not None and set(leeway.excused(recorded)) == current.keys()
+    threshold = threshold_of(project, dataset, recorded.get("split", ""), current)
+    return threshold is not None and set(threshold.excused(recorded)) == current.keys()
 
 
 def training_records(project: Project, dataset: str) -> list[Path]:

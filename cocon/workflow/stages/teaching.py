@@ -11,7 +11,6 @@ from cocon.registry.views import MOBILENET
 from cocon.versions import STAGES
 from cocon.workflow.jobs import IsForced, Job
 from cocon.workflow.project import Project
-from cocon.workflow.stages.pretrained_clips import leeway_of
 from cocon.workflow.stages.training_data import TrainingData
 
 
@@ -45,9 +44,9 @@ def teach(project: Project, dataset: str, run: str) -> Job:
         seed=seed,
         shard_count=config.shard_count(dataset),
     )
-    teaching = replace(teaching, is_training=True, leeway=leeway_of(project, dataset, split, depends))
+    teaching = replace(teaching, is_training=True)
 
-    def spare_inputs(is_forced: IsForced) -> tuple[str, ...]:
+    def ignored_inputs(is_forced: IsForced) -> tuple[str, ...]:
         """Hide the table and the shards, unless the teaching runs again for another reason."""
         if not data.outlasts_change_of_videos(teaching, outputs):
             return ()
@@ -55,4 +54,4 @@ def teach(project: Project, dataset: str, run: str) -> Job:
             return ()
         return ("videos", "shards")
 
-    return replace(teaching, spare_inputs=spare_inputs)
+    return replace(teaching, ignored_inputs=ignored_inputs)

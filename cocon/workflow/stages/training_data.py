@@ -77,7 +77,7 @@ class TrainingData:
         """Return whether a finished training agrees with its record, though the list of videos has changed.
 
         The record identifies the training videos, so the change is one of other videos, or within the
-        training's :mod:`leeway <cocon.workflow.records.leeway>`.
+        training's :mod:`retraining threshold <cocon.workflow.records.retraining>`.
         """
         records = self.project.records
         start = training.inputs["start"]

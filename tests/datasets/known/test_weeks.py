@@ -16,7 +16,7 @@ from hypothesis.stateful import RuleBasedStateMachine, precondition, rule, run_s
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import write_manifest
 from cocon.errors import CoConError
-from cocon.workflow.stages.pretrained_clips import leeway_of
+from cocon.workflow.stages.pretrained_clips import threshold_of
 from cocon.workflow.stages.training_data import TrainingData
 from tests.datasets.known.projects import FOLDERS, KINDS, OWN_TABLE, RECORDINGS, SUFFIXES, SmallProject, Take
 from tests.datasets.own.test_following_machine import ANY, pick
@@ -145,8 +145,8 @@ class Weeks(RuleBasedStateMachine):
     def check_encoders(self, listing: Listing) -> None:
         project = self.user.project
         depends = self.depends()
-        leeway = leeway_of(project, "mine", "1", depends)
-        excused = leeway.excused(self.recorded) if leeway else ()
+        threshold = threshold_of(project, "mine", "1", depends)
+        excused = threshold.excused(self.recorded) if threshold else ()
         are_kept = all(self.recorded.get(key) == value or key in excused for key, value in depends.items())
 
         trained = {take for take in self.listed if take.split == "train"}
@@ -155,8 +155,8 @@ class Weeks(RuleBasedStateMachine):
         assert are_kept == (4 * changed < len(self.learned) and not leaks)
         if not are_kept:
             write_manifest(Path(project.paths.training_videos("mine")), listing.pretrained)
-            if leeway:
-                leeway.note(self.recorded, will_run=True)
+            if threshold:
+                threshold.note(self.recorded, will_run=True)
             self.recorded = depends
             self.learned = trained
 

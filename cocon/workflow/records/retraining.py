@@ -93,7 +93,7 @@ class Drift(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Leeway:
+class RetrainingThreshold:
     """How far the data of one pretraining may change before it runs again.
 
     Attributes:

@@ -13,8 +13,8 @@ import yaml
 
 from cocon.datasets.manifest import read_manifest, write_manifest
 from cocon.features.clips.table import read_features
-from cocon.workflow.records.leeway import Clips, Leeway
-from cocon.workflow.stages.pretrained_clips import leeway_of
+from cocon.workflow.records.retraining import Clips, RetrainingThreshold
+from cocon.workflow.stages.pretrained_clips import threshold_of
 from tests.commands.test_run import cocon_run
 from tests.datasets.known.projects import WITHOUT_SPLIT, SmallProject
 from tests.inference.project import write_video
@@ -110,19 +110,21 @@ def test_a_folder_that_grows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
 def test_encoders_stay_until_a_quarter_is_new_or_gone(
     tmp_path: Path, trained: str, listed: str, form: str, stays: bool
 ) -> None:
-    def leeway(identity: int, clips: Clips) -> Leeway:
-        return Leeway(
+    def threshold(identity: int, clips: Clips) -> RetrainingThreshold:
+        return RetrainingThreshold(
             tmp_path, {"videos": identity}, today=lambda key: clips, recover=lambda key, value: None
         )
 
-    leeway(1, Clips(frozenset("abcdefgh"), frozenset("abcdefght"))).note({}, will_run=True)
-    today = leeway(2, Clips(frozenset(trained), frozenset(listed), form))
+    threshold(1, Clips(frozenset("abcdefgh"), frozenset("abcdefght"))).note({}, will_run=True)
+    today = threshold(2, Clips(frozenset(trained), frozenset(listed), form))
     assert today.excused({"videos": 1}) == ["videos"] * stays
 
 
 def test_encoders_that_an_earlier_release_has_kept_stay_until_the_clips_change(tmp_path: Path) -> None:
     learned = Clips(frozenset("ab"), frozenset("abcd"))
-    first = Leeway(tmp_path, {"videos": 1}, today=lambda key: learned, recover=lambda key, value: None)
+    first = RetrainingThreshold(
+        tmp_path, {"videos": 1}, today=lambda key: learned, recover=lambda key, value: None
+    )
     first.note({}, will_run=True)
     (tmp_path / "pretrained_on").rename(tmp_path / ".pretrained_on")
     today = replace(first, depends={"videos": 2}, today=lambda key: learned._replace(trained=learned.listed))
@@ -134,24 +136,24 @@ def test_the_encoders_of_a_fold_outlast_a_new_name_unless_they_have_seen_its_tes
     user = SmallProject(tmp_path, WITHOUT_SPLIT, folds=5, observed={})
     write_manifest(tmp_path / "results/mine/pretraining_split1.csv", user.run().videos)
 
-    def leeway() -> Leeway:
+    def threshold() -> RetrainingThreshold:
         depends = {"videos": user.project.lists.training("mine", "1")}
-        today = leeway_of(user.project, "mine", "1", depends)
+        today = threshold_of(user.project, "mine", "1", depends)
         assert today
         return today
 
     def tested() -> set[bytes]:
         return {video.path.read_bytes() for video in user.run().videos if video.splits["1"] == "test"}
 
-    recorded = dict(leeway().depends)
-    leeway().note({}, will_run=True)
+    recorded = dict(threshold().depends)
+    threshold().note({}, will_run=True)
     unseen = tested()
     outcomes = set()
     for take, name in product(user.takes[1:3], ("{}b", "a/{}", "z/{}")):
         user.rename(take, name.format(take.row))
         user.write_table()
         is_fair = tested() <= unseen
-        assert bool(leeway().excused(recorded)) == is_fair
+        assert bool(threshold().excused(recorded)) == is_fair
         outcomes.add(is_fair)
     assert outcomes == {True, False}
 
