@@ -61,9 +61,20 @@ def test_resumed_is_the_same_as_uninterrupted(job: Job, steps: list[int], checkp
     assert_resumes(this, *steps, whole=job("whole", validation_fraction=0.2))
 
 
-def test_muon_trains_otherwise_and_resumes(job: Job) -> None:
+def test_muon_takes_orthogonal_steps_and_resumes(job: Job, monkeypatch: pytest.MonkeyPatch) -> None:
+    """An orthogonal step has equal singular values, and its root mean square is 0.2 of the learning rate."""
+    weights_OI = []
+
+    def note_first_convolution(trainer: Trainer, *_: object) -> None:
+        weight = next(weight for weight in trainer.module.parameters() if weight.dim() > 1)
+        weights_OI.append(weight.detach().flatten(1).clone())
+
+    spy(monkeypatch, "train_step", note_first_convolution)
     rows = assert_resumes(job(optimiser="muon"), 5)
-    assert rows[-1]["loss"] != run(job("adam", optimiser="adam"))[-1]["loss"]
+    step_OI = weights_OI[1] - weights_OI[0]
+    singular_values = torch.linalg.svdvals(step_OI)
+    assert singular_values.min() > 0.95 * singular_values.max()
+    assert step_OI.square().mean().sqrt().item() == pytest.approx(0.2 * rows[0]["learning_rate"], rel=0.05)
 
 
 def test_every_signal_stops_and_several_stops_are_no_harm(job: Job) -> None:
@@ -309,7 +320,7 @@ def test_a_checkpoint_of_other_settings_is_refused_when_it_is_asked_for(
     other = job(stage1=stage, resume=path)
     with pytest.raises(CheckpointError, match=r"pretraining.stage1.learning_rate: 0.001 -> 0.002"):
         run(other)
-    with pytest.raises(CheckpointError, match=r"processes: 1 -> 2|seed: 0 -> 1"):
+    with pytest.raises(CheckpointError, match="seed: 0 -> 1"):
         run(job(seed=1, resume=path))
     run(dataclasses.replace(other, resume=None))
     told = capsys.readouterr().err
