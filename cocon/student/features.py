@@ -1,9 +1,9 @@
 """The features of a video's windows in the student's three views. Needs no torch.
 
-The network sees six frames of each window, and the flow is computed ten times a second. A window has the
-mean, the deviation and the trend of what they find, so the order of time counts.
+The network runs on six key frames per window, and the optical flow is computed on ten pairs of frames per
+second. A window's features are the mean, deviation and trend of the results, so the order of time counts.
 
-Axes: S frames that the network sees, M pairs of frames, K heatmaps, R regions, W windows, D features.
+Axes: S key frames, M pairs of frames, K heatmaps, R regions, W windows, D features.
 """
 
 from collections.abc import Callable, Collection
@@ -22,11 +22,11 @@ from cocon.shards.format import frame_seconds
 from cocon.student import pooling
 from cocon.student.runtime import Network
 
-_SEEN_OF_WINDOW = 6
+_KEY_FRAMES_PER_WINDOW = 6
 #: The flow is computed between frames that lie about this many seconds apart.
 _PAIR_SECONDS = 0.1
-#: Memory holds the maps of this many seen frames at a time, and the pictures between them.
-_AT_ONCE = 32
+#: Memory holds the maps of this many key frames at a time, and the frames between them.
+_BATCH_SIZE = 32
 
 
 class Pictures(NamedTuple):
@@ -44,13 +44,13 @@ class Pictures(NamedTuple):
 
     @classmethod
     def of(cls, shards: ShardSet, video_id: str) -> Self:
-        """Return the pictures of a video that has frames in these shards."""
+        """Return the frames of a video in these shards."""
         info = shards.videos[video_id]
         return cls(partial(shards.read, video_id), info.frames, info.fps)
 
 
 class _FrameFeatures(NamedTuple):
-    """What is found in the frames of a video. What no wanted view needs is empty."""
+    """The results of :mod:`~cocon.student.pooling` for a video. Those that no view needs are empty."""
 
     scene_SD: np.ndarray
     appearance_SD: np.ndarray
@@ -62,10 +62,17 @@ class _FrameFeatures(NamedTuple):
 
 @dataclass(frozen=True)
 class Seen:
-    """What the student has seen in one video, from which the features of its windows are pooled."""
+    """The per-frame features of one video, from which those of its windows are pooled.
+
+    Attributes:
+        windows: the frame numbers of each window.
+        key_frames_S: the numbers of the frames that the network has run on.
+        pair_starts_M: the number of the first frame of each pair.
+        per_frame: the features of these key frames and pairs.
+    """
 
     windows: list[np.ndarray]
-    seen_S: np.ndarray
+    key_frames_S: np.ndarray
     pair_starts_M: np.ndarray
     per_frame: _FrameFeatures
 
@@ -80,104 +87,111 @@ class Seen:
             clip: the blocks and frames of a window.
 
         Raises:
-            CheckpointError: a view needs a taught network, and this one is untaught.
+            CheckpointError: a view needs the keypoint head, and this network has none.
         """
-        if not network.is_taught and not set(TAUGHT_VIEWS).isdisjoint(views):
+        if not network.has_head and not set(TAUGHT_VIEWS).isdisjoint(views):
             raise CheckpointError(
-                f"the views {' and '.join(TAUGHT_VIEWS)} need the taught network",
+                f"the views {' and '.join(TAUGHT_VIEWS)} need the distilled network",
                 "give the file pretrain/taught/mobilenet.onnx of the project",
             )
         window_frames = min(pictures.frames, clip.frames * clip.stride)
-        count = min(round(_SEEN_OF_WINDOW * pictures.frames / window_frames), pictures.frames)
-        seen_S = ((np.arange(count) + 0.5) * pictures.frames / count).astype(int)
+        count = min(round(_KEY_FRAMES_PER_WINDOW * pictures.frames / window_frames), pictures.frames)
+        key_frames_S = ((np.arange(count) + 0.5) * pictures.frames / count).astype(int)
         step = max(1, round(_PAIR_SECONDS / frame_seconds(pictures.fps)))
         pair_starts_M = np.arange(0, max(1, pictures.frames - step), step)
-        # The flow of a pair is pooled under the heatmaps of the nearest seen frame.
-        nearest_M = _nearest(seen_S, pair_starts_M)
-        stretches = []
-        for first in range(0, count, _AT_ONCE):
-            is_inside_M = (nearest_M >= first) & (nearest_M < first + _AT_ONCE)
-            pairs = _Pairs(pair_starts_M[is_inside_M], nearest_M[is_inside_M] - first, step)
-            stretches.append(_find(network, pictures, seen_S[first : first + _AT_ONCE], pairs, views))
-        per_frame = _FrameFeatures(*(np.concatenate(arrays) for arrays in zip(*stretches, strict=True)))
-        return cls(eval_windows(pictures.frames, clip), seen_S, pair_starts_M, per_frame)
+        # The flow of a pair is pooled under the heatmaps of the nearest key frame.
+        key_rows_M = _nearest(key_frames_S, pair_starts_M)
+        batches = []
+        for first in range(0, count, _BATCH_SIZE):
+            end = first + _BATCH_SIZE
+            is_in_batch_M = (key_rows_M >= first) & (key_rows_M < end)
+            pairs = _Pairs(pair_starts_M[is_in_batch_M], key_rows_M[is_in_batch_M] - first, step)
+            batches.append(_frame_features(network, pictures, key_frames_S[first:end], pairs, views))
+        per_frame = _FrameFeatures(*(np.concatenate(arrays) for arrays in zip(*batches, strict=True)))
+        return cls(eval_windows(pictures.frames, clip), key_frames_S, pair_starts_M, per_frame)
 
     def features(self, view: str, mirror: bool) -> np.ndarray:
         """Return the features of each window in one view, float32 (W, D).
 
         With ``mirror``, a movement to the left and one to the right have the same features.
         """
-        rows = []
+        vectors = []
         for window in self.windows:
-            seen = _within(self.seen_S, window)
+            key_rows = _within(self.key_frames_S, window)
             if view == MOVEMENT:
-                rows.append(self._movement(seen, _within(self.pair_starts_M, window), mirror))
+                vectors.append(self._movement(key_rows, _within(self.pair_starts_M, window), mirror))
             elif view == PARTS:
-                rows.append(_over_time(self.per_frame.appearance_SD[seen]))
+                vectors.append(_over_time(self.per_frame.appearance_SD[key_rows]))
             else:
-                rows.append(_over_time(self.per_frame.scene_SD[seen]))
-        return np.array(rows, np.float32)
+                vectors.append(_over_time(self.per_frame.scene_SD[key_rows]))
+        return np.array(vectors, np.float32)
 
-    def _movement(self, seen: slice, pairs: slice, mirror: bool) -> np.ndarray:
-        """Return where the parts lie relative to the subject's mean place and height, and their speeds."""
+    def _movement(self, key_rows: slice, pair_rows: slice, mirror: bool) -> np.ndarray:
+        """Return where the parts lie relative to the subject's mean position and height, and their speeds."""
         per_frame = self.per_frame
-        presence_SK1 = per_frame.presence_SK[seen, :, None]
-        centre_2 = per_frame.centres_SK2[seen, -1].mean(0)
-        places_SK2 = (per_frame.centres_SK2[seen] - centre_2) / per_frame.heights_S[seen].mean()
-        places_SK2 = places_SK2 * np.sqrt(presence_SK1)
-        speeds_D = _over_time(per_frame.speeds_MR4[pairs])
+        presence_SK1 = per_frame.presence_SK[key_rows, :, None]
+        centre_2 = per_frame.centres_SK2[key_rows, -1].mean(0)
+        positions_SK2 = (per_frame.centres_SK2[key_rows] - centre_2) / per_frame.heights_S[key_rows].mean()
+        positions_SK2 = positions_SK2 * np.sqrt(presence_SK1)
+        speeds_D = _over_time(per_frame.speeds_MR4[pair_rows])
         if mirror:
-            places_SK2[..., 0] = np.abs(places_SK2[..., 0])
-            speeds_D = (speeds_D + _over_time(pooling.mirrored_speeds(per_frame.speeds_MR4[pairs]))) / 2
-        return np.concatenate([_over_time(places_SK2), _over_time(presence_SK1), speeds_D])
+            positions_SK2[..., 0] = np.abs(positions_SK2[..., 0])
+            speeds_D = (speeds_D + _over_time(pooling.mirrored_speeds(per_frame.speeds_MR4[pair_rows]))) / 2
+        return np.concatenate([_over_time(positions_SK2), _over_time(presence_SK1), speeds_D])
 
 
 def scenes_of(network: Network, pictures: Pictures, frames_T: np.ndarray) -> np.ndarray:
-    """Return a vector of the untaught view for each of some frames, float32 (T, D), as timelines need it."""
+    """Return the mean of the last feature map for each of T frame numbers, float32 (T, D), for timelines."""
     distinct_N, rows_T = np.unique(frames_T, return_inverse=True)
-    batches = [distinct_N[first : first + _AT_ONCE] for first in range(0, len(distinct_N), _AT_ONCE)]
+    batches = [distinct_N[first : first + _BATCH_SIZE] for first in range(0, len(distinct_N), _BATCH_SIZE)]
     scenes_ND = np.concatenate([network(pictures.read(batch)).last.mean((2, 3)) for batch in batches])
     return np.asarray(scenes_ND[rows_T])
 
 
 class _Pairs(NamedTuple):
-    """Consecutive pairs of frames: their first frames, the seen frame of each, and their distance."""
+    """Consecutive pairs of frames, between which the flow is computed.
+
+    Attributes:
+        starts_M: the number of each pair's first frame.
+        key_rows_M: the index of its nearest key frame within the batch.
+        step: the distance from its first frame to its second.
+    """
 
     starts_M: np.ndarray
-    seen_M: np.ndarray
+    key_rows_M: np.ndarray
     step: int
 
 
-def _find(
-    network: Network, pictures: Pictures, seen_S: np.ndarray, pairs: _Pairs, views: Collection[str]
+def _frame_features(
+    network: Network, pictures: Pictures, key_frames_S: np.ndarray, pairs: _Pairs, views: Collection[str]
 ) -> _FrameFeatures:
-    """Run the network on a stretch of the seen frames, and the flow on the pairs that belong to them."""
-    nothing = np.zeros(0, np.float32)
-    maps = network(pictures.read(seen_S))
-    scene_SD = pooling.scene_of(maps) if MOBILENET in views else nothing
+    """Run the network on a batch of key frames, and the flow on the pairs that belong to them."""
+    empty = np.zeros(0, np.float32)
+    maps = network(pictures.read(key_frames_S))
+    scene_SD = pooling.scene_of(maps) if MOBILENET in views else empty
     if maps.heatmaps is None:
-        return _FrameFeatures(scene_SD, nothing, nothing, nothing, nothing, nothing)
+        return _FrameFeatures(scene_SD, empty, empty, empty, empty, empty)
     parts = pooling.parts_in(maps.heatmaps)
-    appearance_SD = pooling.appearance_of(maps, parts) if PARTS in views else nothing
+    appearance_SD = pooling.appearance_of(maps, parts) if PARTS in views else empty
     regions_SRHW = pooling.regions_of(parts)
     speeds_MR4 = np.zeros((0, regions_SRHW.shape[1], 4), np.float32)
     if MOVEMENT in views and len(pairs.starts_M):
         last_frame = min(pairs.starts_M[-1] + pairs.step, pictures.frames - 1)
         paired_NHWC = pictures.read(np.append(pairs.starts_M, last_frame))
         pair_seconds = pairs.step * frame_seconds(pictures.fps)
-        speeds_MR4 = pooling.speeds_in(paired_NHWC, regions_SRHW[pairs.seen_M]) / pair_seconds**0.5
+        speeds_MR4 = pooling.speeds_in(paired_NHWC, regions_SRHW[pairs.key_rows_M]) / pair_seconds**0.5
     return _FrameFeatures(
         scene_SD, appearance_SD, parts.presence_NK, parts.centres_NK2, parts.sizes_N2[:, 1], speeds_MR4
     )
 
 
 def _nearest(sorted_frames: np.ndarray, frames: np.ndarray) -> np.ndarray:
-    """Return for each of some frames the index of the nearest among sorted ones."""
+    """Return for each of ``frames`` the index of the nearest among ``sorted_frames``."""
     return np.searchsorted((sorted_frames[:-1] + sorted_frames[1:]) / 2, frames)
 
 
 def _within(sorted_frames: np.ndarray, window: np.ndarray) -> slice:
-    """Return the sorted frames that are nearest to those of a window; there is at least one."""
+    """Return the slice of ``sorted_frames`` that is nearest to a window's frames; it is never empty."""
     first, last = _nearest(sorted_frames, window[[0, -1]])
     return slice(first, last + 1)
 

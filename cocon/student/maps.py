@@ -1,6 +1,6 @@
 """The input and the outputs of the student's network.
 
-Axes: N pictures, K heatmaps.
+Axes: N frames, K heatmaps.
 """
 
 from typing import NamedTuple
@@ -14,13 +14,13 @@ HEATMAP_SIDE = 24
 
 
 class Maps(NamedTuple):
-    """What the network finds in N pictures, as float32.
+    """What the network finds in N frames, as float32.
 
     Attributes:
-        middle: MobileNet's map at a sixteenth of the picture's size, (N, 112, 12, 12).
+        middle: MobileNet's map at a sixteenth of the frame's size, (N, 112, 12, 12).
         last: its last map, (N, 960, 6, 6).
         heatmaps: the probabilities of the head, (N, K, 24, 24), of which the last shows the whole subject.
-            None if the network is untaught.
+            None if the network has no head.
     """
 
     middle: np.ndarray

@@ -2,7 +2,7 @@
 
 The layers have the names of timm's weights. timm itself is not used, since it imports torchvision.
 
-Axes: N pictures, C channels, H x W positions.
+Axes: N frames, C channels, H x W positions.
 """
 
 from collections.abc import Callable
@@ -101,7 +101,7 @@ class _LastBlock(nn.Module):
 
 
 class MobileNet(nn.Module):
-    """Maps normalised pictures (N, 3, H, W) to the maps of its last two resolutions.
+    """Maps normalised frames (N, 3, H, W) to the maps of its last two resolutions.
 
     These are (N, 112, H / 16, W / 16) and (N, 960, H / 32, W / 32).
     """

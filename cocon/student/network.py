@@ -1,6 +1,6 @@
 """The student's network in torch, and its conversion to ONNX.
 
-Axes: N pictures, C channels, K heatmaps, H x W positions.
+Axes: N frames, C channels, K heatmaps, H x W positions.
 """
 
 import io
@@ -57,9 +57,9 @@ class Head(nn.Module):
 
 
 class Student(nn.Module):
-    """Maps ``uint8`` RGB pictures (N, H, W, 3) to the fields of :class:`~cocon.student.runtime.Maps`.
+    """Maps ``uint8`` RGB frames (N, H, W, 3) to the fields of :class:`~cocon.student.maps.Maps`.
 
-    Without a ``head`` it is the untaught network, which gives no heatmaps.
+    Without a ``head`` it gives no heatmaps.
 
     Raises:
         AssetError: the pinned weights are neither cached nor reachable.
@@ -72,9 +72,9 @@ class Student(nn.Module):
         self._mean_C11 = 255 * torch.tensor(VIEWS[PHOTOGRAPH].mean).view(-1, 1, 1)
         self._std_C11 = 255 * torch.tensor(VIEWS[PHOTOGRAPH].std).view(-1, 1, 1)
 
-    def forward(self, pictures_NHWC: torch.Tensor) -> tuple[torch.Tensor, ...]:
-        """Return the middle map, the last map and, if it was taught, the heatmaps."""
-        x_NCHW = (pictures_NHWC.permute(0, 3, 1, 2).float() - self._mean_C11) / self._std_C11
+    def forward(self, frames_NHWC: torch.Tensor) -> tuple[torch.Tensor, ...]:
+        """Return the middle map, the last map and, with a head, the heatmaps."""
+        x_NCHW = (frames_NHWC.permute(0, 3, 1, 2).float() - self._mean_C11) / self._std_C11
         middle_NCHW, last_NCHW = self.mobilenet(x_NCHW)
         if self.head is None:
             return middle_NCHW, last_NCHW
@@ -82,14 +82,14 @@ class Student(nn.Module):
         return middle_NCHW, last_NCHW, logits_NKHW.sigmoid()
 
     def as_onnx(self) -> bytes:
-        """Return the network in ONNX format, for one picture at a time."""
+        """Return the network in ONNX format, for one frame at a time."""
         file = io.BytesIO()
-        picture = torch.zeros(1, STUDENT_SIDE, STUDENT_SIDE, 3, dtype=torch.uint8)
+        frame = torch.zeros(1, STUDENT_SIDE, STUDENT_SIDE, 3, dtype=torch.uint8)
         outputs = Maps._fields[:2] if self.head is None else Maps._fields
         with warnings.catch_warnings(action="ignore"), torch.no_grad():  # the tracer is deprecated
             torch.onnx.export(
                 self.eval(),
-                (picture,),
+                (frame,),
                 file,  # type: ignore[arg-type]
                 input_names=[INPUT],
                 output_names=outputs,

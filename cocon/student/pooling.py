@@ -1,6 +1,6 @@
 """Pools the student's maps and the optical flow of single frames: on a grid, and under its heatmaps.
 
-Axes: N frames, C channels, K heatmaps, H x W cells. Places run from -1 to 1 across the picture.
+Axes: N frames, C channels, K heatmaps, H x W cells. Places run from -1 to 1 across the frame.
 """
 
 from itertools import pairwise
@@ -41,7 +41,7 @@ class Parts(NamedTuple):
 
 
 def parts_in(heatmaps_NKHW: np.ndarray) -> Parts:
-    """Locate heatmaps. One that shows nothing is spread over the whole picture."""
+    """Locate heatmaps. One that shows nothing is spread over the whole frame."""
     weights_NKHW = heatmaps_NKHW**2 + 1e-5
     weights_NKHW /= weights_NKHW.sum((2, 3), keepdims=True)
     profiles_NK2W = np.stack([weights_NKHW.sum(2), weights_NKHW.sum(3)], 2)
@@ -76,17 +76,17 @@ def regions_of(parts: Parts) -> np.ndarray:
     return np.concatenate([parts.weights_NKHW, grid_NRHW], 1)
 
 
-def speeds_in(pictures_NHWC: np.ndarray, regions_MRHW: np.ndarray) -> np.ndarray:
-    """Return how fast M = N - 1 pictures move towards the next ones, in each of their R regions, (M, R, 4).
+def speeds_in(frames_NHWC: np.ndarray, regions_MRHW: np.ndarray) -> np.ndarray:
+    """Return how fast M = N - 1 frames move towards the next ones, in each of their R regions, (M, R, 4).
 
-    The four directions are right, down, left and up. Speeds are the square roots of picture sides per pair,
+    The four directions are right, down, left and up. Speeds are the square roots of frame sides per pair,
     so that a slow movement counts beside a fast one. The median flow is taken for the camera's, and removed.
 
     The flow is DIS (Kroeger et al. 2016, arXiv 1603.03590), which takes a millisecond. On folds of four
     sets it served as well as TV-L1, and better than a head that had learned from TV-L1.
     """
     size = (_FLOW_SIDE, _FLOW_SIDE)
-    greys = [cv2.cvtColor(picture, cv2.COLOR_RGB2GRAY) for picture in pictures_NHWC]
+    greys = [cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in frames_NHWC]
     greys = [cv2.resize(grey, size, interpolation=cv2.INTER_AREA) for grey in greys]
     dis = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_ULTRAFAST)
     dis.setFinestScale(1)

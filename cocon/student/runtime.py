@@ -23,16 +23,16 @@ _CONVERSION = 1
 
 
 class Network:
-    """The student's network, taught or not.
+    """The student's network, with or without its keypoint head.
 
     Its threads end with each call. Those of ONNX Runtime would stay, and be missing in a forked process.
 
     Args:
-        path: its ONNX file; None for the untaught network.
-        threads: the number of threads that share the pictures of a call.
+        path: its ONNX file; None for the backbone alone.
+        threads: the number of threads that share the frames of a call.
 
     Raises:
-        CoConError: the file is missing or damaged, or the untaught network cannot be made here.
+        CoConError: the file is missing or damaged, or the backbone's cannot be made here.
     """
 
     def __init__(self, path: Path | None = None, threads: int = 1) -> None:
@@ -54,20 +54,20 @@ class Network:
         self._threads = threads
 
     @property
-    def is_taught(self) -> bool:
-        """Whether it has a head, and so gives heatmaps."""
+    def has_head(self) -> bool:
+        """Whether it is distilled, and so gives heatmaps."""
         return len(self._session.get_outputs()) == len(Maps._fields)
 
-    def __call__(self, pictures_NHWC: np.ndarray) -> Maps:
-        """Return the maps of at least one ``uint8`` RGB picture of the network's size."""
-        inputs = [{INPUT: picture_HWC[None]} for picture_HWC in pictures_NHWC]
+    def __call__(self, frames_NHWC: np.ndarray) -> Maps:
+        """Return the maps of at least one ``uint8`` RGB frame of the network's size."""
+        inputs = [{INPUT: frame_HWC[None]} for frame_HWC in frames_NHWC]
         with ThreadPoolExecutor(self._threads) as pool:
-            outputs = list(pool.map(lambda picture: self._session.run(None, picture), inputs))
+            outputs = list(pool.map(lambda frame: self._session.run(None, frame), inputs))
         return Maps(*(np.concatenate(maps) for maps in zip(*outputs, strict=True)))
 
 
 def untaught_file() -> Path:
-    """Return the ONNX file of the untaught network in the cache. It is downloaded and converted once.
+    """Return the ONNX file of the backbone alone in the cache. It is downloaded and converted once.
 
     Raises:
         AssetError: that is necessary, and the weights are out of reach or torch is not installed.

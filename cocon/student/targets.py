@@ -26,7 +26,7 @@ PARTS = (
 _KEYPOINTS_OF_PARTS = [
     [number for number, name in enumerate(COCO_KEYPOINTS) if name.endswith(ends)] for ends in PARTS
 ]
-#: The standard deviation of a keypoint's spot, as a share of the picture's sides.
+#: The standard deviation of a keypoint's spot, as a share of the frame's sides.
 _SPOT = 0.06
 #: A spot grows from nothing to its full height between these scores of its keypoint.
 _SCORES = (0.15, 0.4)
@@ -54,7 +54,7 @@ def heatmaps_of(teacher: ShardSet, video_id: str, frames_T: Sequence[int] | np.n
 
 
 def _of_poses(persons_PJ3: np.ndarray) -> np.ndarray:
-    """Draw the clear persons of one frame, (K, 24, 24). x and y are shares of the picture's sides."""
+    """Draw the clear persons of one frame, (K, 24, 24). x and y are shares of the frame's sides."""
     if not len(persons_PJ3):
         return np.zeros((len(PARTS), HEATMAP_SIDE, HEATMAP_SIDE), np.float32)
     persons_PJ3 = np.nan_to_num(persons_PJ3)

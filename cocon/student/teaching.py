@@ -1,9 +1,9 @@
-"""Teaches the student where to look: its head learns the heatmaps of a teacher, without any label.
+"""Distillation: the student's keypoint head learns the heatmaps of a teacher, without any label.
 
 It learns from a sample of the training frames, so neither time nor memory grows with the number of clips.
 That takes about a minute of one core, so it leaves the GPU to the pretraining.
 
-Axes: N pictures, C channels, K heatmaps, H x W cells.
+Axes: N frames, C channels, K heatmaps, H x W cells.
 """
 
 import json
@@ -27,8 +27,8 @@ from cocon.training.log import Row
 
 log = logging.getLogger(__name__)
 
-#: The sample has at most this many pictures, whose maps take 100 kB each.
-MOST_PICTURES = 4000
+#: The sample has at most this many frames, whose maps take 100 kB each.
+MOST_FRAMES = 4000
 #: Neighbouring frames are much alike, so a video gives at most this many.
 _MOST_OF_VIDEO = 12
 STEPS = 400
@@ -39,8 +39,8 @@ _WEIGHT_DECAY = 0.1
 _STEPS_OF_ROW = 50
 
 
-class Lessons(NamedTuple):
-    """MobileNet's two maps of N pictures and the teacher's heatmaps of them, as float16."""
+class TrainingSet(NamedTuple):
+    """MobileNet's two maps of N frames and the teacher's heatmaps of them, as float16."""
 
     middle_NCHW: torch.Tensor
     last_NCHW: torch.Tensor
@@ -50,7 +50,7 @@ class Lessons(NamedTuple):
 def teach(
     videos: Sequence[Video], split: str, pictures: ShardSet, teacher: ShardSet, seed: int, threads: int = 1
 ) -> tuple[bytes, list[Row]]:
-    """Teach the student on the training videos of a split, and read no label.
+    """Train the head on the training videos of a split, and read no label.
 
     Args:
         videos: the manifest.
@@ -69,12 +69,12 @@ def teach(
     shards = {pictures.view: pictures, teacher.view: teacher}
     training_ids = select_videos(videos, split, shards, validation_fraction=0, seed=seed).train
     sample = sample_frames({video: pictures.videos[video].frames for video in training_ids}, seed)
-    lessons = _lessons(sample, pictures, teacher, Network(threads=threads))
-    log.info("%s teaches on %d frames of %d videos", teacher.view, len(lessons.last_NCHW), len(sample))
+    examples = _training_set(sample, pictures, teacher, Network(threads=threads))
+    log.info("distilling %s on %d frames of %d videos", teacher.view, len(examples.last_NCHW), len(sample))
     torch.manual_seed(seed)
-    head = Head(lessons.heatmaps_NKHW.shape[1])
-    losses = _train(head, lessons)
-    return Student(head).as_onnx(), _rows(losses, len(lessons.last_NCHW))
+    head = Head(examples.heatmaps_NKHW.shape[1])
+    losses = _train(head, examples)
+    return Student(head).as_onnx(), _rows(losses, len(examples.last_NCHW))
 
 
 def write_student(folder: Path, log_file: Path, network: bytes, rows: Sequence[Row]) -> None:
@@ -86,19 +86,19 @@ def write_student(folder: Path, log_file: Path, network: bytes, rows: Sequence[R
 
 def sample_frames(frame_counts: dict[str, int], seed: int) -> dict[str, np.ndarray]:
     """Choose evenly spaced frames of as many videos as possible, given the number of frames of each id."""
-    ids = sorted_by_hash(frame_counts, str(seed))[:MOST_PICTURES]
-    of_each = min(MOST_PICTURES // len(ids), _MOST_OF_VIDEO)
+    ids = sorted_by_hash(frame_counts, str(seed))[:MOST_FRAMES]
+    per_video = min(MOST_FRAMES // len(ids), _MOST_OF_VIDEO)
     sample = {}
     for video in ids:
-        count = min(of_each, frame_counts[video])
+        count = min(per_video, frame_counts[video])
         sample[video] = ((np.arange(count) + 0.5) * frame_counts[video] / count).astype(int)
     return sample
 
 
-def _lessons(
+def _training_set(
     sample: dict[str, np.ndarray], pictures: ShardSet, teacher: ShardSet, network: Network
-) -> Lessons:
-    """Run the untaught network on the sampled frames, and draw the teacher's heatmaps at its resolution."""
+) -> TrainingSet:
+    """Run the backbone on the sampled frames, and draw the teacher's heatmaps at its resolution."""
     total = sum(map(len, sample.values()))
     fields: list[torch.Tensor] = []
     first = 0
@@ -113,17 +113,17 @@ def _lessons(
         for field, value in zip(fields, values, strict=True):
             field[first : first + len(value)] = value
         first += len(frames_T)
-    return Lessons(*fields)
+    return TrainingSet(*fields)
 
 
-def _train(head: Head, lessons: Lessons) -> list[float]:
+def _train(head: Head, examples: TrainingSet) -> list[float]:
     """Minimise the cross-entropy of the heatmaps' cells, and return the loss of each step."""
     optimiser = torch.optim.AdamW(head.parameters(), _LEARNING_RATE, weight_decay=_WEIGHT_DECAY)
     schedule = torch.optim.lr_scheduler.OneCycleLR(optimiser, _LEARNING_RATE, total_steps=STEPS)
     losses = []
     for _ in range(STEPS):
-        rows_N = torch.randint(len(lessons.last_NCHW), (_BATCH_SIZE,))
-        batch = Lessons(*(field[rows_N].float() for field in lessons))
+        rows_N = torch.randint(len(examples.last_NCHW), (_BATCH_SIZE,))
+        batch = TrainingSet(*(field[rows_N].float() for field in examples))
         logits_NKHW = head(batch.middle_NCHW, batch.last_NCHW)
         loss = functional.binary_cross_entropy_with_logits(logits_NKHW, batch.heatmaps_NKHW)
         optimiser.zero_grad()
@@ -134,13 +134,13 @@ def _train(head: Head, lessons: Lessons) -> list[float]:
     return losses
 
 
-def _rows(losses: Sequence[float], pictures: int) -> list[Row]:
-    """Summarise the losses of all steps. An epoch is as many pictures as the sample has."""
+def _rows(losses: Sequence[float], frames: int) -> list[Row]:
+    """Summarise the losses of all steps. An epoch is as many frames as the sample has."""
     rows = []
     for first in range(0, len(losses), _STEPS_OF_ROW):
         losses_of_row = losses[first : first + _STEPS_OF_ROW]
         step = first + len(losses_of_row)
         rows.append(
-            {"step": step, "epoch": step * _BATCH_SIZE / pictures, "loss": float(np.mean(losses_of_row))}
+            {"step": step, "epoch": step * _BATCH_SIZE / frames, "loss": float(np.mean(losses_of_row))}
         )
     return rows

@@ -1,4 +1,4 @@
-"""Finds trainings that have taught little: losses near chance, or videos that all look alike.
+"""Finds trainings that have learned little: losses near chance, or videos that all look alike.
 
 The last row of a training's log has the value of each contrastive term for networks to which all clips are
 the same (``chance/cmc/rgb-flow``), and by view the mean cosine of different videos (``alike/rgb``).

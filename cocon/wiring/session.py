@@ -33,7 +33,7 @@ from cocon.wiring.downloads import Downloads
 from cocon.wiring.execution import Execution
 from cocon.wiring.finished import FinishedResults
 from cocon.wiring.machine import Machine
-from cocon.wiring.notes import Notes
+from cocon.wiring.metadata import Metadata
 from cocon.wiring.own_folders import OwnFolders
 from cocon.wiring.patches import cluster, conda, options, planning, rule_names, scheduler
 from cocon.wiring.plan import Plan
@@ -98,7 +98,7 @@ class Session:
         self._plan = Plan(workflow, self.project, self.request, self.machine, self.downloads, self.own_name)
         self._locks = RunLocks(Path.cwd())
         self._finished = FinishedResults(workflow, self.project.records, self.reruns)
-        self._notes = Notes(workflow, self.project, self.reruns)
+        self._metadata = Metadata(workflow, self.project, self.reruns)
         self._own_folders = OwnFolders(workflow, self.project, self.reruns, self._locks)
         self._execution = Execution(workflow, self.config, self.machine, self.own_name)
         self._process_guard = ExitStack()
@@ -136,7 +136,7 @@ class Session:
         conda.override_channels()
         self.downloads.before_planning()
         self.reruns.before_planning(self._own_rules)
-        self._notes.before_planning(self.reruns.own_rules)
+        self._metadata.before_planning(self.reruns.own_rules)
 
     def _end_former_run(self) -> None:
         """End the jobs of a killed run, and settle its results. A run that holds a lock is left alone."""
@@ -157,10 +157,10 @@ class Session:
             return
         if self._plan.has_jobs or self.project.records.has_unsaved_notes:
             self._lock()
-            self._notes.save_records()
+            self._metadata.save_records()
         if not self._plan.has_jobs:
-            self._save_notes()  # the project may be a copy, or that of an earlier release
-            self._notes.forget_shards(self._free_datasets())
+            self._save_metadata()  # the project may be a copy, or that of an earlier release
+            self._metadata.forget_shards(self._free_datasets())
             return
         # From here on, since Snakemake creates conda environments before the jobs.
         self._process_guard.enter_context(guarded_processes())
@@ -233,15 +233,15 @@ class Session:
         """Guard the results of the planned jobs against an interruption."""
         self._plan.keep_defaults(self.reruns.datasets)
         if not self.workflow.touch:
-            self._notes.remember_shards()
+            self._metadata.remember_shards()
             self.reruns.before_jobs()
             self._own_folders.before_jobs()
             self.repairs.before_jobs()
             self._finished.before_jobs()
-        self._save_notes()
+        self._save_metadata()
 
-    def _save_notes(self) -> None:
-        self._notes.save(self._free_datasets())
+    def _save_metadata(self) -> None:
+        self._metadata.save(self._free_datasets())
         self._own_folders.save()
 
     @checked
@@ -258,7 +258,7 @@ class Session:
     def _settle(self) -> None:
         """Put back what unfinished jobs should have replaced, and note what the others have made."""
         self._finished.after_jobs()
-        self._notes.after_jobs(self._finished.has_finished, self.repairs)
+        self._metadata.after_jobs(self._finished.has_finished, self.repairs)
 
     @checked
     def on_error(self) -> None:

@@ -121,7 +121,7 @@ class Paths:
     def views_read(self, dataset: str, views: Iterable[str]) -> list[str]:
         """Return the stored views that are needed to read some views.
 
-        The skeleton needs pose, for example, and cropped pictures need the view that locates the subject.
+        The skeleton needs pose, for example, and cropped frames need the view that locates the subject.
         """
         stored = list(map(shards_of, views))
         followed = self.config.recipe_of(dataset).clip.follows
@@ -184,11 +184,11 @@ class Paths:
         return f"{self.run(dataset, run)}pretrain/{pretraining}/{name}"
 
     def student(self, dataset: str = "{dataset}", run: str = "{run}") -> str:
-        """Return the network of ``mobilenet`` that the other views have taught."""
+        """Return the distilled network of ``mobilenet``, which has a keypoint head."""
         return f"{self.run(dataset, run)}pretrain/taught/{MOBILENET}.onnx"
 
-    def teaching_log(self, dataset: str = "{dataset}", run: str = "{run}") -> str:
-        """Return the log of the teaching of :meth:`student`."""
+    def distillation_log(self, dataset: str = "{dataset}", run: str = "{run}") -> str:
+        """Return the training log of :meth:`student`."""
         return f"{self.run(dataset, run)}pretrain/taught/log.jsonl"
 
     def features(self, dataset: str, run: str, pretraining: str, view: str = "{view}") -> str:

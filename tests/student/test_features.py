@@ -23,8 +23,8 @@ TEXTURE = cv2.normalize(TEXTURE, None, 0, 100, cv2.NORM_MINMAX)
 class FindsSquare:
     """Its maps are the picture's brightness, and its one heatmap shows what is bright."""
 
-    def __init__(self, is_taught: bool = True) -> None:
-        self.is_taught = is_taught
+    def __init__(self, has_head: bool = True) -> None:
+        self.has_head = has_head
         self.pictures = 0
 
     def __call__(self, pictures_NHWC: np.ndarray) -> Maps:
@@ -34,7 +34,7 @@ class FindsSquare:
             greys = [cv2.resize(p[..., 0], (side, side), interpolation=cv2.INTER_AREA) for p in pictures_NHWC]
             return np.array(greys, np.float32)[:, None] / 255
 
-        heatmaps = (shrunk(24) > 0.5).astype(np.float32) if self.is_taught else None
+        heatmaps = (shrunk(24) > 0.5).astype(np.float32) if self.has_head else None
         return Maps(shrunk(12), shrunk(6), heatmaps)
 
 
@@ -102,19 +102,19 @@ def test_a_long_video_is_seen_once_and_in_stretches_that_change_nothing(
     network = FindsSquare()
     whole = seen_in(pictures, network)
     assert network.pictures == 15  # six for each 2.4 s, although the windows overlap
-    monkeypatch.setattr(features, "_AT_ONCE", 4)
+    monkeypatch.setattr(features, "_BATCH_SIZE", 4)
     for view in VIEWS:
         np.testing.assert_allclose(
             seen_in(pictures).features(view, True), whole.features(view, True), atol=1e-6
         )
 
 
-def test_an_untaught_network_gives_only_its_own_view() -> None:
+def test_a_network_without_a_head_gives_only_its_own_view() -> None:
     frames = square_at([(0, 0), (9, 9), (90, 90)])
     pictures = Pictures(frames.__getitem__, 3, 10)
-    network: Any = FindsSquare(is_taught=False)
+    network: Any = FindsSquare(has_head=False)
     assert Seen.of(network, pictures, [MOBILENET], CLIP).features(MOBILENET, True).shape[1] == 30
     steps_TD = scenes_of(network, pictures, np.array([2, 0, 2]))
     np.testing.assert_allclose(steps_TD[:, 0], frames[[2, 0, 2]].mean((1, 2, 3)) / 255, atol=0.005)
-    with pytest.raises(CheckpointError, match="need the taught network"):
+    with pytest.raises(CheckpointError, match="need the distilled network"):
         Seen.of(network, pictures, [PARTS], CLIP)

@@ -47,7 +47,7 @@ def test_each_part_has_a_spot_at_the_keypoints_of_clear_persons(tmp_path: Path) 
 def test_the_sample_does_not_grow_with_the_videos(videos: int, pictures: int) -> None:
     sample = teaching.sample_frames({str(number): 100 for number in range(videos)}, seed=0)
     assert sum(map(len, sample.values())) == pictures
-    assert len(sample) == min(videos, teaching.MOST_PICTURES)
+    assert len(sample) == min(videos, teaching.MOST_FRAMES)
 
 
 @pytest.mark.usefixtures("cached_mobilenet")

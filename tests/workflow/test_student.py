@@ -44,7 +44,7 @@ def test_one_option_gives_a_taught_model_that_needs_neither_files_nor_torch(
     start(tmp_path, SMALL)
     output = said(tmp_path, f"{RUN} --model-views mobilenet")
     results = tmp_path / "results/videos"
-    assert "The view mask teaches mobilenet where to look." in output
+    assert "The view mask is distilled into mobilenet." in output
     assert "Untaught, the model gives" in output
     assert "All views together give" in output
     views = {row["view"] for row in read_csv(results / "summary.csv")}
@@ -89,7 +89,7 @@ def test_the_teaching_is_kept_or_repeated_as_a_pretraining_is(tmp_path: Path) ->
     table = tmp_path / "table.csv"
 
     def is_taught_again(options: str = "") -> bool:
-        return "Teaching mobilenet" in said(tmp_path, f"{RUN} -n -v {options}")
+        return "Training MobileNet's keypoint head" in said(tmp_path, f"{RUN} -n -v {options}")
 
     table.write_text(table.read_text().replace("0.mp4,left,train", "0.mp4,right,train"))
     assert not is_taught_again()
@@ -113,7 +113,7 @@ def test_any_pretrained_model_may_be_alone_even_an_own_one_called_mobilenet(tmp_
     tiny_model(tmp_path / "mobilenet", "dinov2")
     output = said(tmp_path, f"{RUN} --published-models mobilenet --model-views mobilenet")
     results = tmp_path / "results/videos"
-    assert "teaches" not in output
+    assert "is distilled" not in output
     assert tradeoffs_of(results).keys() == {"all", "delivered"}
     with cocon.load(results / "model") as model:
         assert not model._model.config.has_student

@@ -23,7 +23,7 @@ from cocon.wiring.session import Session
 from cocon.wiring.targets import inputs_by_target
 from cocon.workflow.checks import backend_check, trial
 from cocon.workflow.stages import ablations, encoders, evaluation, export, extraction
-from cocon.workflow.stages import form_jobs, observed, tables, teaching
+from cocon.workflow.stages import distillation, form_jobs, observed, tables
 from cocon.workflow.stages import wildcards as values
 from cocon.workflow.stages.input_folders import common_folder
 from cocon.workflow.jobs import cli_options

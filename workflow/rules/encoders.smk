@@ -1,5 +1,5 @@
-# From shards to encoders: random, stage 1 (each view alone), stage 2 (all views together); the taught
-# mobilenet; the export.
+# From shards to encoders: random, stage 1 (each view alone), stage 2 (all views together); the distilled
+# MobileNet; the export.
 
 
 rule initialise:
@@ -125,12 +125,12 @@ rule encoder:
 
 rule teach:
     input:
-        videos=input_of(teaching.teach, "videos"),  # pretraining.csv
-        shards=input_of(teaching.teach, "shards"),  # shards/mobilenet/*.h5, and those of pose or mask
-        changed=rerun_marker(teaching.teach),
+        videos=input_of(distillation.teach, "videos"),  # pretraining.csv
+        shards=input_of(distillation.teach, "shards"),  # shards/mobilenet/*.h5, and those of pose or mask
+        changed=rerun_marker(distillation.teach),
     output:
         network=PATHS.student(),
-        curve=PATHS.teaching_log(),
+        curve=PATHS.distillation_log(),
     log:
         f"{RUN}logs/pretrain/taught.log",
     benchmark:
@@ -139,13 +139,13 @@ rule teach:
         **growing(mem_mb=bind_wildcards(NEEDS.teaching_mb), runtime=20),
         disk_mb=DISK_MB,
     params:
-        options=options_of(teaching.teach),
+        options=options_of(distillation.teach),
         shards=shards_folder,
         folder=output_folder,
         seed=bind_wildcards(ablations.seed_in_words),
-        record=record_of(teaching.teach),
+        record=record_of(distillation.teach),
     message:
-        "Teaching mobilenet of {wildcards.dataset} where to look{params.seed}"
+        "Training MobileNet's keypoint head on {wildcards.dataset}{params.seed}"
     shell:
         "cocon pretrain {params.options:q} --manifest {input.videos:q} --shards {params.shards:q}"
         " --threads {threads} --output-dir {params.folder:q} --log {output.curve:q} > {log:q} 2>&1"

@@ -104,7 +104,7 @@ def student_features(
     With ``unmirrored``, features that ignore mirroring are also given as they are without that.
 
     Raises:
-        CoConError: no video is left, or the view needs a taught network.
+        CoConError: no video is left, or the view needs a distilled network.
     """
     ids = videos_to_encode(shards, video_ids)
     has_both_kinds = view == MOVEMENT and mirror and unmirrored

@@ -115,7 +115,7 @@ class Features:
     def select(self, name: str, ids: Sequence[str]) -> np.ndarray:
         """Return the rows of these videos in the array called ``name``, (len(ids), D).
 
-        A video that lacks an observed view has a row of NaN.
+        A video that lacks an extra modality has a row of NaN.
 
         Raises:
             DatasetError: A feature is not a finite number.
@@ -266,7 +266,7 @@ def in_all(features: Mapping[str, Features], ids: Iterable[str]) -> list[str]:
 
 
 def with_needed_views(by_view: Mapping[str, Container[str]], ids: Iterable[str]) -> list[str]:
-    """Return the ids that all views of the video itself have; without these, that any observed one has."""
+    """Return the ids that all views of the video itself have; without these, that an extra modality has."""
     needed = [videos for view, videos in by_view.items() if not view_named(view).origin]
     if needed or not by_view:
         return [video for video in ids if all(video in videos for videos in needed)]

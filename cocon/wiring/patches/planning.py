@@ -14,7 +14,7 @@ from snakemake_interface_storage_plugins.io import Mtime
 from cocon.datasets.manifest import no_collection
 from cocon.wiring.patches import MissingInternalError, internal, optional, replace
 
-#: For each trigger, the method with which Snakemake compares a job with its notes.
+#: For each trigger, the method with which Snakemake compares a job with its metadata.
 _COMPARISONS = {
     RerunTrigger.CODE: "code_changed",
     RerunTrigger.INPUT: "input_changed",
@@ -69,8 +69,8 @@ def after_replanning(dag: Any, prepare: Callable[[], None]) -> None:
 def set_rerun_triggers(workflow: Any, triggers: Iterable[Any]) -> None:
     """Choose what Snakemake itself compares, which a Snakefile cannot do otherwise.
 
-    Its notes of parameters and commands change with every release, and would repeat all jobs. For the same
-    reason, it need not warn that a copied project lacks these notes.
+    The parameters and commands in its metadata change with every release, and would repeat all jobs. For
+    the same reason, it need not warn that a copied project lacks this metadata.
     """
     workflow.dag_settings.rerun_triggers = frozenset(triggers)
     with optional():

@@ -14,23 +14,23 @@ def describe_model_views(config: Config, dataset: str) -> str:
         return ""
     sentences = [f"The model of {dataset} uses only {', '.join(section.model_views)}."]
     if section.model_may_use(MOBILENET) and (teacher := config.teacher_of_student(dataset)):
-        sentences.append(f"The view {teacher} teaches {MOBILENET} where to look.")
-    teachers = config.training_views_of(dataset)
-    teaching = config.teaching_views_of(dataset)
+        sentences.append(f"The view {teacher} is distilled into {MOBILENET}.")
+    pretraining_views = config.training_views_of(dataset)
+    labelling_views = config.teaching_views_of(dataset)
     has_encoders = bool(config.encoded_views_of(dataset))
-    if teachers and has_encoders:
-        sentences.append(f"Only in pretraining: {', '.join(teachers)}.")
-    if teaching and not has_encoders:
+    if pretraining_views and has_encoders:
+        sentences.append(f"Only in pretraining: {', '.join(pretraining_views)}.")
+    if labelling_views and not has_encoders:
         sentences.append(
-            f"The other views ({', '.join(teaching)}) are trained to compare the model with, "
+            f"The other views ({', '.join(labelling_views)}) are trained to compare the model with, "
             "and to label clips that have no label."
         )
-    elif teaching:
-        sentences.append(f"If clips have no label, these help to label them: {', '.join(teaching)}.")
+    elif labelling_views:
+        sentences.append(f"If clips have no label, these help to label them: {', '.join(labelling_views)}.")
     if unused := [view for view in section.published_views if view not in config.published_views_of(dataset)]:
         sentences.append(f"Not used: {', '.join(unused)}.")
     followed = config.recipes[section.recipe].clip.follows
-    if followed in teachers and config.recipe_of(dataset).clip.framing == "whole":
+    if followed in pretraining_views and config.recipe_of(dataset).clip.framing == "whole":
         sentences.append(f"The encoders see whole frames, since crops would need {followed}.")
     return " ".join(sentences)
 

@@ -38,7 +38,7 @@ def changes_since_last_run(comparison: Comparison) -> list[str]:
         changes += _of_rows(pairs, renamed)
     for name, view in settings.observed.items():
         if view.files and comparison.former.partners_in(name):
-            changes += _of_partners(pairs, name)
+            changes += _of_paired_files(pairs, name)
     return phrases + [f"{counted(len(ids), noun)} {change}: {named(ids)}" for change, ids in changes if ids]
 
 
@@ -73,7 +73,7 @@ def _of_rows(pairs: Sequence[Pair], renamed: Mapping[str, str]) -> Iterator[_Cha
     yield "with a different group", regrouped
 
 
-def _of_partners(pairs: Sequence[Pair], view: str) -> Iterator[_Change]:
+def _of_paired_files(pairs: Sequence[Pair], view: str) -> Iterator[_Change]:
     files = [(now.id, then.partners.get(view), now.partners.get(view)) for then, now in pairs]
     yield f"with a first file of {view}", [name for name, then, now in files if now and not then]
     yield f"whose file of {view} is gone", [name for name, then, now in files if then and not now]

@@ -27,10 +27,10 @@ from cocon.versions import STAGES
 from cocon.workflow.jobs import IsForced, Job, changed_keys
 from cocon.workflow.project import Project
 from cocon.workflow.stages.batches import pretraining_of
+from cocon.workflow.stages.distillation import teach
 from cocon.workflow.stages.evaluated import with_starts
 from cocon.workflow.stages.given_encoders import check_given, check_start
 from cocon.workflow.stages.pretrained_clips import formerly_trained
-from cocon.workflow.stages.teaching import teach
 from cocon.workflow.stages.training_data import TrainingData
 
 
@@ -165,7 +165,7 @@ def seen(project: Project, dataset: str, encoders: Iterable[tuple[str, str]]) ->
 
 
 def _trainings(project: Project, dataset: str, encoders: Sequence[tuple[str, str]]) -> Iterator[Job]:
-    """Yield the jobs that pretrain some encoders, those that these start from, and the student's teaching."""
+    """Yield the jobs that pretrain some encoders, those that these start from, and the distillation."""
     if project.config.teacher_of_student(dataset):
         yield from (teach(project, dataset, run) for run in dict.fromkeys(run for run, _ in encoders))
     views = project.config.encoded_views_of(dataset, in_training=True)

@@ -76,7 +76,7 @@ def joined_views(
     """
     trained = config.encoded_views_of(dataset)
     if ensemble == ENSEMBLE_UNTRAINED:
-        # It shows what the encoders' pretraining adds, or in a model without encoders what teaching does.
+        # It shows what the encoders' pretraining adds, or in a model without encoders what distillation does.
         return [view for view in config.classified_views_of(dataset) if trained or view not in TAUGHT_VIEWS]
     frozen = frozen_views(config, dataset, pretraining, protocol)
     published = [view for view in frozen if view in config.published_views_of(dataset)]

@@ -50,7 +50,7 @@ def features(project: Project, dataset: str, run: str, pretraining: str, view: s
         direction = {"learn_direction": recipe.evaluation.learn_direction}
         depends = merged(depends, {"evaluation": direction})
     # The features of annotated ranges outlast a change of the table, and those of clips one of the folder.
-    # The scale of a sensor's measures follows all its files.
+    # The scale of a sensor's handcrafted features follows all its files.
     section = config.datasets[dataset]
     is_cached = is_untrimmed(section) or (uses_unlabelled(section) and not view_named(view).is_observed)
     caches = [path.with_name(f".{path.name}")] if is_cached else []
@@ -111,7 +111,7 @@ def classifier_keys(config: Config, dataset: str, *, of_model: bool = False) -> 
 def teacher_features(
     project: Project, dataset: str, run: str, pretraining: str, split: str, *, always: bool = False
 ) -> dict[str, str]:
-    """Return the feature file of each view that only teaches the classifier.
+    """Return the feature file of each view that only gives the classifier pseudo-labels.
 
     There are none if all videos are labelled, unless they are ``always`` wanted.
     """

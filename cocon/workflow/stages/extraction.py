@@ -221,7 +221,7 @@ def _of_all_shards(project: Project, dataset: str, view: str) -> tuple[list[str]
         depends = {"version": {name: extraction_version(name, backend_of(recipe, name)) for name in views}}
     depends["extraction"] = config.extraction_of(dataset).in_use(map(command, views))
     source = depends.get("model", "")
-    if is_student(source):  # its shards hold pictures, which no setting of the models changes
+    if is_student(source):  # its shards hold frames, which no setting of the models changes
         del depends["extraction"][PUBLISHED]
     elif published_model(source).repository:  # only the kind of a pinned one is known before the download
         unread = "frames" if PINNED[view].video else "video"

@@ -1,4 +1,8 @@
-"""The jobs and targets that every form of data set has in its own way, see :mod:`cocon.registry.forms`."""
+"""The jobs and targets that every form of data set has in its own way, see :mod:`cocon.registry.forms`.
+
+A rule names its function before its data set is known, so each function here dispatches to that of the form.
+:data:`JOBS_OF_CLIPS` has those of the paper's data sets.
+"""
 
 from collections.abc import Callable
 from typing import NamedTuple

@@ -89,7 +89,7 @@ def _check_scale(project: Project, dataset: str, view: str, encoder: TrainedEnco
 
 
 def observed_settings(project: Project, dataset: str) -> Document:
-    """Return what a model or an export is told about the observed views; nothing if there are none."""
+    """Return what a model or an export is told about the extra modalities; nothing if there are none."""
     section = project.config.datasets[dataset]
     if not section.observed:
         return {}

@@ -1,4 +1,4 @@
-"""Decides how the extraction reads a data set's pictures.
+"""Decides how the extraction reads a data set's frames.
 
 Grey of more than 8 bit, such as depth, gets one scale for all videos. It is that of given encoders, or is
 measured before the first extraction. From then on it is taken from the records of the shards, so that further
@@ -80,7 +80,7 @@ def _reading(project: Project, dataset: str, origin: str) -> Reading:
 
 
 def _has_own_reading(paths: list[Path], origin: str) -> bool:
-    """Return whether the files of a second camera are folders of pictures, or tracks of other videos."""
+    """Return whether the files of a second camera are folders of images, or tracks of other videos."""
 
     def look() -> bool:
         return bool(example_folder(paths)) or any(has_second_track(path, origin) for path in paths[:3])

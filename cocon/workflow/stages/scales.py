@@ -1,6 +1,6 @@
 """Finds the encoder whose scale the files of a view have to be stored on.
 
-An encoder's file notes the parameters of its training's shards: the grey levels of depth, or the measures of
+An encoder's file notes the parameters of its training's shards: the grey levels of depth, or the scales of
 tracks and channels. These hold for as long as the encoder is used, here or in another project.
 """
 
@@ -32,7 +32,7 @@ def given_encoder(project: Project, dataset: str, origin: str) -> TrainedEncoder
     Args:
         project: the project.
         dataset: the name of the data set.
-        origin: the observed view that it has to read, or "" for the videos.
+        origin: the extra modality that it has to read, or "" for the videos.
     """
     section = project.config.datasets[dataset]
     folders = [section.start_from] if section.start_from else []
@@ -50,7 +50,7 @@ def kept_encoder(
     Args:
         project: the project.
         dataset: the name of the data set.
-        origin: the observed view that it has to read, or "" for the videos.
+        origin: the extra modality that it has to read, or "" for the videos.
         training_files: given a split, returns how the record of a training would identify today's files.
     """
     root = project.config.results / dataset

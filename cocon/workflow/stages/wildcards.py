@@ -23,7 +23,7 @@ def published_views(config: Config) -> list[str]:
 
 
 def derived_views() -> list[str]:
-    """Return the views that are computed from stored pictures."""
+    """Return the views that are computed from stored frames."""
     return [name for name, view in REGISTRY.items() if view.source in VIEWS]
 
 

@@ -1,4 +1,4 @@
-"""The job in which the other views teach the student; see :mod:`cocon.student`.
+"""The job that distils poses or masks into MobileNet's keypoint head; see :mod:`cocon.student`.
 
 Its arguments are the wildcards of its rule. It is kept or repeated as a pretraining is, which
 :mod:`cocon.workflow` describes.
@@ -15,7 +15,7 @@ from cocon.workflow.stages.training_data import TrainingData
 
 
 def teach(project: Project, dataset: str, run: str) -> Job:
-    """Return the job that teaches ``mobilenet`` on the videos of a run's pretraining.
+    """Return the job that trains MobileNet's keypoint head on the videos of a run's pretraining.
 
     Where the encoders come from elsewhere or stay untrained, it learns from the videos that no split tests.
     """
@@ -24,14 +24,14 @@ def teach(project: Project, dataset: str, run: str) -> Job:
     teacher = config.teacher_of_student(dataset)
     split = paths.pretrained_on(dataset, run) if config.pretrains_itself(dataset) else COMMON
     seed = paths.seed_of(run)
-    outputs = [paths.student(dataset, run), paths.teaching_log(dataset, run)]
+    outputs = [paths.student(dataset, run), paths.distillation_log(dataset, run)]
     log = outputs[-1]
     data = TrainingData(project, dataset, split, [teacher, MOBILENET], log)
     depends = {"version": STAGES["teach"], "views": [teacher], "split": split, "seed": seed, **data.depends()}
     depends.pop("labels", None)  # they may choose the encoders, but never the student
-    teaching = project.job(
+    training = project.job(
         log,
-        f"taught {MOBILENET} of {dataset}",
+        f"distilled {MOBILENET} of {dataset}",
         {
             "videos": data.table,
             "shards": [*paths.shards(dataset, teacher), *paths.shards(dataset, MOBILENET)],
@@ -44,14 +44,14 @@ def teach(project: Project, dataset: str, run: str) -> Job:
         seed=seed,
         shard_count=config.shard_count(dataset),
     )
-    teaching = replace(teaching, is_training=True)
+    training = replace(training, is_training=True)
 
     def ignored_inputs(is_forced: IsForced) -> tuple[str, ...]:
-        """Hide the table and the shards, unless the teaching runs again for another reason."""
-        if not data.outlasts_change_of_videos(teaching, outputs):
+        """Hide the table and the shards, unless the training runs again for another reason."""
+        if not data.outlasts_change_of_videos(training, outputs):
             return ()
         if is_forced(["teach"], outputs) or data.is_made_again(is_forced):
             return ()
         return ("videos", "shards")
 
-    return replace(teaching, ignored_inputs=ignored_inputs)
+    return replace(training, ignored_inputs=ignored_inputs)

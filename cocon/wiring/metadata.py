@@ -1,4 +1,4 @@
-"""Notes the videos and the results of a run, by which later runs know them after any copy.
+"""Stores metadata of a run's videos and results, by which later runs know them after any copy.
 
 Nothing is written before the plan has passed all checks: a refused run may have met a copy that is not
 finished.
@@ -25,8 +25,8 @@ _SNAKEMAKE_METADATA = Path(".snakemake/metadata")
 _COMBINED = ""
 
 
-class Notes:
-    """The notes of a ``project`` in one run of Snakemake's ``workflow``, whose ``reruns`` know the jobs."""
+class Metadata:
+    """The metadata of a ``project`` in one run of Snakemake's ``workflow``; ``reruns`` knows the jobs."""
 
     def __init__(self, workflow: Any, project: Project, reruns: Reruns) -> None:
         self._workflow = workflow
