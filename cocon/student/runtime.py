@@ -38,7 +38,11 @@ class Network:
     def __init__(self, path: Path | None = None, threads: int = 1) -> None:
         import onnxruntime
 
-        path = path or untaught_file()
+        # A run never repeats a training unasked, so it would not replace a deleted result.
+        hint = "copy it again, or repeat your `cocon run` with --forcerun teach"
+        if path is None:
+            path = untaught_file()
+            hint = "delete it, and run the same command again"
         onnxruntime.disable_telemetry_events()  # for a program that imported it before cocon
         options = onnxruntime.SessionOptions()
         options.intra_op_num_threads = 1
@@ -48,9 +52,7 @@ class Network:
                 path.read_bytes(), options, providers=["CPUExecutionProvider"]
             )
         except Exception as error:  # those of ONNX Runtime have no other base in common
-            raise CheckpointError(
-                f"the network {path} is missing or damaged", "delete it, and repeat your `cocon run`"
-            ) from error
+            raise CheckpointError(f"the network {path} is missing or damaged", hint) from error
         self._threads = threads
 
     @property

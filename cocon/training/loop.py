@@ -412,6 +412,8 @@ class Loop(Optimisation[BatchT]):
             return
         stored = self.state.load(path)
         hint = f"delete {path} to resume from an earlier one"
+        if resume:
+            hint = "give an earlier checkpoint with --resume"
         with (
             reading(path, "checkpoint of this run", CheckpointError, missing=hint, damaged=hint),
             sized_by(),  # a full GPU is no reason to delete it

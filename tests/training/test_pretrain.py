@@ -414,3 +414,23 @@ def test_frames_smaller_than_the_crop_are_refused_at_the_start(job: Job) -> None
             run(job(clip=clip, **changes))
     assert not job().state.exists()
     run(job(clip=clip, **scaled))
+
+
+@pytest.mark.parametrize("is_named", [False, True])
+def test_an_earlier_checkpoint_replaces_one_that_does_not_fit(job: Job, is_named: bool) -> None:
+    run(job("whole"))
+    interrupt(job(), 5)
+    *_, earlier, newest = sorted(job().state.glob("*/step_*.pt"))
+    stored = torch.load(newest)
+    del stored["content"]["optimiser"]
+    torch.save(stored, newest)
+    with pytest.raises(CheckpointError, match="no entry 'optimiser'") as error:
+        run(job(resume=newest if is_named else None))
+    if is_named:
+        assert error.value.hint == "give an earlier checkpoint with --resume"
+        run(job(resume=earlier))
+    else:
+        assert error.value.hint.startswith(f"delete {newest} ")
+        newest.unlink()
+        run(job())
+    assert_same_result(job(), job("whole"))

@@ -1,6 +1,7 @@
 """Which Python extracts a view, and in which conda environment."""
 
 import re
+import shutil
 import sys
 from pathlib import Path
 from typing import Any
@@ -8,6 +9,7 @@ from typing import Any
 import pytest
 import yaml
 
+from cocon.machine.gpu_driver import Hardware, diagnose
 from tests.conftest import RULE_FILES
 from tests.workflow.conftest import (
     REPOSITORY,
@@ -50,6 +52,7 @@ def conda(tmp_path: Path, monkeypatch) -> None:
         "#!/bin/sh\n"
         'case "$*" in\n'
         "*--version*) echo 'conda 25.1.0' ;;\n"
+        "clean*) ;;\n"
         f"*info*) echo '{info}' ;;\n"
         f"*channel_priority*) echo '{priority}' ;;\n"
         "*'--override-channels --channel conda-forge --prefix'*) echo \"not found: $*\"; exit 1 ;;\n"
@@ -164,6 +167,31 @@ def test_an_environment_is_of_conda_forge_alone_and_a_failure_has_a_way_out(conf
     assert re.search("not found: create .* python =3.12 .* detectron2 =0.6", output)
     assert "CondaToS" not in output
     assert re.search(r"hint: to go on with the light backends.*--configfile \S*light_backends.yaml", output)
+
+
+def test_an_environment_without_cuda_is_deleted_and_created_for_the_gpu(
+    configured, conda, tmp_path, monkeypatch
+):
+    create = (
+        'while [ "$1" != --prefix ]; do shift; done; mkdir -p "$2/conda-meta"; '
+        'touch "$2/conda-meta/pytorch-2.10.0-${CONDA_OVERRIDE_CUDA:-cpu}.json"'
+    )
+    stand_in = tmp_path / "conda/bin/conda"
+    stand_in.write_text(stand_in.read_text().replace('echo "not found: $*"; exit 1', create))
+    monkeypatch.delenv("CONDA_OVERRIDE_CUDA", raising=False)
+
+    def torch_created_for(device: str) -> Path:
+        workflow = configured({"mask": "detectron2"}, device=device)
+        workflow.run("extract_mine", "--sdm", "conda", "--conda-create-envs-only")
+        (package,) = tmp_path.glob(".snakemake/conda/*/conda-meta/pytorch-*")
+        return package
+
+    with monkeypatch.context() as in_environment:
+        in_environment.setattr(sys, "prefix", str(torch_created_for("cpu").parents[1]))
+        _, hint = diagnose(Hardware("RTX", "570.1", (8, 9)), "2.10.0", None, "")
+    ((folder, cuda),) = re.findall(r"delete (\S+), and run the same command again.* CUDA (\S+)", hint)
+    shutil.rmtree(folder)
+    assert torch_created_for("cuda").name == f"pytorch-2.10.0-{cuda}.json"
 
 
 def test_the_check_of_a_backend_repeats_no_finished_shard(configured):

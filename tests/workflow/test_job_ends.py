@@ -107,3 +107,21 @@ def test_a_run_does_not_go_on_beside_jobs_that_it_cannot_cancel(
         cluster_jobs.cancel_orphans()
     Path(error.value.hint.rpartition("delete ")[2]).unlink()
     cluster_jobs.cancel_orphans()
+
+
+def test_jobs_that_were_left_are_cancelled_once_slurm_answers(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path(".snakemake").mkdir()
+    pretend(tmp_path, monkeypatch, squeue="true")
+    cluster_jobs.begin()
+    pretend(tmp_path, monkeypatch, squeue="exit 1")
+    with pytest.raises(CoConError, match="cancels them once SLURM answers"):
+        cluster_jobs.end(has_succeeded=False)
+    queue = f"[ -e cancelled ] || echo '7|rule_extract|{tmp_path.resolve()}'"
+    pretend(tmp_path, monkeypatch, squeue=queue, scancel='echo "$@" > cancelled')
+    assert cluster_jobs.may_be_left()
+    cluster_jobs.cancel_orphans()
+    assert Path("cancelled").read_text() == "7\n"
+    assert not cluster_jobs.may_be_left()

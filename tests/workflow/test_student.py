@@ -13,8 +13,9 @@ import pytest
 
 import cocon
 from cocon.config import merged
-from cocon.errors import ConfigError
+from cocon.errors import CheckpointError, ConfigError
 from cocon.inference import in_memory
+from cocon.student.runtime import Network
 from cocon.video import decode
 from tests.inference.saved_model.test_bundle import ABSENT
 from tests.student.conftest import put_mobilenet_into_cache
@@ -120,3 +121,18 @@ def test_any_pretrained_model_may_be_alone_even_an_own_one_called_mobilenet(tmp_
         assert model.predict_proba(tmp_path / "videos/11.mp4").shape == (1, 2)
     refusal = said(tmp_path, "run export_videos --configfile videos.yaml", status=2)
     assert "uses only mobilenet, so it has no encoder to export" in refusal
+
+
+@pytest.mark.e2e
+@pytest.mark.thorough
+def test_a_damaged_network_is_distilled_again_as_its_hint_says(tmp_path: Path) -> None:
+    start(tmp_path, UNTRAINED)
+    said(tmp_path, f"{RUN} --model-views mobilenet")
+    file = tmp_path / "results/videos/pretrain/taught/mobilenet.onnx"
+    os.truncate(file, 1000)
+    with pytest.raises(CheckpointError) as error:
+        Network(file)
+    _, options = error.value.hint.split("repeat your `cocon run` with ")
+    said(tmp_path, f"{RUN} {options}")
+    assert Network(file).has_head
+    assert "Nothing to be done" in said(tmp_path, f"{RUN} -n")

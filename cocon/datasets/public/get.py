@@ -76,9 +76,12 @@ def get(settings: Any, *, own: Sequence[Path] = (), keep: bool = False) -> dict[
     videos = dataset_source.list_videos(settings)
     missing = [video.path for video in videos if not video.path.is_file()]
     if len(missing) > dataset_source.official.may_lack * len(videos):
+        hint = f"remove *.json from {store} to get the archives again, or give your own with --from"
+        if user_paths:  # these are read anew each time
+            hint = "add the archives or folders that have them to --from, or to from_archives"
         raise DatasetError(
             f"{len(missing):,} of {len(videos):,} listed videos were in no archive, for example {missing[0]}",
-            f"remove *.json from {store} to have the archives unpacked again, or give others with --from",
+            hint,
         )
     (store / _UNFINISHED).unlink(missing_ok=True)
     return {"videos": len(videos) - len(missing), "listed": len(videos), "archives": receipts}
