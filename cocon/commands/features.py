@@ -13,7 +13,7 @@ from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cocon.commands.arguments import add_inference, add_shards
+from cocon.commands.arguments import add_inference, add_shards, parse_inputs
 from cocon.config.load import parse_settings
 from cocon.config.schema import Clip
 from cocon.data.signal_clips import open_view
@@ -21,13 +21,13 @@ from cocon.datasets.manifest import read_manifest
 from cocon.errors import ConfigError
 from cocon.evaluation.settings import ClipFeaturesSettings
 from cocon.features.clips.frozen import frozen_features, student_features
-from cocon.features.clips.reuse import with_reused
+from cocon.features.clips.reuse import add_to_cache, with_reused
 from cocon.features.clips.selection import labelled_ids, stored_views, videos_to_encode
 from cocon.features.clips.table import Features, write_features
 from cocon.files import fingerprint, output_file, sha256_of
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.published_models import is_of_student
-from cocon.registry.views import SKELETON, TAUGHT_VIEWS, VIEWS, view_named
+from cocon.registry.views import MOBILENET, SKELETON, TAUGHT_VIEWS, VIEWS, view_named
 from cocon.shards import ShardSet
 from cocon.student.runtime import Network
 from cocon.versions import STAGES
@@ -56,6 +56,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="FILE",
         help="feature cache: stores new features and reuses existing ones",
     )
+    # For the workflow: VIEW=FILE, the caches of MobileNet's other views, which the same pass fills.
+    add("--fill-caches", nargs="+", default=[], help=argparse.SUPPRESS)
     add("--settings", default="{}", help="JSON or a file: clip, mirror, learn_direction")
     add("--amp", choices=("auto", "off"), default="auto", help="auto: half precision on a GPU")
     add_inference(parser)
@@ -79,11 +81,11 @@ def run(args: argparse.Namespace) -> None:
     if has_encoder:
         compute = partial(_encoded, encoder, args, settings, shards)
     elif is_of_student(shards.shards[0].parameters):
-        compute = partial(_of_student, args, settings, shards)
+        compute = partial(_of_student, args, settings, shards, ids)
     else:
         compute = partial(_frozen, args, settings, shards)
     if args.reuse:
-        keys = _keys(args, settings, shards, videos_to_encode(shards, ids))
+        keys = _keys(args.view, args, settings, shards, videos_to_encode(shards, ids))
         features = with_reused(args.reuse, keys, compute)
     else:
         features = compute(ids)
@@ -91,21 +93,20 @@ def run(args: argparse.Namespace) -> None:
 
 
 def _keys(
-    args: argparse.Namespace, settings: ClipFeaturesSettings, shards: ShardSet, ids: Sequence[str]
+    view: str, args: argparse.Namespace, settings: ClipFeaturesSettings, shards: ShardSet, ids: Sequence[str]
 ) -> dict[str, str]:
     """Return for each video a fingerprint of its frames, the encoder and the settings."""
-    views = stored_views([args.view], settings.clip or Clip())
-    stored = [
-        shards if view == args.view else open_view(args.shards, view, args.shard_count) for view in views
-    ]
-    encoder = sha256_of(args.checkpoint) if args.checkpoint else args.pretraining
-    if args.view in TAUGHT_VIEWS:  # unlike an encoder, the student does not name a pretraining
+    names = stored_views([view], settings.clip or Clip())
+    stored = [shards if name == view else open_view(args.shards, name, args.shard_count) for name in names]
+    # The keypoint head leaves the features of the backbone as they are.
+    encoder = sha256_of(args.checkpoint) if args.checkpoint and view != MOBILENET else args.pretraining
+    if view in TAUGHT_VIEWS:  # unlike an encoder, the student does not name a pretraining
         encoder += args.pretraining
     # The caches of earlier releases have keys without the new setting.
     keys = settings.model_dump(
         mode="json", exclude=set() if settings.learn_direction else {"learn_direction"}
     )
-    job = fingerprint([STAGES["features"], args.view, encoder, args.amp, keys])
+    job = fingerprint([STAGES["features"], view, encoder, args.amp, keys])
     return {video: fingerprint([job, *_frames_of(video, stored)]) for video in ids}
 
 
@@ -130,11 +131,16 @@ def _frozen(
 
 
 def _of_student(
-    args: argparse.Namespace, settings: ClipFeaturesSettings, shards: ShardSet, ids: Sequence[str]
+    args: argparse.Namespace,
+    settings: ClipFeaturesSettings,
+    shards: ShardSet,
+    all_ids: Sequence[str],
+    ids: Sequence[str],
 ) -> Features:
-    """Return the features of a view of the student, which is untaught without a checkpoint."""
-    return student_features(
-        args.view,
+    """Return the features of ``ids`` in a view of MobileNet, and add those of other views to their caches."""
+    caches = parse_inputs(args.fill_caches, "--fill-caches")
+    tables = student_features(
+        [args.view, *caches],
         Network(args.checkpoint, args.threads or 1),
         shards,
         ids,
@@ -143,6 +149,13 @@ def _of_student(
         mirror=settings.mirror,
         unmirrored=settings.learn_direction,
     )
+    # Mirroring only changes the movement, so the jobs of the other views have its default.
+    other_settings = ClipFeaturesSettings(clip=settings.clip)
+    for view, file in caches.items():
+        keys = _keys(view, args, other_settings, shards, videos_to_encode(shards, all_ids))
+        features = replace(tables[view], settings={**tables[view].settings, "mirror": other_settings.mirror})
+        add_to_cache(file, keys, features)
+    return tables[args.view]
 
 
 def _encoder(args: argparse.Namespace) -> tuple[ViewNetwork, EncoderInfo]:

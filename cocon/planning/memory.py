@@ -120,7 +120,8 @@ def of_finetuning(
 def of_features(config: Config, dataset: str, view: str, videos: int, loaders: int | None) -> float:
     """Return the memory for computing the features of a view; see :func:`of_pretraining`."""
     recipe = _with_evaluated_network(config, dataset)
-    features = videos * width_of(config, dataset, [view]) * _FLOAT_BYTES / _MB
+    views = [MOBILENET, PARTS, MOVEMENT] if view == MOVEMENT else [view]  # one pass gives all three
+    features = videos * width_of(config, dataset, views) * _FLOAT_BYTES / _MB
     total = of_tables(videos) + _COPIES_WHEN_WRITTEN * features
     if not view_named(view).is_encoded:
         return total

@@ -5,8 +5,9 @@ from functools import cache
 
 from cocon.datasets.public.get import is_lacking
 from cocon.registry.pretrainings import PRESETS
+from cocon.registry.views import MOVEMENT
 from cocon.wiring.session import Session
-from cocon.workflow.stages import extraction, one_pass
+from cocon.workflow.stages import evaluation, extraction, one_pass
 
 
 def lost_videos(session: Session, dataset: str) -> list[str]:
@@ -87,6 +88,29 @@ def one_pass_threads(session: Session, dataset: str) -> int:
 def one_pass_mb(session: Session, dataset: str, shard: str) -> int:
     """Return the memory of the pass over all views of a shard."""
     return session.machine.needs.pass_mb(dataset, _passes(session, dataset)[shard].views)
+
+
+def after_mobilenet_pass(session: Session, dataset: str, run: str, pretraining: str, view: str) -> list[str]:
+    """Return the input by which a view of MobileNet waits for the job that fills its feature cache.
+
+    It waits only if both jobs are needed anyway, so that this input adds no job to the plan. On a cluster,
+    they run side by side.
+    """
+    if view not in evaluation.COMPUTED_WITH_MOVEMENT or not session.config.teacher_of_student(dataset):
+        return []
+    if (
+        session.request.is_partial
+        or session.workflow.dag_settings.allowed_rules
+        or session.machine.is_cluster()
+    ):
+        return []
+    if not any(goal.dataset == dataset and goal.verb in ("eval", "model") for goal in session.request.goals):
+        return []
+    paths = session.project.paths
+    movement = paths.features(dataset, run, pretraining, MOVEMENT)
+    if os.path.exists(movement) or os.path.exists(paths.features(dataset, run, pretraining, view)):
+        return []
+    return [movement]
 
 
 def only_if_one_network(session: Session, dataset: str) -> list[str]:

@@ -48,6 +48,9 @@ def test_one_option_gives_a_taught_model_that_needs_neither_files_nor_torch(
     assert "The view mask is distilled into mobilenet." in output
     assert "Untaught, the model gives" in output
     assert "All views together give" in output
+    for view in ("mobilenet", "mobilenet.parts", "mobilenet.movement"):
+        (log,) = results.glob(f"logs/features/*_{view}.log")
+        assert ("running MobileNet" in log.read_text()) == (view == "mobilenet.movement")
     views = {row["view"] for row in read_csv(results / "summary.csv")}
     assert views == {"mobilenet", "mobilenet.parts", "mobilenet.movement", "ensemble", "ensemble_untrained"}
     tradeoffs = tradeoffs_of(results)

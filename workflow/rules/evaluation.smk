@@ -6,6 +6,7 @@ rule features:
         manifest=input_of(evaluation.features, "manifest"),  # manifest.csv
         shards=input_of(evaluation.features, "shards"),  # shards/{view}/*.h5
         encoder=input_of(evaluation.features, "encoder"),  # pretrain/{pretraining}/{view}.safetensors
+        one_pass=bind_wildcards(extra_inputs.after_mobilenet_pass),
         changed=rerun_marker(evaluation.features),
     output:
         f"{RUN}features/{{pretraining}}/{{view}}.h5",

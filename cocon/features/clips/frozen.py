@@ -1,5 +1,6 @@
 """Features of the views without an encoder: statistics, pretrained models and the student. Needs no torch."""
 
+import logging
 from collections.abc import Sequence
 from dataclasses import replace
 
@@ -15,6 +16,8 @@ from cocon.registry.views import MOVEMENT, SKELETON
 from cocon.shards import ShardSet
 from cocon.student.features import Pictures, Seen
 from cocon.student.runtime import Network
+
+log = logging.getLogger(__name__)
 
 
 def frozen_windows(view: str, shards: ShardSet, video_id: str, clip: Clip, mirror: bool) -> np.ndarray:
@@ -89,7 +92,7 @@ def frozen_features(
 
 
 def student_features(
-    view: str,
+    views: Sequence[str],
     network: Network,
     shards: ShardSet,
     video_ids: Sequence[str],
@@ -98,28 +101,33 @@ def student_features(
     pretraining: str,
     mirror: bool = True,
     unmirrored: bool = False,
-) -> Features:
-    """Return :func:`frozen_features` of a view of the student ``network``.
+) -> dict[str, Features]:
+    """Return :func:`frozen_features` by view of the student ``network``, which runs once for all ``views``.
 
     With ``unmirrored``, features that ignore mirroring are also given as they are without that.
 
     Raises:
-        CoConError: no video is left, or the view needs a distilled network.
+        CoConError: no video is left, or a view needs a distilled network.
     """
     ids = videos_to_encode(shards, video_ids)
-    has_both_kinds = view == MOVEMENT and mirror and unmirrored
-    means = []
+    log.info("running MobileNet on %d videos for %s", len(ids), ", ".join(views))
+    has_both_kinds = MOVEMENT in views and mirror and unmirrored
+    means: dict[str, list[np.ndarray]] = {view: [] for view in views}
     unmirrored_means = []
     counts = []
     for video in ids:
-        seen = Seen.of(network, Pictures.of(shards, video), [view], clip)
-        means.append(seen.features(view, mirror).mean(0, np.float64))
+        seen = Seen.of(network, Pictures.of(shards, video), views, clip)
         counts.append(len(seen.windows))
+        for view in views:
+            means[view].append(seen.features(view, mirror).mean(0, np.float64))
         if has_both_kinds:
-            unmirrored_means.append(seen.features(view, mirror=False).mean(0, np.float64))
-    return replace(
-        Features.of_vectors(ids, np.array(means, np.float32), view, pretraining),
-        windows=np.array(counts),
-        settings={"clip": clip.model_dump(mode="json"), "mirror": mirror},
-        unmirrored=np.array(unmirrored_means, np.float32) if has_both_kinds else None,
-    )
+            unmirrored_means.append(seen.features(MOVEMENT, mirror=False).mean(0, np.float64))
+
+    settings = {"clip": clip.model_dump(mode="json"), "mirror": mirror}
+    tables = {}
+    for view in views:
+        features = Features.of_vectors(ids, np.array(means[view], np.float32), view, pretraining)
+        tables[view] = replace(features, windows=np.array(counts), settings=settings)
+    if has_both_kinds:
+        tables[MOVEMENT] = replace(tables[MOVEMENT], unmirrored=np.array(unmirrored_means, np.float32))
+    return tables

@@ -21,7 +21,16 @@ from cocon.datasets.manifest import TRAIN
 from cocon.datasets.own.unlabelled import is_untrimmed, uses_unlabelled
 from cocon.datasets.splits import ANY
 from cocon.registry.protocols import PROTOCOLS
-from cocon.registry.views import ENSEMBLE, ENSEMBLE_UNTRAINED, ENSEMBLES, TAUGHT_VIEWS, view_named
+from cocon.registry.views import (
+    ENSEMBLE,
+    ENSEMBLE_UNTRAINED,
+    ENSEMBLES,
+    MOBILENET,
+    MOVEMENT,
+    PARTS,
+    TAUGHT_VIEWS,
+    view_named,
+)
 from cocon.training.source_code import network_code, plugin_code, training_code
 from cocon.versions import STAGES, version_of
 from cocon.workflow.jobs import Inputs, Job, changed_keys, chosen_keys
@@ -29,6 +38,8 @@ from cocon.workflow.project import Project
 from cocon.workflow.stages.evaluated import Cell, joined_views
 
 _NONE: Document = {}
+#: MobileNet runs once for its three views: the job of its movement fills the feature caches of these two.
+COMPUTED_WITH_MOVEMENT = (MOBILENET, PARTS)
 
 
 def features(project: Project, dataset: str, run: str, pretraining: str, view: str) -> Job:
@@ -53,7 +64,7 @@ def features(project: Project, dataset: str, run: str, pretraining: str, view: s
     # The scale of a sensor's handcrafted features follows all its files.
     section = config.datasets[dataset]
     is_cached = is_untrimmed(section) or (uses_unlabelled(section) and not view_named(view).is_observed)
-    caches = [path.with_name(f".{path.name}")] if is_cached else []
+    caches = [_cache_beside(path, view)] if is_cached or view in COMPUTED_WITH_MOVEMENT else []
     inputs: dict[str, str | list[str]]
     if view_named(view).is_frozen:
         inputs = {"shards": project.paths.shards_read(dataset, [view])}
@@ -61,6 +72,10 @@ def features(project: Project, dataset: str, run: str, pretraining: str, view: s
         options: Document = {"pretraining": pretraining}
         if view in TAUGHT_VIEWS:
             inputs["encoder"] = options["checkpoint"] = project.paths.student(dataset, run)
+        if view == MOVEMENT:
+            options["fill_caches"] = [
+                f"{other}={_cache_beside(path, other)}" for other in COMPUTED_WITH_MOVEMENT
+            ]
         code = {}
     else:
         inputs = dict(_frames(project, dataset, run, pretraining, view, ANY))
@@ -81,6 +96,10 @@ def features(project: Project, dataset: str, run: str, pretraining: str, view: s
         **options,
     )
     return replace(job, code=code, caches=caches)
+
+
+def _cache_beside(features: Path, view: str) -> Path:
+    return features.with_name(f".{view}.h5")
 
 
 def features_of_all(config: Config, dataset: str) -> bool:
