@@ -46,7 +46,7 @@ def test_one_option_gives_a_taught_model_that_needs_neither_files_nor_torch(
     output = said(tmp_path, f"{RUN} --model-views mobilenet")
     results = tmp_path / "results/videos"
     assert "The view mask is distilled into mobilenet." in output
-    assert "Untaught, the model gives" in output
+    assert "Without distillation, the model gives" in output
     assert "All views together give" in output
     for view in ("mobilenet", "mobilenet.parts", "mobilenet.movement"):
         (log,) = results.glob(f"logs/features/*_{view}.log")
@@ -57,8 +57,8 @@ def test_one_option_gives_a_taught_model_that_needs_neither_files_nor_torch(
     assert tradeoffs["untaught"]["views"] == ["mobilenet"]
     assert tradeoffs["all"]["cost"] >= tradeoffs["delivered"]["cost"]
     report = (results / "report.html").read_text()
-    assert "the model untaught" in report
-    assert "Teaching MobileNet where to look" in report
+    assert "the model without distillation" in report
+    assert "Distillation: training MobileNet" in report
     assert not list((results / "model").glob("*.safetensors"))
 
     video = tmp_path / "videos/11.mp4"
