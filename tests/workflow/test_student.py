@@ -13,8 +13,9 @@ import pytest
 
 import cocon
 from cocon.config import merged
-from cocon.errors import ConfigError
+from cocon.errors import CheckpointError, ConfigError
 from cocon.inference import in_memory
+from cocon.student.runtime import Network
 from cocon.video import decode
 from tests.inference.saved_model.test_bundle import ABSENT
 from tests.student.conftest import put_mobilenet_into_cache
@@ -44,17 +45,20 @@ def test_one_option_gives_a_taught_model_that_needs_neither_files_nor_torch(
     start(tmp_path, SMALL)
     output = said(tmp_path, f"{RUN} --model-views mobilenet")
     results = tmp_path / "results/videos"
-    assert "The view mask teaches mobilenet where to look." in output
-    assert "Untaught, the model gives" in output
+    assert "The view mask is distilled into mobilenet." in output
+    assert "Without distillation, the model gives" in output
     assert "All views together give" in output
+    for view in ("mobilenet", "mobilenet.parts", "mobilenet.movement"):
+        (log,) = results.glob(f"logs/features/*_{view}.log")
+        assert ("running MobileNet" in log.read_text()) == (view == "mobilenet.movement")
     views = {row["view"] for row in read_csv(results / "summary.csv")}
     assert views == {"mobilenet", "mobilenet.parts", "mobilenet.movement", "ensemble", "ensemble_untrained"}
     tradeoffs = tradeoffs_of(results)
     assert tradeoffs["untaught"]["views"] == ["mobilenet"]
     assert tradeoffs["all"]["cost"] >= tradeoffs["delivered"]["cost"]
     report = (results / "report.html").read_text()
-    assert "the model untaught" in report
-    assert "Teaching MobileNet where to look" in report
+    assert "the model without distillation" in report
+    assert "Distillation: training MobileNet" in report
     assert not list((results / "model").glob("*.safetensors"))
 
     video = tmp_path / "videos/11.mp4"
@@ -90,7 +94,7 @@ def test_the_teaching_is_kept_or_repeated_as_a_pretraining_is(tmp_path: Path) ->
     table = tmp_path / "table.csv"
 
     def is_taught_again(options: str = "") -> bool:
-        return "Teaching mobilenet" in said(tmp_path, f"{RUN} -n -v {options}")
+        return "Training MobileNet's keypoint head" in said(tmp_path, f"{RUN} -n -v {options}")
 
     table.write_text(table.read_text().replace("0.mp4,left,train", "0.mp4,right,train"))
     assert not is_taught_again()
@@ -114,10 +118,25 @@ def test_any_pretrained_model_may_be_alone_even_an_own_one_called_mobilenet(tmp_
     tiny_model(tmp_path / "mobilenet", "dinov2")
     output = said(tmp_path, f"{RUN} --published-models mobilenet --model-views mobilenet")
     results = tmp_path / "results/videos"
-    assert "teaches" not in output
+    assert "is distilled" not in output
     assert tradeoffs_of(results).keys() == {"all", "delivered"}
     with cocon.load(results / "model") as model:
         assert not model._model.config.has_student
         assert model.predict_proba(tmp_path / "videos/11.mp4").shape == (1, 2)
     refusal = said(tmp_path, "run export_videos --configfile videos.yaml", status=2)
     assert "uses only mobilenet, so it has no encoder to export" in refusal
+
+
+@pytest.mark.e2e
+@pytest.mark.thorough
+def test_a_damaged_network_is_distilled_again_as_its_hint_says(tmp_path: Path) -> None:
+    start(tmp_path, UNTRAINED)
+    said(tmp_path, f"{RUN} --model-views mobilenet")
+    file = tmp_path / "results/videos/pretrain/taught/mobilenet.onnx"
+    os.truncate(file, 1000)
+    with pytest.raises(CheckpointError) as error:
+        Network(file)
+    _, options = error.value.hint.split("repeat your `cocon run` with ")
+    said(tmp_path, f"{RUN} {options}")
+    assert Network(file).has_head
+    assert "Nothing to be done" in said(tmp_path, f"{RUN} -n")

@@ -13,6 +13,7 @@ import logging
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -53,6 +54,7 @@ _EXAMPLES = """examples:
   cocon predict new/ --model results/videos/model --output labels.csv
   cocon predict new/ --model results/videos/model --threshold 0.7   # or 'none of the classes'
   cocon predict match.mp4 --model results/videos/model --timeline --output match.html --output match.npz
+  cocon predict match.mp4 --model results/videos/model --timeline --per-person --output labelled.mp4
   cocon predict match.npz --timeline --threshold 0.8 --output match.vtt   # from the kept scores
   cocon predict new/ --model results/videos/model --timeline --view tracks=new_dlc/
   cocon predict rtsp://HOST/PATH --model results/videos/model --output seen.csv   # or 0, the first camera
@@ -68,14 +70,17 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--model", "--in", type=Path, metavar="FOLDER", help="results/<name>/model, or results/<name>")
     add("--labels", nargs="+", metavar="TEXT", help="zero-shot: names of classes, for a pretrained model")
     add("--fast", action="store_true", help="use the model's second classifier, of cheaper views")
+    about = "find and track the persons, and label each; rows gain the person's number and box (px)"
+    add("--per-person", action="store_true", help=about)
     add("-k", "--top-k", type=int, metavar="K", help="a row for each of the K likeliest classes (default: 1)")
     about = (
         "score from 0 to 1 below which the label is 'none of the classes'; default: no threshold for whole"
     )
     about += " videos, and the model's own for timelines"
     add("--threshold", type=float, help=about)
-    about = ".csv, or .npz to keep all scores; for timelines also .json (Label Studio), and of one video"
-    about += " .eaf (ELAN), .vtt and .html; may be repeated. Default: the terminal"
+    about = ".csv; .npz to keep all scores; .mp4 for one video with its labels drawn in; for timelines also"
+    about += " .json (Label Studio), and of one video .eaf (ELAN), .vtt and .html; may be repeated."
+    about += " Default: the terminal"
     add("--output", type=output_file, action="append", default=[], metavar="FILE", help=about)
     about = "also print the accuracy: the true labels are the videos' folders, or a table's column label"
     about += "; training videos among them are counted, and the others are also scored alone"
@@ -138,6 +143,8 @@ def _check(args: argparse.Namespace) -> None:
         raise ConfigError(
             "--min-duration, --summary and --bin-duration are options of a timeline", "add --timeline"
         )
+    if args.per_person and args.evaluate:
+        raise ConfigError("--evaluate has true labels of videos, and none of persons", "leave out one option")
     check_decoding(args.threshold, args.min_duration)
     check_bins(args.bin_duration)
     columns_of(args)  # a mistake must show before a pretrained model is loaded
@@ -148,7 +155,7 @@ def _check(args: argparse.Namespace) -> None:
             "cocon predict FOLDER --model MODEL --timeline --evaluate --table FILE",
         )
     if args.output and all(path.suffix.lower() != ".csv" for path in args.output):
-        warn_if_given(args, "--top-k", "a file of scores has all classes")
+        warn_if_given(args, "--top-k", "it applies only to the terminal and to a .csv")
     if not args.table:
         warn_if_given(args, "--unmarked", "it applies only to --table")
     if not args.classifiers:
@@ -177,7 +184,7 @@ def _from_videos(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels
     from cocon.inference.observed import own_files, with_signals
     from cocon.inference.outputs.results import Results, check_format
     from cocon.inference.outputs.resume import resumed
-    from cocon.inference.predict import predictor
+    from cocon.inference.predict import results_by_video
     from cocon.inference.readings import reading_for
     from cocon.inference.saved_model.load import Model
     from cocon.inference.views.kept_chunks import kept_beside
@@ -188,7 +195,7 @@ def _from_videos(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels
             "there is nothing to predict with", "give --model results/<name>/model, or classes with --labels"
         )
     for path in args.output:  # the videos are known only once the model is open
-        check_format(path, args.timeline)
+        check_format(path, args.timeline, per_person=args.per_person)
     machine = machine_of(args)
     model = Model(args.model, machine, args.batch_size) if args.model else None
     reads_signals = bool(model and model.config.reads_signals and not args.labels)
@@ -218,25 +225,28 @@ def _from_videos(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels
     trained = _finetuned(args, machine) if args.classifiers else model
     with reading.applied(), trained.features if trained else _text_model(machine) as features:
         scorer = trained if trained and not args.labels else zero_shot_labeller(args.labels, features)
-        make_predictor = partial(predictor, scorer, args.timeline, args.fast)
+        predict = partial(
+            results_by_video, scorer, timeline=args.timeline, fast=args.fast, per_person=args.per_person
+        )
         classes = scorer.config.classes if isinstance(scorer, Model) else scorer.classes
         with own_files(videos):
             evaluate, true = _evaluation(args, videos, classes, model) if args.evaluate else (None, {})
         if output:
             job = [model and model.config.checksum, args.labels, args.timeline, args.fast]
             job += filter(None, map(Reading.parameters, videos[0].readings.values()))
+            if args.per_person:
+                job.append("per person")
             if args.classifiers:
                 files, weights = _classifiers(args)
                 job += [{view: sha256_of(file) for view, file in files.items()}, weights]
             with (
                 kept_beside(output, job) as kept,
-                resumed(videos, make_predictor(kept), output, job) as scored,
+                resumed(videos, partial(predict, kept=kept), output, job) as scored,
             ):
                 results = _decoded(args, Results(scored, args.timeline))
                 yield results, true
         else:
-            predict = make_predictor()
-            results = _decoded(args, Results(list(predict(videos)), args.timeline))
+            results = _decoded(args, Results(chain.from_iterable(predict(videos)), args.timeline))
             yield results, true
     if isinstance(scorer, Model) and not args.timeline:
         with own_files(videos):
@@ -312,6 +322,7 @@ def _evaluation(
 @contextlib.contextmanager
 def _from_kept_scores(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels]]:
     """Yield the results in a file of scores, decoded with the present options."""
+    from cocon.inference.outputs.result import are_per_person
     from cocon.inference.outputs.results import Results, check_format
 
     if len(args.videos) > 1 or args.model or args.labels or args.evaluate:
@@ -328,8 +339,13 @@ def _from_kept_scores(args: argparse.Namespace) -> Iterator[tuple[Results, TrueL
         raise ConfigError(f"{args.videos[0]} has the scores of timelines", "add --timeline")
     if args.timeline and not results.timeline:
         raise ConfigError(f"{args.videos[0]} has the scores of whole videos", "leave out --timeline")
+    per_person = are_per_person(results)
+    if args.per_person and not per_person:
+        raise ConfigError(
+            f"{args.videos[0]} has no scores per person", "predict the videos with --per-person"
+        )
     for path in args.output:
-        check_format(path, args.timeline, results)
+        check_format(path, args.timeline, results, per_person)
     yield _decoded(args, results), {}
 
 
@@ -358,7 +374,8 @@ def _deliver(args: argparse.Namespace, results: Results, true: TrueLabels) -> No
         say(as_text(results.rows(args.top_k or 1)))
     bins = None if args.summary else args.bin_duration  # with a file for the bins, the totals are enough here
     if args.timeline and (rows := results.summary(bins)):
-        summary = [{column: row[column] for column in fixed_columns(bins)} for row in rows]
+        columns = fixed_columns(results, bins)
+        summary = [{column: row[column] for column in columns} for row in rows]
         if not lists_rows:
             say(as_text(summary))
         elif sys.stdout.isatty():
@@ -377,7 +394,9 @@ def _from_shards(args: argparse.Namespace) -> None:
             "--shards needs --classifiers and --output, and takes no videos, model, labels or timeline",
             "to label video files, leave out --shards",
         )
-    unread = "--threshold --min-duration --summary --fast --evaluate --table --column --interpreter"
+    unread = (
+        "--threshold --min-duration --summary --fast --per-person --evaluate --table --column --interpreter"
+    )
     warn_if_given(
         args,
         f"{unread} --unmarked --bin-duration --view --rate --read-as",

@@ -1,17 +1,22 @@
 """The prediction of a model for one video."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Self
 
+from cocon.datasets.manifest import Video
+from cocon.inference.persons.person import Person
 from cocon.signals.clock import SignalFile
 from cocon.timelines.prediction.scores import Scores, Segment
+from cocon.video.reading import Reading
 
 #: The remark on a video whose features lie far from those that a model of clips has learned from.
 UNFAMILIAR = "it is unlike the training clips"
 #: The same, from a model that was adapted to a new place.
 UNLIKE_ADAPTATION = "it is unlike the footage that the model was adapted to"
+#: The reason why a readable video has no label per person.
+NO_PERSON = "no person was found"
 
 
 @dataclass(frozen=True)
@@ -28,6 +33,8 @@ class Result:
         cells: the further columns of its row in a table of videos, such as animal or treatment.
         signals: its files of tracks and sensors, by the name of their view.
         threshold: the score that the likeliest class of a whole video needs to be its label.
+        person: in a prediction per person, whose label or timeline this is; None if nobody was found.
+        reading: how its pictures were read, such as the rate of a folder of frames; None if unknown.
     """
 
     video: str
@@ -39,6 +46,20 @@ class Result:
     cells: Mapping[str, str] = field(default_factory=dict)
     signals: Mapping[str, SignalFile] = field(default_factory=dict, repr=False)
     threshold: float = field(default=0.0, repr=False)
+    person: Person | None = field(default=None, repr=False)
+    reading: Reading | None = field(default=None, repr=False, compare=False)
+
+    @classmethod
+    def of(cls, video: Video, reason: str) -> Self:
+        """Return a video's result without any scores."""
+        return cls(
+            video.id,
+            video.path.absolute(),
+            reason,
+            cells=video.cells,
+            signals=video.signals,
+            reading=video.readings.get(""),
+        )
 
     @property
     def label(self) -> Any:
@@ -50,7 +71,7 @@ class Result:
     @property
     def usable(self) -> bool:
         """Whether the video could be read."""
-        return bool(self.scores) or self.over_time is not None
+        return bool(self.scores) or self.over_time is not None or NO_PERSON in self.reason
 
     @property
     def warnings(self) -> tuple[str, ...]:
@@ -71,3 +92,8 @@ class Result:
         if over_time is not None:
             over_time = replace(over_time, classes=tuple(labels[name] for name in over_time.classes))
         return replace(self, scores={labels[name]: p for name, p in self.scores.items()}, over_time=over_time)
+
+
+def are_per_person(results: Iterable[Result]) -> bool:
+    """Return whether results come from a prediction per person, so that their tables name the person."""
+    return any(result.person or NO_PERSON in result.reason for result in results)

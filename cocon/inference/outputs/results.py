@@ -1,7 +1,7 @@
 """The predictions for several videos, with the tables and files that Python and the command line share."""
 
 import os
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 from typing import Any, Self, overload
 
@@ -9,25 +9,31 @@ from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError, DatasetError
 from cocon.files import prepare_for_spreadsheets, write_csv
 from cocon.files.written import refuse_corrected, replacing
-from cocon.inference.outputs.result import Result
+from cocon.inference.outputs.labelled_video.write import check_labelled_video, write_labelled_video
+from cocon.inference.outputs.result import Result, are_per_person
 from cocon.inference.outputs.scores_file import read_scores, write_scores
 from cocon.inference.outputs.summary import Row, summary_of
 from cocon.inference.outputs.timeline_files import write_elan, write_label_studio, write_page, write_subtitles
 from cocon.text.terminal import aligned, printable
 from cocon.timelines.prediction.scores import NONE, check_decoding
-from cocon.video import Footage
+from cocon.video import Footage, Region
 
 #: The suffix of a file that keeps all scores.
 KEPT = ".npz"
 #: The writers of the formats that hold the timeline of a single video, by suffix.
-_SINGLE_VIDEO_WRITERS = {".vtt": write_subtitles, ".html": write_page, ".eaf": write_elan}
+_SINGLE_VIDEO_WRITERS: dict[str, Callable[..., None]] = {
+    ".vtt": write_subtitles,
+    ".html": write_page,
+    ".eaf": write_elan,
+}
 _LABEL_STUDIO = ".json"
+_LABELLED_VIDEO = ".mp4"
 #: People correct files of these formats and train on them, so their edits must not be overwritten.
 _EDITABLE_SUFFIXES = (".csv", ".vtt", ".eaf", _LABEL_STUDIO)
 
 
 class Results(Sequence[Result]):
-    """A :class:`Result` per video, in the order given. Printing shows the table.
+    """A :class:`Result` per video or per person, in the order given. Printing shows the table.
 
     Attributes:
         timeline: whether they have segments, instead of a label of the whole video.
@@ -80,20 +86,20 @@ class Results(Sequence[Result]):
         """Return rows for ``pandas.DataFrame``: one per segment, or the ``top_k`` classes per video.
 
         A video that cannot be read has one row, with its reason and None for the rest. One below the
-        threshold has one row too, with its best score and the label None.
+        threshold has one row too, with its best score and the label None. The rows of persons also have
+        their number, ``person``, and their median box in px: ``x``, ``y``, ``width`` and ``height``.
         """
         if top_k < 1 or (self.timeline and top_k > 1):
             raise ConfigError("top_k must be at least 1, and does not apply to a timeline")
         time_columns = ["start", "end"] if self.timeline else []
         columns = ["video", *time_columns, "label", "score", "reason"]
+        if are_per_person(self):
+            columns = ["video", "person", *time_columns, "label", "score", *Region._fields, "reason"]
         rows = []
         for result in self:
             base_row = dict.fromkeys(columns) | {"video": result.video, "reason": result.reason}
-            predictions = _prediction_rows(result, top_k)
-            if predictions:
-                rows += [base_row | prediction for prediction in predictions]
-            else:
-                rows.append(base_row)
+            for prediction in _prediction_rows(result, top_k) or [{}]:
+                rows.append(base_row | prediction | _person_cells(result, prediction))
         return rows
 
     def summary(self, bin_duration: float | None = None) -> list[Row]:
@@ -120,6 +126,7 @@ class Results(Sequence[Result]):
         Args:
             path: ``.csv`` for the rows, ``.npz`` for all scores; for timelines also ``.json`` (Label
                 Studio); for that of one video ``.eaf`` (ELAN), ``.vtt`` (subtitles) or ``.html`` (a page).
+                ``.mp4`` is a copy of one video with its labels drawn in.
             top_k: rows per video of a CSV.
 
         Raises:
@@ -127,7 +134,7 @@ class Results(Sequence[Result]):
                 is a timeline that somebody has corrected.
         """
         path = Path(path)
-        check_format(path, self.timeline, self)
+        check_format(path, self.timeline, self, are_per_person(self))
         with replacing(path):
             self._write(path, top_k)
 
@@ -142,8 +149,10 @@ class Results(Sequence[Result]):
             raise DatasetError(f"{self[0].video} cannot be read: {self[0].reason}")
         elif suffix == _LABEL_STUDIO:
             write_label_studio(path, usable)
+        elif suffix == _LABELLED_VIDEO:
+            write_labelled_video(path, self)
         else:
-            _SINGLE_VIDEO_WRITERS[suffix](path, self[0])
+            _SINGLE_VIDEO_WRITERS[suffix](path, *self)
 
     def save_summary(self, path: str | os.PathLike[str], bin_duration: float | None = None) -> None:
         """Write :meth:`summary` as CSV; a file that somebody has edited is kept as ``NAME.old.csv``."""
@@ -157,25 +166,36 @@ class Results(Sequence[Result]):
             raise ConfigError(f"{what} needs timelines, and these are labels of whole videos")
 
 
-def check_format(path: Path, timeline: bool, videos: Sequence[Video | Result] | None = None) -> None:
+def check_format(
+    path: Path, timeline: bool, videos: Sequence[Video | Result] | None = None, per_person: bool = False
+) -> None:
     """Raise CoConError if results cannot be saved to a file, or would overwrite somebody's corrections.
 
     Args:
         path: the output file, whose suffix chooses the format.
         timeline: whether the results are timelines.
         videos: the videos or their results, if they are known yet.
+        per_person: whether each person has a result.
     """
     suffix = path.suffix.lower()
     timeline_suffixes = [*_SINGLE_VIDEO_WRITERS, _LABEL_STUDIO]
-    is_known = suffix in (".csv", KEPT) or (timeline and suffix in timeline_suffixes)
+    is_known = suffix in (".csv", KEPT, _LABELLED_VIDEO) or (timeline and suffix in timeline_suffixes)
     if not is_known:
-        hint = f"use .csv or {KEPT}; for a timeline also {', '.join(timeline_suffixes)}"
+        hint = f"use .csv, {KEPT} or {_LABELLED_VIDEO}; for a timeline also {', '.join(timeline_suffixes)}"
         raise ConfigError(f"{path}: unknown format", hint)
+    if per_person and suffix in (".eaf", _LABEL_STUDIO):  # they are for training, which knows no persons
+        raise ConfigError(f"{path} cannot hold timelines per person", "write .csv, .html, .vtt or .mp4")
+    if per_person and videos is not None:  # a video counts once, however many persons it has
+        videos = list(
+            {video.id if isinstance(video, Video) else video.video: video for video in videos}.values()
+        )
     if suffix in _SINGLE_VIDEO_WRITERS and videos is not None and len(videos) != 1:
         raise ConfigError(f"{path} holds one video, not {len(videos)}", "write a .csv, or name one video")
     if videos and suffix in (".vtt", ".eaf", _LABEL_STUDIO):
         for video in videos:
             _check_annotation_format(path, video)
+    if suffix == _LABELLED_VIDEO and videos is not None:
+        check_labelled_video(path, videos)
     if timeline and suffix in _EDITABLE_SUFFIXES:
         refuse_corrected(path)
 
@@ -230,3 +250,12 @@ def _prediction_rows(result: Result, top_k: int) -> list[Row]:
     segment_rows = [segment._asdict() for segment in result.segments]
     class_rows = [{"label": label, "score": score} for label, score in best]
     return segment_rows + class_rows
+
+
+def _person_cells(result: Result, prediction: Row) -> Row:
+    """Return the number of a result's person, and their box during a segment or during all their time."""
+    person = result.person
+    if person is None:
+        return {}
+    box = person.box(prediction["start"], prediction["end"]) if "start" in prediction else person.box()
+    return {"person": person.number, **box._asdict()}

@@ -1,6 +1,6 @@
 """Finds the encoder whose scale the files of a view have to be stored on.
 
-An encoder's file notes the parameters of its training's shards: the grey levels of depth, or the measures of
+An encoder's file notes the parameters of its training's shards: the grey levels of depth, or the scales of
 tracks and channels. These hold for as long as the encoder is used, here or in another project.
 """
 
@@ -16,7 +16,7 @@ from cocon.registry.views import view_named
 from cocon.workflow.project import Project
 from cocon.workflow.records.store import FOLDER, read
 from cocon.workflow.stages.given_encoders import read_metadata
-from cocon.workflow.stages.pretrained_clips import leeway_of
+from cocon.workflow.stages.pretrained_clips import threshold_of
 
 
 class TrainedEncoder(NamedTuple):
@@ -32,7 +32,7 @@ def given_encoder(project: Project, dataset: str, origin: str) -> TrainedEncoder
     Args:
         project: the project.
         dataset: the name of the data set.
-        origin: the observed view that it has to read, or "" for the videos.
+        origin: the extra modality that it has to read, or "" for the videos.
     """
     section = project.config.datasets[dataset]
     folders = [section.start_from] if section.start_from else []
@@ -50,7 +50,7 @@ def kept_encoder(
     Args:
         project: the project.
         dataset: the name of the data set.
-        origin: the observed view that it has to read, or "" for the videos.
+        origin: the extra modality that it has to read, or "" for the videos.
         training_files: given a split, returns how the record of a training would identify today's files.
     """
     root = project.config.results / dataset
@@ -67,12 +67,12 @@ def kept_encoder(
 
 
 def _has_same_files(project: Project, dataset: str, recorded: Document, current: Document) -> bool:
-    """Return whether some entries of a training's record hold today, exactly or within its leeway."""
+    """Return whether some entries of a training's record hold today, exactly or within its threshold."""
     values = flat(recorded)
     if all(values.get(key) == value for key, value in flat(current).items()):
         return True
-    leeway = leeway_of(project, dataset, recorded.get("split", ""), current)
-    return leeway is not None and set(leeway.excused(recorded)) == current.keys()
+    threshold = threshold_of(project, dataset, recorded.get("split", ""), current)
+    return threshold is not None and set(threshold.excused(recorded)) == current.keys()
 
 
 def training_records(project: Project, dataset: str) -> list[Path]:
