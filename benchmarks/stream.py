@@ -1,11 +1,12 @@
 """How a model keeps up with a network stream of 720p: its answers, their delay, and its memory.
 
-    python -m benchmarks.stream results/videos/model VIDEO
+    python -m benchmarks.stream results/videos/model VIDEO [--per-person]
 
 A server on this machine repeats the video as H.264 with 30 frames/s. ``answers`` are those per second, and
 ``cpu`` is the CPU time for each, with the decoding. ``delay`` is the time from sending a window's last frame
 to its answer. For ``megabytes``, after one minute of frames and after all, the server sends as fast as they
-are decoded. The last line is one JSON object.
+are decoded. With ``--per-person``, the stream shows the middle of the video three times side by side, and an
+answer is that for all persons of a window. The last line is one JSON object.
 """
 
 import argparse
@@ -17,6 +18,7 @@ import threading
 import time
 from collections.abc import Iterator, Sequence
 from fractions import Fraction
+from functools import partial
 from itertools import cycle, islice
 from pathlib import Path
 
@@ -38,15 +40,17 @@ _FRAMES = 60
 _WARM_UP = 3
 
 
-def encoded(video: Path) -> bytes:
-    """Return the beginning of a video as a camera would encode it."""
+def encoded(video: Path, copies: int) -> bytes:
+    """Return the beginning of a video as a camera would encode it, with so many copies of its middle."""
     file = io.BytesIO()
     with av.open(file, "w", "flv") as container:
         stream = container.add_stream("libx264", _FPS, {"preset": "veryfast", "tune": "zerolatency"})
         stream.width, stream.height = _SIZE
         stream.bit_rate = _BITS_PER_SECOND
         for frame in islice(cycle(decode(video)), _FRAMES):
-            container.mux(stream.encode(av.VideoFrame.from_ndarray(cv2.resize(frame, _SIZE), "rgb24")))
+            middle = np.array_split(frame, copies, axis=1)[copies // 2]
+            shown = cv2.resize(np.hstack([middle] * copies), _SIZE)
+            container.mux(stream.encode(av.VideoFrame.from_ndarray(shown, "rgb24")))
         container.mux(stream.encode())
     return file.getvalue()
 
@@ -105,11 +109,15 @@ def speed(answers: Iterator[Answer], server: Server, seconds: float) -> dict[str
         next(answers)
     cpu_before = cpu_seconds()
     began = time.monotonic()
-    delays = []
+    delay_by_window = {}
+    label_count = 0
     while (elapsed := time.monotonic() - began) < seconds:
-        sent = server.began + next(answers).end
-        delays.append(time.monotonic() - sent)
+        answer = next(answers)
+        delay_by_window[answer.end] = time.monotonic() - (server.began + answer.end)
+        label_count += bool(answer.scores)
+    delays = list(delay_by_window.values())
     return {
+        "labels_per_answer": round(label_count / len(delays), 1),
         "answers": round(len(delays) / elapsed, 1),
         "cpu": round((cpu_seconds() - cpu_before) / len(delays), 3),
         "delay": round(float(np.median(delays)), 3),
@@ -130,15 +138,17 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser.add_argument("video", type=Path, help="any clip")
     parser.add_argument("--seconds", type=float, default=20, help="for the speed (default: 20)")
     parser.add_argument("--minutes", type=float, default=60, help="for the memory; 0 skips it (default: 60)")
+    parser.add_argument("--per-person", action="store_true", help="label three persons")
     args = parser.parse_args(arguments)
-    content = encoded(args.video)
+    content = encoded(args.video, 3 if args.per_person else 1)
     figures: dict[str, object] = {}
     with cocon.load(args.model).set_params(verbose=False) as model:
+        watch = partial(model.watch, per_person=args.per_person)
         server = Server(content, in_real_time=True)
-        with contextlib.closing(model.watch(server.address)) as answers:
+        with contextlib.closing(watch(server.address)) as answers:
             figures |= speed(answers, server, args.seconds)
         if args.minutes:
-            with contextlib.closing(model.watch(Server(content, in_real_time=False).address)) as answers:
+            with contextlib.closing(watch(Server(content, in_real_time=False).address)) as answers:
                 first = megabytes_at(answers, 1)
                 last = megabytes_at(answers, args.minutes)
             figures |= {"megabytes": [first, last], "memory_ratio": round(last / first, 2)}

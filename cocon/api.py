@@ -27,7 +27,7 @@ from cocon.inference.adaptation.labels import with_folder_labels
 from cocon.inference.embedding import space_of_model
 from cocon.inference.in_memory import AnyVideos, InMemory, as_files, is_in_memory
 from cocon.inference.labeller import Labeller, zero_shot_labeller
-from cocon.inference.live import Answer, ClipLabeller, Clips, answers, window_settings
+from cocon.inference.live import Answer, WindowLabeller, answers, window_settings
 from cocon.inference.metrics import (
     classification_metrics,
     true_groups,
@@ -37,6 +37,7 @@ from cocon.inference.metrics import (
 )
 from cocon.inference.observed import own_files, with_signals
 from cocon.inference.outputs.remarks import log_warnings
+from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.results import Results
 from cocon.inference.predict import results_by_video
 from cocon.inference.readings import reading_for
@@ -45,7 +46,7 @@ from cocon.inference.retrieval.hits import Hits
 from cocon.inference.saved_model.config import read_config, write_config
 from cocon.inference.saved_model.copy import ModelCopy
 from cocon.inference.saved_model.load import Model, model_folder
-from cocon.inference.streams.stream import Source
+from cocon.inference.streams.stream import Source, Window
 from cocon.inference.timeline_metrics import scored_timelines
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.published import published_features
@@ -458,7 +459,12 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             return _results(model, listed, self._labels, timeline, threshold, min_duration, fast, per_person)
 
     def watch(
-        self, source: int | PathLike, *, threshold: float | None = None, fast: bool = False
+        self,
+        source: int | PathLike,
+        *,
+        threshold: float | None = None,
+        fast: bool = False,
+        per_person: bool = False,
     ) -> Generator[Answer, None, None]:
         """Yield answers about the last seconds of a camera or a stream, as ``cocon predict ADDRESS`` does.
 
@@ -470,6 +476,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
                 real time. Any address is contacted, so do not pass on what a stranger has sent.
             threshold: the score below which the label is None, "none of the classes".
             fast: use the model's second classifier, of cheaper views.
+            per_person: yield an answer for each person in view, or one without ``person`` if there is none.
 
         Raises:
             CoConError: the model reads more than video; or, at the first answer, the source cannot be opened.
@@ -480,14 +487,14 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         """
         check_decoding(threshold, None)
         # After close() or set_params(), the model is another object.
-        labeller_of = lru_cache(maxsize=1)(lambda model: ClipLabeller(model, threshold, fast))
+        labeller_of = lru_cache(maxsize=1)(lambda model: WindowLabeller(model, threshold, fast, per_person))
 
-        def label_clips(clips: Clips, rate: float) -> Results:
+        def label_window(window: Window) -> list[Result]:
             with self._copy.lock:
-                results = labeller_of(self._model)(clips, rate)
-            return Results([result.renamed(self._labels) for result in results], timeline=False)
+                results = labeller_of(self._model)(window)
+            return [result.renamed(self._labels) for result in results]
 
-        return answers(Source.of(source), window_settings(self._model, fast), label_clips)
+        return answers(Source.of(source), window_settings(self._model, fast, per_person), label_window)
 
     def embed(
         self, videos: AnyVideos, *, views: Folders | None = None, rate: Rates | None = None

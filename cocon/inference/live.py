@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable, Generator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
+from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -13,12 +14,15 @@ import numpy as np
 from cocon.errors import ConfigError
 from cocon.inference.in_memory import as_files
 from cocon.inference.labeller import Labeller
-from cocon.inference.outputs.result import Result
+from cocon.inference.outputs.result import NO_PERSON, Result
 from cocon.inference.outputs.results import Results
 from cocon.inference.outputs.summary import Row
-from cocon.inference.predict import predictor
+from cocon.inference.persons.labelling import CROP_REMARKS, labeller_of_persons
+from cocon.inference.persons.live import LivePersons
+from cocon.inference.persons.person import Person
+from cocon.inference.predict import predictor, without_remarks
 from cocon.inference.saved_model.load import Model
-from cocon.inference.streams.stream import Source, Stream, WindowSettings
+from cocon.inference.streams.stream import Source, Stream, Window, WindowSettings
 from cocon.inference.views.given_frames import FrameCache, GivenFrames
 from cocon.text.terminal import printable
 from cocon.text.words import joined_clauses, listed
@@ -37,14 +41,13 @@ _ZERO_SHOT_SECONDS = 2.0
 _ANSWERED_SECONDS = 1.0
 #: The shorter side (px) for models whose views may crop or zoom before they scale.
 _DETAILED_SIDE = 2 * EARLY_SIDE
-
-Clips = Sequence[Sequence[np.ndarray]]
-"""Several lists of RGB frames, ``uint8`` (H, W, 3). The frames of one list have one size."""
+#: That from which MobileNet gets its crops of persons. 720p is halved to it, which is fast.
+_PERSONS_SIDE = 360
 
 
 @dataclass(frozen=True, repr=False)
 class Answer:
-    """What a model says about one window of a live source.
+    """What a model says about one window of a live source, or about one person in it.
 
     Attributes:
         time: when the window's last frame was received, in the local time zone.
@@ -64,8 +67,13 @@ class Answer:
 
     @property
     def score(self) -> float:
-        """The score of the likeliest class."""
-        return max(self.scores.values())
+        """The score of the likeliest class; 0 if it should be a person's, and nobody is in view."""
+        return max(self.scores.values(), default=0.0)
+
+    @property
+    def person(self) -> Person | None:
+        """Whom the answer is about, with their boxes during the window."""
+        return self._result.person
 
     @property
     def scores(self) -> Mapping[Any, float]:
@@ -84,14 +92,15 @@ class Answer:
 
     def __repr__(self) -> str:
         span = f"start={self.start:.2f}, end={self.end:.2f}"
-        return f"Answer({span}, label={self.label!r}, score={self.score:.4f})"
+        person = f", person={self.person.number}" if self.person else ""
+        return f"Answer({span}{person}, label={self.label!r}, score={self.score:.4f})"
 
 
-def window_settings(model: Model | Labeller, fast: bool = False) -> WindowSettings:
+def window_settings(model: Model | Labeller, fast: bool = False, per_person: bool = False) -> WindowSettings:
     """Return the windows that a saved model or a zero-shot labeller needs.
 
     Raises:
-        ConfigError: the model has no classes, or reads more than video.
+        ConfigError: the model has no classes, reads more than video, or cannot label persons.
     """
     if isinstance(model, Labeller):
         return WindowSettings(_ZERO_SHOT_SECONDS, _DETAILED_SIDE)
@@ -102,12 +111,14 @@ def window_settings(model: Model | Labeller, fast: bool = False) -> WindowSettin
             "record the data and label the files, or train a model of video alone",
         )
     predictor(model, model.untrimmed)  # refuses a model without classes
+    if per_person:
+        labeller_of_persons(model)  # and one of recordings
     stored_rate = max(parameters.get("fps", 0) for parameters in config.extraction.values())
     frame_seconds = 1 / (stored_rate or USUAL_FPS)
     seconds = _MAX_SECONDS if model.untrimmed else config.typical_frames * frame_seconds
     seconds = min(max(seconds, _MIN_FRAMES * frame_seconds), _MAX_SECONDS)
     if _takes_frames(model, fast):
-        return WindowSettings(seconds, EARLY_SIDE, stored_rate or math.inf)
+        return WindowSettings(seconds, _PERSONS_SIDE if per_person else EARLY_SIDE, stored_rate or math.inf)
     # Optical flow at any other rate also reads frames between the stored ones.
     flow_rates = {parameters.get("reference_fps") for parameters in config.extraction.values()} - {None}
     if stored_rate and flow_rates == {stored_rate}:
@@ -115,23 +126,44 @@ def window_settings(model: Model | Labeller, fast: bool = False) -> WindowSettin
     return WindowSettings(seconds, _DETAILED_SIDE)
 
 
-class ClipLabeller:
-    """Labels lists of frames. It remembers its work on each array, so these must not be written to.
+class WindowLabeller:
+    """Labels the successive windows of one source. It remembers frames, so these must not be written to.
 
     Args:
         model: a saved model, or a zero-shot labeller.
         threshold: the score below which the label is None. Without one, only a model of recordings says so.
         fast: whether to use the saved model's fast classifier.
+        per_person: whether to label each person.
     """
 
-    def __init__(self, model: Model | Labeller, threshold: float | None = None, fast: bool = False) -> None:
+    def __init__(
+        self,
+        model: Model | Labeller,
+        threshold: float | None = None,
+        fast: bool = False,
+        per_person: bool = False,
+    ) -> None:
         self._threshold = threshold
         self._is_of_recordings = isinstance(model, Model) and model.untrimmed
         self._takes_frames = _takes_frames(model, fast)
         self._cache = FrameCache()
         self._predict = predictor(model, self._is_of_recordings, fast)
+        self._persons = LivePersons(model.features) if per_person else None
 
-    def __call__(self, clips: Clips, rate: float) -> Results:
+    def __call__(self, window: Window) -> list[Result]:
+        """Return the result of a window, or those of its persons. Without any, a single result says so."""
+        if self._persons is None:
+            return self._label([window.frames], window.rate)
+        crops = self._persons.crops(window)
+        if not crops:
+            return [Result("", Path(), NO_PERSON)]
+        results = self._label(list(crops.values()), window.rate)
+        return [
+            replace(without_remarks(result, CROP_REMARKS), person=person)
+            for result, person in zip(results, crops, strict=True)
+        ]
+
+    def _label(self, clips: Sequence[Sequence[np.ndarray]], rate: float) -> list[Result]:
         """Return the label of each clip, all of which have ``rate`` frames per second."""
         with as_files(clips, rate, keep_frames=self._takes_frames) as given:
             for video in given.videos:
@@ -140,26 +172,26 @@ class ClipLabeller:
             results = [result.decoded(self._threshold) for result in self._predict(given.videos)]
         if self._is_of_recordings:
             results = [_end_of_timeline(result, self._threshold) for result in results]
-        return Results(results, timeline=False)
+        return results
 
 
 def answers(
-    source: Source, settings: WindowSettings, label_clips: Callable[[Clips, float], Sequence[Result]]
+    source: Source, settings: WindowSettings, label_window: Callable[[Window], Sequence[Result]]
 ) -> Generator[Answer, None, None]:
     """Yield the answer for the newest window, whenever one is asked for. Each remark is logged once.
 
     Args:
         source: it is opened for the first answer, and closed with the generator.
         settings: the length and the resolution of the windows.
-        label_clips: a :class:`ClipLabeller`, or a function like it.
+        label_window: a :class:`WindowLabeller`, or a function like it.
 
     Raises:
         DatasetError: the first connection fails.
     """
-    logged_remarks: set[str] = set()
+    logged_remarks = {NO_PERSON}  # which is an answer, and no warning
     with Stream(source, settings) as windows:
         for window in windows:
-            for result in label_clips([window.frames], window.rate):
+            for result in label_window(window):
                 result = replace(result, video=source.name)
                 _log_new_remarks(result, window.end, logged_remarks)
                 if result.usable:

@@ -10,18 +10,22 @@ from cocon.errors import ConfigError
 from cocon.files.growing_table import GrowingTable
 from cocon.inference.commands.arguments import machine_of
 from cocon.inference.labeller import Labeller, zero_shot_labeller
-from cocon.inference.live import ClipLabeller, answers, window_settings
+from cocon.inference.live import WindowLabeller, answers, window_settings
+from cocon.inference.outputs.result import NO_PERSON
+from cocon.inference.outputs.results import format_cells
 from cocon.inference.outputs.summary import Row
 from cocon.inference.saved_model.load import Model
 from cocon.inference.streams.stream import Source
 from cocon.inference.views.published import published_features
 from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.text.terminal import printable, say
-from cocon.timelines.prediction.scores import NONE, check_decoding
+from cocon.timelines.prediction.scores import check_decoding
+from cocon.video import Region
 
 log = logging.getLogger(__name__)
 
 _COLUMNS = ("video", "time", "start", "end", "label", "score", "reason")
+_COLUMNS_PER_PERSON = ("video", "time", "start", "end", "person", "label", "score", *Region._fields, "reason")
 #: These options ask for a result that a stream cannot give, and the others are only not read.
 _REFUSED = ("timeline", "evaluate", "summary", "classifiers")
 _IGNORED = (
@@ -66,27 +70,24 @@ def _check(args: argparse.Namespace) -> None:
 def _deliver(args: argparse.Namespace, model: Model | Labeller) -> None:
     """Append each answer to the outputs, and then print it."""
     source = Source.of(args.videos[0])
-    settings = window_settings(model, args.fast)
-    label_clips = ClipLabeller(model, args.threshold, args.fast)
+    settings = window_settings(model, args.fast, args.per_person)
+    label_window = WindowLabeller(model, args.threshold, args.fast, args.per_person)
     classes = model.config.classes if isinstance(model, Model) else model.classes
     is_ascii = all(text.isascii() for text in (source.name, *classes))
-    tables = [GrowingTable(path, _COLUMNS, is_ascii) for path in dict.fromkeys(args.output)]
+    columns = _COLUMNS_PER_PERSON if args.per_person else _COLUMNS
+    tables = [GrowingTable(path, columns, is_ascii) for path in dict.fromkeys(args.output)]
     log.info("labelling the last %.1f s of %s; Ctrl-C ends it", settings.seconds, source.name)
-    with closing(answers(source, settings, label_clips)) as live_answers:
+    with closing(answers(source, settings, label_window)) as live_answers:
         for answer in live_answers:
             rows = [_cells(row) for row in answer.rows(args.top_k or 1)]
             for table in tables:
                 table.append(rows)
             labels = "  ".join(f"{row['label']} {row['score']}" for row in rows)
+            if args.per_person:
+                labels = f"person {answer.person.number}: {labels}" if answer.person else NO_PERSON
             say(printable(f"{answer.time:%H:%M:%S} {answer.end:8.2f} s: {labels}"))
 
 
 def _cells(row: Row) -> dict[str, str]:
     """Return a row as text, with the digits of the other tables of predictions."""
-    return row | {
-        "time": row["time"].isoformat(timespec="milliseconds"),
-        "start": f"{row['start']:.3f}",
-        "end": f"{row['end']:.3f}",
-        "label": NONE if row["label"] is None else row["label"],
-        "score": f"{row['score']:.4f}",
-    }
+    return format_cells(row | {"time": row["time"].isoformat(timespec="milliseconds")})

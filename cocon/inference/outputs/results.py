@@ -215,7 +215,7 @@ def _check_annotation_format(path: Path, video: Video | Result) -> None:
 
 def as_text(rows: Sequence[Row]) -> str:
     """Format rows as a table for the terminal, without the column ``reason`` if that is empty."""
-    table = list(map(_format_cells, rows))
+    table = list(map(format_cells, rows))
     columns = list(table[0]) if table else []
     if "reason" in columns and not any(row["reason"] for row in table):
         columns.remove("reason")
@@ -225,11 +225,11 @@ def as_text(rows: Sequence[Row]) -> str:
 
 def write_table(path: Path, rows: Sequence[Row], columns: Sequence[str] = ()) -> None:
     """Write CSV that spreadsheets read; ``columns`` are needed only if there may be no row."""
-    write_csv(path, map(_format_cells, rows), list(columns or rows[0]))
+    write_csv(path, map(format_cells, rows), list(columns or rows[0]))
     prepare_for_spreadsheets(path)
 
 
-def _format_cells(row: Row) -> dict[str, str]:
+def format_cells(row: Row) -> dict[str, str]:
     """Convert the values of a row to text. A label of None that has a score is the background."""
 
     def cell(column: str, value: Any) -> str:

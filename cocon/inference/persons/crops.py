@@ -14,12 +14,14 @@ _MIN_SIDE = 32
 _MODE = 1
 
 
-def crop_around(person: Person, others: Iterable[Person], span: Span, scene: Region, aspect: float) -> Region:
+def crop_around(
+    person: Person, persons: Iterable[Person], span: Span, scene: Region, aspect: float
+) -> Region:
     """Return the region that shows a person during a span, and as little of their neighbours as it can.
 
     Args:
         person: who is to be seen.
-        others: the other persons of the video.
+        persons: all persons of the video.
         span: the seconds during which the region stands still.
         scene: the part of the frame that the region must not leave.
         aspect: its width over its height, as far as the scene and the neighbours allow.
@@ -32,8 +34,8 @@ def crop_around(person: Person, others: Iterable[Person], span: Span, scene: Reg
 
     free_left = float(scene.x)
     free_right = float(scene.x + scene.width)
-    for other in others if _MODE else ():
-        if other.span.end <= span.start or other.span.start >= span.end:
+    for other in persons if _MODE else ():
+        if other is person or other.span.end <= span.start or other.span.start >= span.end:
             continue
         x, y, other_width, other_height = other.box(*span)
         if y >= crop_bottom or y + other_height <= crop_top:

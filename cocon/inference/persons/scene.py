@@ -46,10 +46,9 @@ class Scene:
             aspect: the width of a region over its height.
         """
         assert self.region is not None
-        others = [other for other in self.persons if other is not person]
         crops = []
         for span in _cut(person.span, seconds):
-            region = crop_around(person, others, span, self.region, aspect)
+            region = crop_around(person, self.persons, span, self.region, aspect)
             path = Footage.of(self.video.path)._replace(region=region).path
             name = range_id(f"{self.video.id}, person {person.number}", span)
             crops.append(replace(self.video, id=name, location=path, span=span))

@@ -43,11 +43,13 @@ class Received(NamedTuple):
         frame: RGB ``uint8`` (H, W, 3).
         stamp: its timestamp in seconds, from any origin; None if the source has no real ones.
         arrival: when it came, by :func:`time.monotonic`.
+        source_size: its width and height in px before it was scaled down; None if it is as it came.
     """
 
     frame: np.ndarray
     stamp: float | None
     arrival: float
+    source_size: tuple[int, int] | None = None
 
 
 Connection = Generator[Received, None, None]
@@ -96,7 +98,9 @@ def camera_frames(camera: int | str, short_side: int, stop: Event) -> Connection
             arrival = time.monotonic()
             if not has_frame:
                 return
-            yield Received(cv2.cvtColor(_scaled(bgr_HW3, short_side), cv2.COLOR_BGR2RGB), None, arrival)
+            height, width = bgr_HW3.shape[:2]
+            rgb_HW3 = cv2.cvtColor(_scaled(bgr_HW3, short_side), cv2.COLOR_BGR2RGB)
+            yield Received(rgb_HW3, None, arrival, (width, height))
     finally:
         capture.release()
 
@@ -105,7 +109,10 @@ def played_frames(path: Path, short_side: int, stop: Event) -> Connection:
     """Yield the frames of a video file at the speed at which it plays."""
     with open_video(path, as_displayed=True) as video:
         instants = video.instants(short_side=short_side)
-        frames = (Received(instant.frame, instant.time, time.monotonic()) for instant in instants)
+        frames = (
+            Received(instant.frame, instant.time, time.monotonic(), (video.width, video.height))
+            for instant in instants
+        )
         yield from _in_real_time(frames, stop)
 
 
@@ -152,7 +159,9 @@ def _decoded(container: Any, short_side: int, stop: Event) -> Iterator[Received]
             if not is_damaged:
                 last_frame_at = arrival
                 stamp = frame.time if has_stamps else None
-                yield Received(_as_rgb(frame, convert, short_side), stamp, arrival)
+                yield Received(
+                    _as_rgb(frame, convert, short_side), stamp, arrival, _shown_size(frame, convert)
+                )
         now = time.monotonic()
         backlog_until = now + _BACKLOG_SHARE * (now - arrival)
 
@@ -167,6 +176,11 @@ def _as_rgb(frame: Any, convert: Converter, short_side: int) -> np.ndarray:
     small = halved(frame, short_side) if short_side else frame
     rgb_HW3 = convert(small, convert.shown((small.width, small.height)))
     return turn_of(frame).apply(_scaled(rgb_HW3, short_side))
+
+
+def _shown_size(frame: Any, convert: Converter) -> tuple[int, int]:
+    width, height = convert.shown((frame.width, frame.height))
+    return (height, width) if turn_of(frame).transposed else (width, height)
 
 
 def _scaled(frame_HW3: np.ndarray, short_side: int) -> np.ndarray:

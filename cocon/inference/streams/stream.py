@@ -88,6 +88,7 @@ class Window(NamedTuple):
         start: the time of the first, in seconds since the source's first frame.
         end: that of the last.
         time: when the last one was received, in the local time zone.
+        source_size: the width and height of the frames in px, before they were scaled down.
     """
 
     frames: list[np.ndarray]
@@ -95,6 +96,7 @@ class Window(NamedTuple):
     start: float
     end: float
     time: datetime
+    source_size: tuple[int, int]
 
 
 class FrameClock:
@@ -153,12 +155,13 @@ class Stream:
         self._clock = FrameClock()
         self._recent: deque[Instant] = deque()
         self._frame_count = 0
+        self._source_size = (0, 0)
         self._has_offered = False
         self._stop = threading.Event()
         self._reader = threading.Thread(target=self._read, name="cocon-stream", daemon=True)
         # Both threads use what follows.
         self._changed = threading.Condition()
-        self._newest: tuple[list[Instant], datetime] | None = None
+        self._newest: tuple[list[Instant], datetime, tuple[int, int]] | None = None
         self._error: Exception | None = None
         self._has_ended = False
 
@@ -242,6 +245,8 @@ class Stream:
             recent.clear()
         elif recent and period_of(recent[-1].time, _MAX_RATE) == period_of(now, _MAX_RATE):
             return
+        height, width = received.frame.shape[:2]
+        self._source_size = received.source_size or (width, height)
         recent.append(Instant(received.frame, time=now))
         start = now - self._settings.seconds
         while len(recent) > 1 and recent[1].time <= start:
@@ -252,11 +257,13 @@ class Stream:
     def _offer(self) -> None:
         self._has_offered = True
         with self._changed:
-            self._newest = (list(self._recent), datetime.now(UTC))
+            self._newest = (list(self._recent), datetime.now(UTC), self._source_size)
             self._changed.notify()
 
 
-def _resampled(instants: Sequence[Instant], received_at: datetime, settings: WindowSettings) -> Window:
+def _resampled(
+    instants: Sequence[Instant], received_at: datetime, source_size: tuple[int, int], settings: WindowSettings
+) -> Window:
     """Return the frames that are nearest to even steps in time, which end at the last frame."""
     times_N = np.array([instant.time for instant in instants])
     span = float(times_N[-1] - times_N[0])
@@ -268,4 +275,6 @@ def _resampled(instants: Sequence[Instant], received_at: datetime, settings: Win
     steps_T = times_N[-1] - np.arange(count)[::-1] / rate
     nearest_T = np.searchsorted((times_N[:-1] + times_N[1:]) / 2, steps_T)
     frames = [instants[number].frame for number in nearest_T]
-    return Window(frames, rate, instants[nearest_T[0]].time, instants[-1].time, received_at.astimezone())
+    return Window(
+        frames, rate, instants[nearest_T[0]].time, instants[-1].time, received_at.astimezone(), source_size
+    )

@@ -132,6 +132,19 @@ def test_what_has_no_place_for_persons_is_refused_before_the_search(
     assert message in capsys.readouterr().err
 
 
+@pytest.mark.usefixtures("among_tiles")
+def test_a_live_source_gets_an_answer_per_person_with_boxes_at_its_own_size(folder: Path) -> None:
+    large_THWC = tiles([BLUE] * 6, [RED] * 6).repeat(20, axis=1).repeat(20, axis=2)
+    write_losslessly(Path("large.mov"), large_THWC, FPS)
+    write_losslessly(Path("empty.mov"), tiles([NOBODY] * 6), FPS)
+    with cocon.load(folder) as model:
+        left, right = model.watch("large.mov", per_person=True)
+        (nobody,) = model.watch("empty.mov", per_person=True)
+    assert (left.person.number, left.label, right.person.number, right.label) == (1, BLUE, 2, RED)
+    assert right.person.box_at(right.end) == (1000, 0, 400, 640)
+    assert (nobody.person, nobody.label, nobody.reason) == (None, None, "no person was found")
+
+
 def test_a_model_of_recordings_is_refused(model: Model, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Model, "untrimmed", True)
     with pytest.raises(ConfigError, match="need a model of clips"):
