@@ -24,6 +24,7 @@ nav:
       - Your own recordings: own_recordings.md
       - Other modalities: own_signals.md
       - A model of RGB alone: rgb_alone.md
+      - Persons, labelled videos and streams: watch.md
       - A model in your own program: serve.md
       - Use the shards in your own code: own_code.md
       - The paper's pipeline: reproduce_paper.md

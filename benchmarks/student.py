@@ -31,7 +31,7 @@ from cocon.features.clips.table import Features, read_features
 from cocon.inference.saved_model.config import read_config
 from cocon.registry.views import MOBILENET, TAUGHT_VIEWS
 from cocon.shards import ShardSet
-from cocon.student.features import Pictures, Seen
+from cocon.student.features import Pictures, VideoFeatures
 from cocon.student.network import Head, Student
 from cocon.student.runtime import FILE, Network
 from cocon.student.teaching import teach
@@ -47,9 +47,9 @@ def taught_views(onnx: bytes, pictures: ShardSet, ids: Sequence[str], clip: Clip
         network = Network(Path(folder, FILE))
     rows: dict[str, list[np.ndarray]] = {view: [] for view in TAUGHT_VIEWS}
     for video in ids:
-        seen = Seen.of(network, Pictures.of(pictures, video), TAUGHT_VIEWS, clip)
+        video_features = VideoFeatures.of(network, Pictures.of(pictures, video), TAUGHT_VIEWS, clip)
         for view, view_rows in rows.items():
-            view_rows.append(seen.features(view, mirror=True).mean(0))
+            view_rows.append(video_features.features(view, mirror=True).mean(0))
     return {view: Features.of_vectors(ids, np.array(rows[view]), view, "") for view in rows}
 
 

@@ -61,7 +61,7 @@ class _FrameFeatures(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Seen:
+class VideoFeatures:
     """The per-frame features of one video, from which those of its windows are pooled.
 
     Attributes:

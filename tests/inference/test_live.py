@@ -6,7 +6,7 @@ import signal
 import subprocess
 import sys
 from collections.abc import Iterator
-from datetime import datetime
+from datetime import UTC, datetime
 from itertools import islice
 from pathlib import Path
 
@@ -16,10 +16,10 @@ import pytest
 import cocon
 from cocon.cli import main
 from cocon.errors import ConfigError, DatasetError
-from cocon.inference.live import ClipLabeller, answers, window_settings
+from cocon.inference.live import WindowLabeller, answers, window_settings
 from cocon.inference.outputs.result import Result
 from cocon.inference.saved_model.load import Model
-from cocon.inference.streams.stream import Source, WindowSettings
+from cocon.inference.streams.stream import Source, Window, WindowSettings
 from cocon.inference.views.given_frames import FrameCache, GivenFrames, stored_pictures
 from cocon.video import open_video
 from tests.inference.project import CLASSES, FPS, Project, write_video
@@ -121,7 +121,9 @@ def test_a_model_of_recordings_answers_for_the_end_of_a_window(tmp_path: Path) -
         settings = window_settings(model)
         assert (settings.seconds, settings.max_rate) == (15, 5)
         frames = [instant.frame for instant in video.instants(5)]
-        results = ClipLabeller(model)([frames[: 5 * seconds] for seconds in (4, 12)], 5)
+        size = (video.width, video.height)
+        windows = [Window(frames[: 5 * end], 5, 0, end, datetime.now(UTC), size) for end in (4, 12)]
+        results = [result for window in windows for result in WindowLabeller(model)(window)]
     assert [result.label for result in results] == [None, "freeze"], "as in the project's events.csv"
 
 

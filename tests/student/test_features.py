@@ -11,7 +11,7 @@ from cocon.config.schema import Clip
 from cocon.errors import CheckpointError
 from cocon.registry.views import MOBILENET, MOVEMENT, PARTS
 from cocon.student import features, pooling
-from cocon.student.features import Pictures, Seen, scenes_of
+from cocon.student.features import Pictures, VideoFeatures, scenes_of
 from cocon.student.maps import Maps
 
 CLIP = Clip(blocks=8, frames_per_block=3, stride=1)
@@ -46,8 +46,10 @@ def square_at(places: Sequence[tuple[int, int]]) -> np.ndarray:
     return pictures
 
 
-def seen_in(pictures: np.ndarray, network: Any = None, fps: float = 10) -> Seen:
-    return Seen.of(network or FindsSquare(), Pictures(pictures.__getitem__, len(pictures), fps), VIEWS, CLIP)
+def seen_in(pictures: np.ndarray, network: Any = None, fps: float = 10) -> VideoFeatures:
+    return VideoFeatures.of(
+        network or FindsSquare(), Pictures(pictures.__getitem__, len(pictures), fps), VIEWS, CLIP
+    )
 
 
 @pytest.mark.parametrize(("step", "direction"), [((4, 0), 0), ((0, 4), 1), ((-4, 0), 2), ((0, -4), 3)])
@@ -113,8 +115,8 @@ def test_a_network_without_a_head_gives_only_its_own_view() -> None:
     frames = square_at([(0, 0), (9, 9), (90, 90)])
     pictures = Pictures(frames.__getitem__, 3, 10)
     network: Any = FindsSquare(has_head=False)
-    assert Seen.of(network, pictures, [MOBILENET], CLIP).features(MOBILENET, True).shape[1] == 30
+    assert VideoFeatures.of(network, pictures, [MOBILENET], CLIP).features(MOBILENET, True).shape[1] == 30
     steps_TD = scenes_of(network, pictures, np.array([2, 0, 2]))
     np.testing.assert_allclose(steps_TD[:, 0], frames[[2, 0, 2]].mean((1, 2, 3)) / 255, atol=0.005)
     with pytest.raises(CheckpointError, match="need the distilled network"):
-        Seen.of(network, pictures, [PARTS], CLIP)
+        VideoFeatures.of(network, pictures, [PARTS], CLIP)

@@ -14,7 +14,7 @@ from cocon.features.clips.table import Features
 from cocon.features.skeleton import describe
 from cocon.registry.views import MOVEMENT, SKELETON
 from cocon.shards import ShardSet
-from cocon.student.features import Pictures, Seen
+from cocon.student.features import Pictures, VideoFeatures
 from cocon.student.runtime import Network
 
 log = logging.getLogger(__name__)
@@ -116,12 +116,12 @@ def student_features(
     unmirrored_means = []
     counts = []
     for video in ids:
-        seen = Seen.of(network, Pictures.of(shards, video), views, clip)
-        counts.append(len(seen.windows))
+        video_features = VideoFeatures.of(network, Pictures.of(shards, video), views, clip)
+        counts.append(len(video_features.windows))
         for view in views:
-            means[view].append(seen.features(view, mirror).mean(0, np.float64))
+            means[view].append(video_features.features(view, mirror).mean(0, np.float64))
         if has_both_kinds:
-            unmirrored_means.append(seen.features(MOVEMENT, mirror=False).mean(0, np.float64))
+            unmirrored_means.append(video_features.features(MOVEMENT, mirror=False).mean(0, np.float64))
 
     settings = {"clip": clip.model_dump(mode="json"), "mirror": mirror}
     tables = {}

@@ -42,7 +42,7 @@ from cocon.shards import ShardSet
 from cocon.shards.codecs import without_numba
 from cocon.shards.signals import SignalShard
 from cocon.signals.measures import Measures
-from cocon.student.features import Pictures, Seen
+from cocon.student.features import Pictures, VideoFeatures
 from cocon.student.runtime import Network
 from cocon.text.words import joined_clauses
 from cocon.timelines.features.blocks import BlockEncoder
@@ -216,8 +216,8 @@ class FeatureExtractor:
 
     def _by_student(self, pictures: Pictures, views: Collection[str], clip: Clip) -> dict[str, np.ndarray]:
         """Return the features (W, D) of some of the student's views, for which its network runs once."""
-        seen = Seen.of(self._student, pictures, views, clip)
-        return {view: seen.features(view, self.mirror) for view in views}
+        video_features = VideoFeatures.of(self._student, pictures, views, clip)
+        return {view: video_features.features(view, self.mirror) for view in views}
 
     def _of_frames(
         self, videos: Sequence[Video], views: Sequence[str], clip: Clip, at_once: int
