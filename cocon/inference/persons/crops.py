@@ -7,11 +7,10 @@ import numpy as np
 from cocon.inference.persons.person import Person, region_of
 from cocon.video import Region, Span
 
-#: The size of a crop, as a multiple of the area in which the person moves.
-_MARGIN = 1.4
+#: The size of a crop, as a multiple of the area in which the person moves. Chosen on folds of JHMDB.
+_MARGIN = 1.8
 #: The shortest side of a crop, px.
 _MIN_SIDE = 32
-_MODE = 1
 
 
 def crop_around(
@@ -26,35 +25,34 @@ def crop_around(
         scene: the part of the frame that the region must not leave.
         aspect: its width over its height, as far as the scene and the neighbours allow.
     """
-    left, top, right, bottom = _extent(person, span)
+    boxes_N4 = person.boxes_between(*span)
+    left, top = boxes_N4[:, :2].min(0)
+    right, bottom = boxes_N4[:, 2:].max(0)
     height = max(_MARGIN * (bottom - top), _MARGIN * (right - left) / aspect, _MIN_SIDE)
     height = min(height, scene.height)
     width = max(height * aspect, right - left)
-    crop_top, crop_bottom = _placed((top + bottom) / 2, height, scene.y, scene.y + scene.height)
 
-    free_left = float(scene.x)
-    free_right = float(scene.x + scene.width)
-    for other in persons if _MODE else ():
+    # The crop ends halfway to a neighbour, but never cuts into the person.
+    free_left = scene.x
+    free_right = scene.x + scene.width
+    free_top = scene.y
+    free_bottom = scene.y + scene.height
+    for other in persons:
         if other is person or other.span.end <= span.start or other.span.start >= span.end:
             continue
-        x, y, other_width, other_height = other.box(*span)
-        if y >= crop_bottom or y + other_height <= crop_top:
-            continue
-        middle = x + other_width / 2
-        if middle < left:
-            free_left = max(
-                free_left, min(x + other_width if _MODE == 1 else (x + other_width + left) / 2, left)
-            )
-        elif middle > right:
-            free_right = min(free_right, max(x if _MODE == 1 else (x + right) / 2, right))
+        box = other.box(*span)
+        if box.y + box.height <= top:
+            free_top = max(free_top, (box.y + box.height + top) / 2)
+        elif box.y >= bottom:
+            free_bottom = min(free_bottom, (box.y + bottom) / 2)
+        elif box.x + box.width / 2 < left:
+            free_left = max(free_left, min((box.x + box.width + left) / 2, left))
+        elif box.x + box.width / 2 > right:
+            free_right = min(free_right, max((box.x + right) / 2, right))
+
     crop_left, crop_right = _placed((left + right) / 2, width, free_left, free_right)
+    crop_top, crop_bottom = _placed((top + bottom) / 2, height, free_top, free_bottom)
     return region_of(np.array([crop_left, crop_top, crop_right, crop_bottom]))
-
-
-def _extent(person: Person, span: Span) -> list[float]:
-    """Return x1, y1, x2, y2 of the box around all boxes of a person during a span."""
-    boxes_N4 = person.boxes_between(*span)
-    return [*boxes_N4[:, :2].min(0), *boxes_N4[:, 2:].max(0)]
 
 
 def _placed(middle: float, length: float, low: float, high: float) -> tuple[float, float]:
