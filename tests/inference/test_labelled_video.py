@@ -95,7 +95,9 @@ def video(tmp_path: Path) -> Path:
     return dark_video(tmp_path / "a.mp4")
 
 
-def test_the_command_labels_a_video_also_from_kept_scores(folder: Path, tmp_path: Path) -> None:
+def test_the_command_labels_a_video_also_from_kept_scores(
+    folder: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     video = write_video(tmp_path / "a.mp4", [1] * 20)
     first, second, kept = tmp_path / "first.mp4", tmp_path / "second.mp4", tmp_path / "a.npz"
     options = ["--timeline", "--threshold", 0, "--output"]
@@ -104,6 +106,11 @@ def test_the_command_labels_a_video_also_from_kept_scores(folder: Path, tmp_path
     assert frames_with(first, "=green") == frames_with(second, "=green") == list(range(20))
     assert frames_of(first)[0].shape == (8 * 32, 8 * 40, 3)
     assert first.read_bytes().index(b"moov") < first.read_bytes().index(b"mdat")
+    assert "has changed" not in capsys.readouterr().err
+
+    write_video(video, [0] * 30)
+    assert cocon("predict", kept, *options, second) == 0
+    assert "has changed since the prediction" in capsys.readouterr().err
 
 
 def test_segments_overlap_points_linger_and_unscored_time_is_bare(video: Path) -> None:

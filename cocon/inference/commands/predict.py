@@ -353,6 +353,7 @@ def _deliver(args: argparse.Namespace, results: Results, true: TrueLabels) -> No
     """Write the results to the outputs or the terminal, followed by their summary and warnings."""
     from cocon.files.written import replacing
     from cocon.inference.outputs.remarks import log_warnings
+    from cocon.inference.outputs.result import are_per_person
     from cocon.inference.outputs.results import KEPT, as_text, write_table
     from cocon.inference.outputs.summary import fixed_columns
 
@@ -373,7 +374,10 @@ def _deliver(args: argparse.Namespace, results: Results, true: TrueLabels) -> No
     if lists_rows:
         say(as_text(results.rows(args.top_k or 1)))
     bins = None if args.summary else args.bin_duration  # with a file for the bins, the totals are enough here
-    if args.timeline and (rows := results.summary(bins)):
+    rows = results.summary(bins) if args.timeline else []
+    if are_per_person(results):  # each has only few of the classes
+        rows = [row for row in rows if row["total_duration"]]
+    if rows:
         columns = fixed_columns(results, bins)
         summary = [{column: row[column] for column in columns} for row in rows]
         if not lists_rows:

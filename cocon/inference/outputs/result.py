@@ -7,6 +7,7 @@ from typing import Any, Self
 
 from cocon.datasets.manifest import Video
 from cocon.inference.persons.person import Person
+from cocon.shards.format import FileState
 from cocon.signals.clock import SignalFile
 from cocon.timelines.prediction.scores import Scores, Segment
 from cocon.video.reading import Reading
@@ -34,7 +35,8 @@ class Result:
         signals: its files of tracks and sensors, by the name of their view.
         threshold: the score that the likeliest class of a whole video needs to be its label.
         person: in a prediction per person, whose label or timeline this is; None if nobody was found.
-        reading: how its pictures were read, such as the rate of a folder of frames; None if unknown.
+        reading: how its frames were read, such as the rate of a folder of frames; None if unknown.
+        file_size: the bytes of its file at the prediction; 0 if unknown.
     """
 
     video: str
@@ -48,6 +50,7 @@ class Result:
     threshold: float = field(default=0.0, repr=False)
     person: Person | None = field(default=None, repr=False)
     reading: Reading | None = field(default=None, repr=False, compare=False)
+    file_size: int = field(default=0, repr=False, compare=False)
 
     @classmethod
     def of(cls, video: Video, reason: str) -> Self:
@@ -59,6 +62,7 @@ class Result:
             cells=video.cells,
             signals=video.signals,
             reading=video.readings.get(""),
+            file_size=FileState.of(video.path).size,
         )
 
     @property

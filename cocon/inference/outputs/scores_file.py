@@ -56,6 +56,7 @@ def to_arrays(results: Sequence[Result], timeline: bool) -> dict[str, np.ndarray
         video: dict[str, Any] = {"video": result.video, "path": str(result.path), "reason": result.reason}
         video["scores"] = list(result.scores.items())  # as keys, labels would lose their type
         video["cells"] = dict(result.cells)
+        video["file_size"] = result.file_size
         if person := result.person:
             video["person"] = {"number": person.number, "span": person.span}
             arrays[f"{number}.person.times"] = person.times
@@ -115,6 +116,7 @@ def from_arrays(arrays: Mapping[str, np.ndarray]) -> tuple[list[Result], bool]:
                 cells=cells,
                 person=person,
                 reading=read_as,
+                file_size=int(video.get("file_size", 0)),
             )
         )
     return results, bool(document["timeline"])

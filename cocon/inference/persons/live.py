@@ -35,6 +35,8 @@ class LivePersons:
 
     def crops(self, window: Window) -> dict[Person, list[np.ndarray]]:
         """Return the persons who are in view at the end of the next window, with the frames around each."""
+        if window.unbroken_since > self._searched_until:
+            self._tracker.end_tracks()
         scene = _scene_of(window)
         self._track(window, scene)
         span = Span(window.start, window.end + 1 / window.rate)

@@ -10,7 +10,7 @@ from cocon.datasets.manifest import Video
 from cocon.inference.persons.crops import crop_around
 from cocon.inference.persons.detection import DETECTION_FPS, Detections, detect_in_chunks
 from cocon.inference.persons.person import Person
-from cocon.inference.persons.tracking import Tracker
+from cocon.inference.persons.tracking import PATIENCE, Tracker
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, reasons_of, resumed_chunks
 from cocon.video import Footage, Region, Span
@@ -74,6 +74,7 @@ def _tracked(video: Video, chunks: Sequence[Video], detected: Iterable[EncodedCh
     region = None
     start = math.inf
     end = 0.0
+    previous_time = 0.0
     for arrays, reason in detected:
         reasons.append(reason)
         if not arrays:
@@ -82,6 +83,9 @@ def _tracked(video: Video, chunks: Sequence[Video], detected: Iterable[EncodedCh
         start = min(start, float(arrays["times"][0]))
         end = float(arrays["end"])
         for frame, time in enumerate(arrays["times"].tolist()):
+            if time - previous_time > PATIENCE:
+                tracker.end_tracks()
+            previous_time = time
             tracker.update(time, Detections(*(arrays[name][frame].copy() for name in Detections._fields)))
     if end - start <= _NEAR_END:  # it has too few frames to confirm anybody
         tracker.confirm(1)

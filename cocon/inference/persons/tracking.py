@@ -19,7 +19,7 @@ _WEAK = 0.1
 #: A track counts as a person after so many confident detections.
 _CONFIRMATIONS = 2
 #: A person who is hidden for more seconds gets a new number.
-_PATIENCE = 2.0
+PATIENCE = 2.0
 #: A box whose intersection over union with a better one is higher shows the same person again.
 _DUPLICATE_IOU = 0.6
 #: How far a person may be from where they are expected, in their own sizes: at once, and more per second.
@@ -94,7 +94,7 @@ class Tracker:
         if time <= self._time:  # damaged files repeat timestamps
             return
         # Who was in the previous frame stays, however long ago that was: a slow model skips seconds.
-        oldest = min(time - _PATIENCE, self._time)
+        oldest = min(time - PATIENCE, self._time)
         self._active = [track for track in self._active if track.times[-1] >= oldest]
         self._time = time
 
@@ -114,6 +114,10 @@ class Tracker:
                 self._person_count += 1
                 track.number = self._person_count
                 self.confirmed.append(track)
+
+    def end_tracks(self) -> None:
+        """Give everybody a new number from now on, since anybody may have come during a gap in the video."""
+        self._active = []
 
     def forget_before(self, time: float) -> None:
         """Drop ended tracks, and earlier boxes except the last. This bounds the memory of a stream."""

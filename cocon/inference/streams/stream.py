@@ -89,6 +89,7 @@ class Window(NamedTuple):
         end: that of the last.
         time: when the last one was received, in the local time zone.
         source_size: the width and height of the frames in px, before they were scaled down.
+        unbroken_since: the time of the first frame after the last gap or change of size.
     """
 
     frames: list[np.ndarray]
@@ -97,6 +98,7 @@ class Window(NamedTuple):
     end: float
     time: datetime
     source_size: tuple[int, int]
+    unbroken_since: float = 0.0
 
 
 class FrameClock:
@@ -156,12 +158,13 @@ class Stream:
         self._recent: deque[Instant] = deque()
         self._frame_count = 0
         self._source_size = (0, 0)
+        self._unbroken_since = 0.0
         self._has_offered = False
         self._stop = threading.Event()
         self._reader = threading.Thread(target=self._read, name="cocon-stream", daemon=True)
         # Both threads use what follows.
         self._changed = threading.Condition()
-        self._newest: tuple[list[Instant], datetime, tuple[int, int]] | None = None
+        self._newest: tuple[list[Instant], datetime, tuple[int, int], float] | None = None
         self._error: Exception | None = None
         self._has_ended = False
 
@@ -245,6 +248,8 @@ class Stream:
             recent.clear()
         elif recent and period_of(recent[-1].time, _MAX_RATE) == period_of(now, _MAX_RATE):
             return
+        if not recent:
+            self._unbroken_since = now
         height, width = received.frame.shape[:2]
         self._source_size = received.source_size or (width, height)
         recent.append(Instant(received.frame, time=now))
@@ -257,12 +262,16 @@ class Stream:
     def _offer(self) -> None:
         self._has_offered = True
         with self._changed:
-            self._newest = (list(self._recent), datetime.now(UTC), self._source_size)
+            self._newest = (list(self._recent), datetime.now(UTC), self._source_size, self._unbroken_since)
             self._changed.notify()
 
 
 def _resampled(
-    instants: Sequence[Instant], received_at: datetime, source_size: tuple[int, int], settings: WindowSettings
+    instants: Sequence[Instant],
+    received_at: datetime,
+    source_size: tuple[int, int],
+    unbroken_since: float,
+    settings: WindowSettings,
 ) -> Window:
     """Return the frames that are nearest to even steps in time, which end at the last frame."""
     times_N = np.array([instant.time for instant in instants])
@@ -275,6 +284,6 @@ def _resampled(
     steps_T = times_N[-1] - np.arange(count)[::-1] / rate
     nearest_T = np.searchsorted((times_N[:-1] + times_N[1:]) / 2, steps_T)
     frames = [instants[number].frame for number in nearest_T]
-    return Window(
-        frames, rate, instants[nearest_T[0]].time, instants[-1].time, received_at.astimezone(), source_size
-    )
+    start = instants[nearest_T[0]].time
+    end = instants[-1].time
+    return Window(frames, rate, start, end, received_at.astimezone(), source_size, unbroken_since)

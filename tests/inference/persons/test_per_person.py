@@ -1,6 +1,7 @@
 """A model of whole clips labels each person. Except in the last test, the persons are coloured tiles."""
 
 from collections.abc import Sequence
+from datetime import UTC, datetime
 from pathlib import Path
 
 import cv2
@@ -13,13 +14,15 @@ from cocon.errors import ConfigError
 from cocon.inference.in_memory import write_losslessly
 from cocon.inference.outputs.results import Results
 from cocon.inference.persons.labelling import labeller_of_persons
+from cocon.inference.persons.live import LivePersons
 from cocon.inference.persons.scene import find_persons
 from cocon.inference.saved_model.load import Model
+from cocon.inference.streams.stream import Window
 from cocon.inference.views.extraction import Extractor
 from cocon.renderer import FRAMES_PER_SECOND
 from cocon.renderer.pairs import make_pair
 from tests.evaluation.conftest import run
-from tests.inference.project import CLASSES, FPS
+from tests.inference.project import CLASSES, FPS, write_video
 from tests.tables import read_csv
 
 RED, GREEN, BLUE = CLASSES
@@ -143,6 +146,21 @@ def test_a_live_source_gets_an_answer_per_person_with_boxes_at_its_own_size(fold
     assert (left.person.number, left.label, right.person.number, right.label) == (1, BLUE, 2, RED)
     assert right.person.box_at(right.end) == (1000, 0, 400, 640)
     assert (nobody.person, nobody.label, nobody.reason) == (None, None, "no person was found")
+
+
+@pytest.mark.usefixtures("among_tiles")
+def test_a_gap_in_a_recording_or_a_stream_ends_all_numbers(model: Model) -> None:
+    paused = write_video(Path("paused.mp4"), [0] * 20, pause=(10, 5))
+    (scene,) = find_persons(model.features, [Video("paused", paused, "", "", {})])
+    np.testing.assert_allclose([person.span for person in scene.persons], [(0, 1), (6, 7)])
+
+    persons = LivePersons(model.features)
+    frames = list(tiles([RED] * 10))
+    numbers = []
+    for start, unbroken_since in [(0, 0), (5, 0), (10, 10)]:
+        window = Window(frames, FPS, start, start + 0.9, datetime.now(UTC), (40, 32), unbroken_since)
+        numbers += [person.number for person in persons.crops(window)]
+    assert numbers == [1, 1, 2]
 
 
 def test_a_model_of_recordings_is_refused(model: Model, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -2,8 +2,10 @@
 
 import contextlib
 import itertools
+import logging
 import math
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
@@ -21,10 +23,15 @@ from cocon.inference.outputs.labelled_video.captions import Captions
 from cocon.inference.outputs.labelled_video.sound import Sound
 from cocon.inference.outputs.result import Result
 from cocon.installation import how_to_install, is_installed
+from cocon.shards.format import FileState
+from cocon.text.terminal import printable
+from cocon.text.words import joined_clauses
 from cocon.video import Footage, Span, VideoError
 from cocon.video.reading import current_reading
 from cocon.video.source import Frames, frames_from
 from cocon.video.whole import USUAL_FPS
+
+log = logging.getLogger(__name__)
 
 CODEC = "libx264"
 #: Without B-frames, packets come in the order of their frames, and MP4 stores each frame's own duration.
@@ -35,6 +42,7 @@ _TICKS = 120_000
 _MAX_WAIT = 0.25
 #: Progress is shown for more frames than this.
 _MANY_FRAMES = 1000
+_CHANGED = "the file has changed since the prediction"
 
 
 def check_labelled_video(path: Path, videos: Sequence[Video | Result]) -> None:
@@ -80,9 +88,18 @@ def write_labelled_video(path: Path, results: Sequence[Result]) -> None:
             atomic_path(path) as temporary,
             av.open(str(temporary), "w", "mp4", container_options={"movflags": "+faststart"}) as output,
         ):
-            _encode(video, source, Captions(results), output)
+            _encode(video, source, Captions(_doubted_if_changed(results)), output)
     except VideoError as error:
         raise DatasetError(f"{path} needs the frames of {video}: {error.message}") from error
+
+
+def _doubted_if_changed(results: Sequence[Result]) -> Sequence[Result]:
+    """Return the results, with a warning if their file is no longer the one that was labelled."""
+    first = results[0]
+    if first.file_size in (0, FileState.of(first.path).size):
+        return results
+    log.warning("%s: %s; predict it again", printable(first.video), _CHANGED)
+    return [replace(result, reason=joined_clauses(_CHANGED, result.reason)) for result in results]
 
 
 def _encode(video: Path, source: Frames, captions: Captions, output: Any) -> None:
