@@ -14,9 +14,10 @@ import numpy as np
 from cocon.errors import ConfigError
 from cocon.inference.in_memory import as_files
 from cocon.inference.labeller import Labeller
-from cocon.inference.outputs.result import NO_PERSON, Result
+from cocon.inference.outputs.result import NO_PERSON, OVERLAPPED, Result
 from cocon.inference.outputs.results import Results
 from cocon.inference.outputs.summary import Row
+from cocon.inference.persons.crops import is_overlapped
 from cocon.inference.persons.labelling import CROP_REMARKS, labeller_of_persons
 from cocon.inference.persons.live import LivePersons
 from cocon.inference.persons.person import Person
@@ -157,11 +158,12 @@ class WindowLabeller:
         crops = self._persons.crops(window)
         if not crops:
             return [Result("", Path(), NO_PERSON)]
-        results = self._label(list(crops.values()), window.rate)
-        return [
-            replace(without_remarks(result, CROP_REMARKS), person=person)
-            for result, person in zip(results, crops, strict=True)
-        ]
+        results = []
+        for person, result in zip(crops, self._label(list(crops.values()), window.rate), strict=True):
+            remark = OVERLAPPED if is_overlapped(person, crops, person.span) else ""
+            reason = joined_clauses(remark, without_remarks(result, CROP_REMARKS).reason)
+            results.append(replace(result, reason=reason, person=person))
+        return results
 
     def _label(self, clips: Sequence[Sequence[np.ndarray]], rate: float) -> list[Result]:
         """Return the label of each clip, all of which have ``rate`` frames per second."""

@@ -13,6 +13,7 @@ import cocon
 from cocon.renderer.clip import FRAMES_PER_SECOND, write_video
 from cocon.renderer.pairs import make_pair
 from cocon.video import decode
+from cocon.video.halving import resized
 
 PAIRS = ("apart", "near_and_far", "enters")
 SIDE = 300  # px
@@ -23,7 +24,7 @@ def labelled_frames(model: cocon.VideoClassifier, pair: str, folder: Path) -> np
     frames_THWC, _ = make_pair(pair, size=SIDE)
     write_video(folder / f"{pair}.mp4", frames_THWC)
     model.annotate(folder / f"{pair}.mp4", per_person=True).save(folder / "labelled.mp4")
-    return np.array(list(decode(folder / "labelled.mp4")))
+    return np.array([resized(frame, SIDE, SIDE) for frame in decode(folder / "labelled.mp4")])
 
 
 def main() -> None:

@@ -18,6 +18,8 @@ UNFAMILIAR = "it is unlike the training clips"
 UNLIKE_ADAPTATION = "it is unlike the footage that the model was adapted to"
 #: The reason why a readable video has no label per person.
 NO_PERSON = "no person was found"
+#: The remark on a person whose crops show somebody else too.
+OVERLAPPED = "two persons overlap, so their actions may be confused"
 
 
 @dataclass(frozen=True)

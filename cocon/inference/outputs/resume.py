@@ -14,12 +14,15 @@ import numpy as np
 
 from cocon.datasets.manifest import Video
 from cocon.files import fingerprint, full_disk_named, write_text
-from cocon.inference.outputs.result import NO_PERSON, UNFAMILIAR, UNLIKE_ADAPTATION, Result
+from cocon.inference.outputs.result import NO_PERSON, OVERLAPPED, UNFAMILIAR, UNLIKE_ADAPTATION, Result
 from cocon.inference.outputs.scores_file import from_arrays, to_arrays
 from cocon.inference.views.reference import MORE_PERSONS
 from cocon.shards.format import FileState
 
 log = logging.getLogger(__name__)
+
+#: These remarks are about what an intact video shows.
+_NO_DAMAGE = {"", UNFAMILIAR, UNLIKE_ADAPTATION, MORE_PERSONS, NO_PERSON, OVERLAPPED}
 
 
 @contextlib.contextmanager
@@ -72,7 +75,7 @@ def resumed(
 
 
 def _is_undamaged(result: Result) -> bool:
-    return set(result.reason.split("; ")) <= {"", UNFAMILIAR, UNLIKE_ADAPTATION, MORE_PERSONS, NO_PERSON}
+    return set(result.reason.split("; ")) <= _NO_DAMAGE
 
 
 def _key(video: Video, job: Any) -> str:

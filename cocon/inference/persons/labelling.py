@@ -9,7 +9,7 @@ import numpy as np
 from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError
 from cocon.inference.labeller import Labeller
-from cocon.inference.outputs.result import NO_PERSON, Result
+from cocon.inference.outputs.result import NO_PERSON, OVERLAPPED, Result
 from cocon.inference.persons.scene import Scene, find_persons
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.features import FeatureExtractor
@@ -85,7 +85,9 @@ def _results_of_persons(labeller: Labeller, timeline: bool, scenes: Sequence[Sce
     crops = []
     for scene in scenes:
         for person in scene.persons:
-            unscored.append(replace(Result.of(scene.video, scene.reason), person=person))
+            remark = OVERLAPPED if scene.is_mostly_overlapped(person, seconds) else ""
+            result = Result.of(scene.video, joined_clauses(scene.reason, remark))
+            unscored.append(replace(result, person=person))
             crops.append(scene.crops_of(person, seconds, aspect))
     if timeline:
         for result, (over_time, reason) in zip(unscored, labeller.score_chunks(crops), strict=True):

@@ -7,7 +7,7 @@ from itertools import islice, pairwise
 
 from cocon.datasets.chunks import chunks_of, extent_of, range_id
 from cocon.datasets.manifest import Video
-from cocon.inference.persons.crops import crop_around
+from cocon.inference.persons.crops import crop_around, is_overlapped
 from cocon.inference.persons.detection import DETECTION_FPS, Detections, detect_in_chunks
 from cocon.inference.persons.person import Person
 from cocon.inference.persons.tracking import PATIENCE, Tracker
@@ -53,6 +53,11 @@ class Scene:
             name = range_id(f"{self.video.id}, person {person.number}", span)
             crops.append(replace(self.video, id=name, location=path, span=span))
         return crops
+
+    def is_mostly_overlapped(self, person: Person, seconds: float) -> bool:
+        """Return whether at least half of a person's :meth:`crops_of` must show somebody else too."""
+        overlapped = [is_overlapped(person, self.persons, span) for span in _cut(person.span, seconds)]
+        return 2 * sum(overlapped) >= len(overlapped)
 
 
 def find_persons(

@@ -28,6 +28,8 @@ _THUMBNAIL = 4
 #: Movement is measured among so many frames, at a side (px) that is small enough to average noise away.
 _MOVEMENT_FRAMES = 6
 _MOVEMENT_SIDE = 32
+#: Persons are counted at this quantile of the frames, since the detector often misses a second one.
+_PERSON_QUANTILE = 0.85
 #: A longer signal is described by excerpts of about so many seconds, and by at most so many of them.
 _EXCERPT_SECONDS = 10.0
 _EXCERPTS = 50
@@ -91,12 +93,12 @@ def clip_traits(pictures: Pictures, aspect: float) -> Traits:
 
 
 def person_count(poses: ShardSet, video_id: str) -> int:
-    """Return how many persons most frames of a video show, without the bystanders that crops ignore."""
+    """Return how many persons a video shows at once, without the bystanders that crops ignore."""
     row = poses.videos[video_id]
     counts = [
         len(main_persons(points_PJ3, row.width / row.height)) for points_PJ3 in poses.keypoints(video_id)
     ]
-    return int(np.median(counts))
+    return int(np.quantile(counts, _PERSON_QUANTILE, method="lower"))
 
 
 def signal_traits(signal: Signal, measures: Measures) -> list[Traits]:

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from cocon.datasets.manifest import Video
-from cocon.inference.persons.crops import crop_around
+from cocon.inference.persons.crops import crop_around, is_overlapped
 from cocon.inference.persons.person import Person
 from cocon.inference.persons.scene import Scene
 from cocon.video import Footage, Region, Span
@@ -35,6 +35,12 @@ def person(x: int, y: int, span: Span = SPAN, speed: float = 0) -> Person:
 def test_a_crop_ends_halfway_to_a_neighbour(neighbours: list[Person], crop: tuple[int, ...]) -> None:
     subject = person(500, 200)
     assert crop_around(subject, [subject, *neighbours], SPAN, SCENE, 4 / 3) == crop
+
+
+def test_somebody_in_the_way_overlaps_a_walker_but_a_close_neighbour_does_not() -> None:
+    walker = person(500, 200, speed=80)
+    assert is_overlapped(walker, [walker, person(600, 210)], SPAN)
+    assert not is_overlapped(walker, [walker, person(470, 200), person(600, 280)], SPAN)
 
 
 def test_a_crop_stays_within_an_arena() -> None:
