@@ -1,17 +1,13 @@
-"""Whether a model keeps up with a camera: its time for frames in memory, its answers, its size and memory.
+"""A model's time for frames in memory, its size and its memory.
 
-    python -m benchmarks.real_time results/videos VIDEO [--beside MODEL]
+    python -m benchmarks.real_time MODEL VIDEO [--beside MODEL]
 
 ``seconds`` is the CPU time of a loaded model for 40 frames of the video at 320 x 240 px, on one thread, and
-``ratio`` is that over the time of the model ``--beside``. ``answers`` are those per second of
-``examples/camera.py`` with all cores, while the same frames play for 20 seconds. ``megabytes`` is the memory
-of all processes of a program that has labelled the frames, and then a file. ``teaching`` is the CPU time of
-the teaching and of the taught views' features, over that of the project's other jobs.
-The last line is one JSON object.
+``ratio`` is that over the time of the model ``--beside``. ``megabytes`` is the memory of all processes of a
+program that has labelled the frames, and then a file. The last line is one JSON object.
 """
 
 import argparse
-import csv
 import json
 import statistics
 import subprocess
@@ -26,16 +22,13 @@ import numpy as np
 
 import cocon
 from benchmarks.prediction import processes
-from cocon.inference.in_memory import write_losslessly
 from cocon.inference.saved_model.bundle import write_bundle
-from cocon.registry.views import TAUGHT_VIEWS
+from cocon.inference.saved_model.load import model_folder
 from cocon.video import decode
 
 _FPS = 30
 _FRAMES = 40
 _ROUNDS = 9
-_PLAYED_SECONDS = 20
-_CAMERA = Path(__file__).parents[1] / "examples" / "camera.py"
 _MEMORY = """
 import sys, cocon, numpy, psutil
 def megabytes():
@@ -67,25 +60,6 @@ def seconds_of(folders: Sequence[Path], frames_THWC: np.ndarray) -> list[float]:
     return [statistics.median(model_times[1:]) for model_times in times]  # the first call loads the networks
 
 
-def answers_per_second(model: Path, video: Path) -> float:
-    """Return how often the example labels a playing video, from its second answer on."""
-    lines = _output(str(_CAMERA), str(model), str(video)).splitlines()[1:]
-    times = [float(line.partition(" ")[0]) for line in lines]
-    return (len(times) - 1) / (times[-1] - times[0])
-
-
-def share_of_teaching(results: Path) -> float:
-    """Return the CPU time of a project's teaching over that of its other jobs, as Snakemake has noted it."""
-    teaching = others = 0.0
-    for path in (results / "benchmarks").rglob("*.tsv"):
-        row = next(csv.DictReader(path.read_text().splitlines(), delimiter="\t"))
-        if path.stem == "taught" or (path.parent.name == "features" and path.stem.endswith(TAUGHT_VIEWS)):
-            teaching += float(row["cpu_time"])
-        else:
-            others += float(row["cpu_time"])
-    return teaching / others
-
-
 def _output(*arguments: str) -> str:
     return subprocess.run([sys.executable, *arguments], check=True, stdout=subprocess.PIPE, text=True).stdout
 
@@ -93,11 +67,11 @@ def _output(*arguments: str) -> str:
 def main(arguments: Sequence[str] | None = None) -> None:
     """Print the figures."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("results", type=Path, help="results/<name> of a finished project")
+    parser.add_argument("model", type=Path, help="results/<name>/model")
     parser.add_argument("video", type=Path, help="any clip")
     parser.add_argument("--beside", type=Path, metavar="MODEL", help="another model, such as the default one")
     args = parser.parse_args(arguments)
-    model = args.results / "model"
+    model = model_folder(args.model)
     frames = [cv2.resize(frame, (320, 240)) for frame in islice(decode(args.video), _FRAMES)]
     frames_THWC = np.array(list(islice(cycle(frames), _FRAMES)))
 
@@ -113,10 +87,6 @@ def main(arguments: Sequence[str] | None = None) -> None:
         np.save(folder / "frames.npy", frames_THWC)
         memory = _output("-c", _MEMORY, str(bundle), str(folder / "frames.npy"), str(args.video))
         figures["megabytes"] = dict(zip(("frames", "file"), map(int, memory.split()), strict=True))
-        played_THWC = np.array(list(islice(cycle(frames), _PLAYED_SECONDS * _FPS)))
-        write_losslessly(folder / "played.mov", played_THWC, _FPS)
-        figures["answers"] = round(answers_per_second(bundle, folder / "played.mov"), 1)
-    figures["teaching"] = round(share_of_teaching(args.results), 3)
     print(json.dumps(figures))
 
 

@@ -35,7 +35,10 @@ def say_outcome(config: Config, options: argparse.Namespace, progress: Progress)
     if options.until or options.omit_from or options.touch:  # the targets may be missing, or out of date
         say("done")
     elif not progress.total and (reported := _own_reports(config, options.targets)):
-        say("\nNothing to be done: all results are up to date.")
+        if progress.results_differ:
+            say("\nNothing to be done, but the results that are named above differ from their records.")
+        else:
+            say("\nNothing to be done: all results are up to date.")
         for name in reported:
             _say_where_results_are(config, name, options.targets)
     else:

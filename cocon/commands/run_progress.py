@@ -29,6 +29,7 @@ from cocon.workflow.plain_errors import sentence
 _SLOW = ("Creating conda environment", "Running post-deploy script", "Pulling singularity image")
 #: its errors that are hidden because they only repeat that a job failed
 _REPEATED = ("Exiting because a job execution failed", "At least one job did not complete")
+_RETRY = "Trying to restart job"
 _REDRAW_SECONDS = 1.0
 _TAIL = 10  # lines of a failed job's log
 #: how errors begin in a log
@@ -82,6 +83,7 @@ class Progress:
 
     Attributes:
         stopped: whether Ctrl-C or SIGTERM came. Snakemake then stops its jobs, and does not say why.
+        results_differ: whether a warning has named a result that is missing, damaged or edited.
         failed: what the failed jobs did.
         errors: what Snakemake said of errors that belong to no job.
         total: number of jobs by stage; none if there was nothing to run.
@@ -91,6 +93,7 @@ class Progress:
 
     def __init__(self, stream: TextIO | None = None) -> None:
         self.stopped = False
+        self.results_differ = False
         self.failed: list[str] = []
         self.errors: list[str] = []
         self.made: list[str] = []
@@ -142,6 +145,7 @@ class Progress:
             elif (fields.get("device") or fields.get("decision")) and not self._quiet:
                 self._say(record.getMessage())
             elif not event:
+                self.results_differ |= "differs_from_record" in fields
                 self._message(record.getMessage(), record.levelno)
 
     def _message(self, text: str, severity: int) -> None:
@@ -149,6 +153,8 @@ class Progress:
             if not text.startswith(_REPEATED):
                 self._warned.add(text)
                 self._say(text)
+        elif text.startswith(_RETRY) and not self.stopped:
+            self._say("The failed job is tried again.")
         elif text.startswith(_SLOW):
             if not self._quiet:
                 self._say(text)

@@ -4,6 +4,7 @@ import logging
 import math
 import re
 from collections.abc import Callable, Generator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from datetime import datetime
 from pathlib import Path
@@ -147,6 +148,7 @@ class WindowLabeller:
         self._threshold = threshold
         self._is_of_recordings = isinstance(model, Model) and model.untrimmed
         self._takes_frames = _takes_frames(model, fast)
+        self._threads = model.features.machine.threads
         self._cache = FrameCache()
         self._predict = predictor(model, self._is_of_recordings, fast)
         self._persons = LivePersons(model.features) if per_person else None
@@ -154,23 +156,30 @@ class WindowLabeller:
     def __call__(self, window: Window) -> list[Result]:
         """Return the result of a window, or those of its persons. Without any, a single result says so."""
         if self._persons is None:
-            return self._label([window.frames], window.rate)
+            return self._label([window.frames], window.rate, self._cache)
         crops = self._persons.crops(window)
         if not crops:
             return [Result("", Path(), NO_PERSON)]
         results = []
-        for person, result in zip(crops, self._label(list(crops.values()), window.rate), strict=True):
+        for person, result in zip(crops, self._label_crops(list(crops.values()), window.rate), strict=True):
             remark = OVERLAPPED if is_overlapped(person, crops, person.span) else ""
             reason = joined_clauses(remark, without_remarks(result, CROP_REMARKS).reason)
             results.append(replace(result, reason=reason, person=person))
         return results
 
-    def _label(self, clips: Sequence[Sequence[np.ndarray]], rate: float) -> list[Result]:
+    def _label_crops(self, clips: Sequence[Sequence[np.ndarray]], rate: float) -> list[Result]:
+        """Label the crops of persons. In memory each gets a thread, since half of its work is serial."""
+        if not self._takes_frames:
+            return self._label(clips, rate, self._cache)
+        with ThreadPoolExecutor(self._threads or len(clips)) as pool:
+            return list(pool.map(lambda clip: self._label([clip], rate, FrameCache())[0], clips))
+
+    def _label(self, clips: Sequence[Sequence[np.ndarray]], rate: float, cache: FrameCache) -> list[Result]:
         """Return the label of each clip, all of which have ``rate`` frames per second."""
         with as_files(clips, rate, keep_frames=self._takes_frames) as given:
             for video in given.videos:
                 if isinstance(video, GivenFrames):
-                    video.cache = self._cache
+                    video.cache = cache
             results = [result.decoded(self._threshold) for result in self._predict(given.videos)]
         if self._is_of_recordings:
             results = [_end_of_timeline(result, self._threshold) for result in results]

@@ -11,7 +11,7 @@ import fnmatch
 import os
 import shlex
 from collections.abc import Collection, Sequence
-from functools import cache
+from functools import cache, partial
 from typing import Any
 
 from snakemake.logging import logger
@@ -40,7 +40,7 @@ class Repairs:
         self._times = project.times
         self._reruns = reruns
         self._lacks_costly_results = cache(self._find_costly_gap)
-        self._warn_once = cache(logger.warning)
+        self._warn_once = cache(partial(logger.warning, extra={"differs_from_record": True}))
         self._producers: dict[str, Any] = {}
         #: the planned nodes whose results were up to date by their records, each with its inputs
         self._current_nodes: dict[Any, list[str]] = {}
@@ -127,7 +127,9 @@ class Repairs:
 
     def _name_difference(self, path: str, state: State, *, is_read: bool) -> None:
         command = self._command_with("--forcerun", path)
-        ways = f"`{command}` makes it again, and `--touch` accepts it"
+        ways = f"`{command}` makes it again"
+        if state is not State.INCOMPLETE:
+            ways += ", and `--touch` accepts it"
         if state is State.EDITED:
             self._warn(f"{path} is not as its job wrote it, and is kept as your edit", ways)
         elif is_read:

@@ -157,6 +157,8 @@ def test_a_damaged_table_of_the_pretraining_trains_nothing() -> None:
     os.truncate(RESULTS / "pretraining.csv", 10)
     output = cocon(COMMAND)
     assert "pretraining.csv is incomplete" in output
+    assert "differ from their records" in output
+    assert "up to date" not in output
     assert "Pretraining" not in jobs_done(output + follow_hint(output) + cocon(COMMAND))
     assert_all_is_well()
 

@@ -14,7 +14,8 @@ from cocon.inference.views.features import FeatureExtractor
 from cocon.video import Region, Span
 from cocon.video.borders import picture_in
 
-#: At most so many frames of a window are searched, so that the detector does not slow a slow model further.
+#: If answers lie more seconds apart, frames between them are searched too, up to so many in all.
+_MAX_STEP = 0.5
 _MAX_SEARCHED = 4
 #: A person gets answers until they have been missed for so many seconds.
 _MAX_UNSEEN = 0.5
@@ -50,9 +51,9 @@ class LivePersons:
     def _track(self, window: Window, scene: Region) -> None:
         """Search some of the frames that are new since the last search, ending with the newest."""
         new_seconds = window.end - max(self._searched_until, window.start - 1 / DETECTION_FPS)
-        count = min(int(new_seconds * DETECTION_FPS), _MAX_SEARCHED)
-        if not count:
+        if new_seconds < 1 / DETECTION_FPS:
             return
+        count = min(math.ceil(new_seconds / _MAX_STEP), _MAX_SEARCHED)
         frames = _cropped(window, scene)
         seconds_back_N = np.arange(count)[::-1] * new_seconds / count
         frames_back_N = np.rint(seconds_back_N * window.rate).astype(int).clip(max=len(frames) - 1)

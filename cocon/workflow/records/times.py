@@ -43,7 +43,7 @@ class State(StrEnum):
     EDITED = "edited"
     MISSING = "missing"
     INCOMPLETE = "incomplete"
-    FOREIGN = "from another run"
+    FOREIGN = "damaged or from another run"
 
     @property
     def is_damaged(self) -> bool:
