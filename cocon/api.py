@@ -223,7 +223,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
                 folder of a class, or with a label in a table, count as labelled.
             y: a label per video; None or "" for one without.
             output: the folder to save it in. Without one, it lasts as long as the object or its pickle.
-            views: the folders of observed views, as for :meth:`annotate`.
+            views: the folders of extra modalities, as for :meth:`annotate`.
             rate: as for :meth:`annotate`.
 
         Raises:
@@ -346,7 +346,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             table: the events of the folder ``videos``, to score timelines.
             columns: unusual names in that table, as for :meth:`fit`; None: as in training.
             unmarked: what the table's unmarked time is, as ``--unmarked`` says; None: as in training.
-            views: the folders of observed views, as for :meth:`timeline`.
+            views: the folders of extra modalities, as for :meth:`timeline`.
             rate: their rows per second; None: as in training.
 
         Returns:
@@ -402,7 +402,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             video: the path of a video of any length.
             threshold: score below which the label is None, "none of the classes"; None: the model's.
             min_duration: the shortest segment, s; None: the model's.
-            views: the folders or files of its observed views, by the names that they had in training.
+            views: the folders or files of its extra modalities, by the names that they had in training.
             rate: rows per second of files without times; None: as in training.
 
         Raises:
@@ -444,9 +444,9 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             min_duration: the shortest segment, s; None: the model's.
             fast: use the model's second classifier, of cheaper views.
             per_person: return a result for each person of a video, whose ``person`` has number and boxes.
-            views: the folders of observed views, as for :meth:`timeline`.
+            views: the folders of extra modalities, as for :meth:`timeline`.
             rate: their rows per second; None: as in training. For frames in memory it is their frames per
-                second; beside observed views, write that as ``{"video": 25}``.
+                second; beside extra modalities, write that as ``{"video": 25}``.
 
         Examples:
             >>> model = cocon.load("run/results/videos/model")
@@ -750,7 +750,7 @@ def search(
         rank: ``videos`` or ``windows`` of a project; None: videos for a whole video, else windows.
         encoder: for a file of an exported encoder that lacks the example: that encoder's folder.
         device: ``auto``, ``cpu`` or ``cuda``.
-        views: for a new example, the file or the folder of each of its observed views, by name.
+        views: for a new example, the file or the folder of each of its extra modalities, by name.
         rate: the rows per second of such files without times; by default as in training.
 
     Returns:
@@ -790,9 +790,8 @@ def _results(
         raise ConfigError("min_duration is an option of a timeline", "add timeline=True")
     by_video = {}
     with own_files(videos):
-        for results in results_by_video(
-            model, unique_videos(videos), timeline=timeline, fast=fast, per_person=per_person
-        ):
+        distinct = unique_videos(videos)
+        for results in results_by_video(model, distinct, timeline=timeline, fast=fast, per_person=per_person):
             decoded = [result.renamed(labels).decoded(threshold, min_duration) for result in results]
             by_video[results[0].video] = decoded
         if isinstance(model, Model) and not timeline:

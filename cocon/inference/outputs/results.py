@@ -186,9 +186,8 @@ def check_format(
     if per_person and suffix in (".eaf", _LABEL_STUDIO):  # they are for training, which knows no persons
         raise ConfigError(f"{path} cannot hold timelines per person", "write .csv, .html, .vtt or .mp4")
     if per_person and videos is not None:  # a video counts once, however many persons it has
-        videos = list(
-            {video.id if isinstance(video, Video) else video.video: video for video in videos}.values()
-        )
+        by_id = {video.id if isinstance(video, Video) else video.video: video for video in videos}
+        videos = list(by_id.values())
     if suffix in _SINGLE_VIDEO_WRITERS and videos is not None and len(videos) != 1:
         raise ConfigError(f"{path} holds one video, not {len(videos)}", "write a .csv, or name one video")
     if videos and suffix in (".vtt", ".eaf", _LABEL_STUDIO):
