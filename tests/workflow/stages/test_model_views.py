@@ -12,7 +12,7 @@ from cocon.config.schema import Config
 from cocon.workflow.checks.trial import goals_of
 from cocon.workflow.checks.used_encoders import warnings_of_pretrain_on
 from cocon.workflow.project import Project
-from cocon.workflow.stages import ablations, encoders, export, extraction, model, tables, teaching
+from cocon.workflow.stages import ablations, distillation, encoders, export, extraction, model, tables
 from cocon.workflow.stages.evaluated import setting_of, summary_rows
 from tests.workflow.conftest import DEMO, config_with
 
@@ -182,5 +182,5 @@ def test_poses_teach_the_student_or_else_masks(views: list[str], teacher: str) -
 
 def test_with_borrowed_encoders_the_student_learns_from_videos_that_no_split_tests() -> None:
     project = Project(borrowing({"published_models": ["mobilenet"]}, model_views=["mobilenet"]))
-    assert teaching.teach(project, "other", "").depends["split"] == "common"
-    assert teaching.teach(project, "demo", "").depends["split"] == "1"
+    assert distillation.teach(project, "other", "").depends["split"] == "common"
+    assert distillation.teach(project, "demo", "").depends["split"] == "1"
