@@ -316,27 +316,27 @@ def _check_classes(source: Path, annotations: Sequence[Annotation]) -> None:
 def _log_outcome(source: Path, parsed: _ParsedFiles, merged: _Merged) -> None:
     """Log what was read, what was left out and what is in doubt, each once per source."""
 
-    def add_note(level: int, text: str) -> None:
+    def log_note(level: int, text: str) -> None:
         log_once(log, level, source.absolute(), printable(text, keep="\n"))
 
-    add_note(logging.INFO, "\n  ".join(_summary_lines(source, parsed, merged.annotations)))
+    log_note(logging.INFO, "\n  ".join(_summary_lines(source, parsed, merged.annotations)))
 
     left_out = [*merged.left_out, *(f"{error.message} ({error.hint})" for error in parsed.refused)]
     for sentence in left_out[:_MAX_LOG_LINES]:
-        add_note(logging.WARNING, f"left out: {sentence}")
+        log_note(logging.WARNING, f"left out: {sentence}")
     if len(left_out) > _MAX_LOG_LINES:
-        add_note(logging.WARNING, f"{len(left_out) - _MAX_LOG_LINES:,} more are left out; -v names them")
+        log_note(logging.WARNING, f"{len(left_out) - _MAX_LOG_LINES:,} more are left out; -v names them")
     for sentence in left_out[_MAX_LOG_LINES:]:
-        add_note(logging.DEBUG, f"left out: {sentence}")
+        log_note(logging.DEBUG, f"left out: {sentence}")
 
     if predicted := [_relative(export.place, source) for export in parsed.used if export.predicted]:
         names = listed(predicted, quoted=False)
-        add_note(
+        log_note(
             logging.WARNING, f"nobody has changed the predictions in {names}: these events are model-labelled"
         )
     doubts = [doubt for export in parsed.exports for doubt in export.doubts]
     for doubt in [*merged.second_opinions, *doubts][:_MAX_LOG_LINES]:
-        add_note(logging.WARNING, printable(str(doubt)))
+        log_note(logging.WARNING, printable(str(doubt)))
 
 
 def _summary_lines(source: Path, parsed: _ParsedFiles, annotations: Sequence[Annotation]) -> list[str]:
