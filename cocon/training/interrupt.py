@@ -1,6 +1,7 @@
 """Handles signals that stop a run: it finishes its step, saves its state and prints how to resume."""
 
 import contextlib
+import os
 import signal
 from collections.abc import Iterator
 from types import FrameType
@@ -23,14 +24,18 @@ class TrainingInterruptedError(CoConError):
 def stop_requests() -> Iterator[list[signal.Signals]]:
     """Put signals into a list instead of exiting. After one, Ctrl-C and a second SIGTERM act as usual.
 
-    SIGUSR1 and SIGTERM are one request: SLURM and the run may each send their own.
+    SIGUSR1 and SIGTERM are one request: SLURM and the run may each send their own. In a SLURM job, so is
+    every further SIGTERM, since a pre-emption sends two within milliseconds.
     """
+    repeatable = set(system.WARNING_SIGNALS)
+    if "SLURM_JOB_ID" in os.environ:
+        repeatable.add(signal.SIGTERM)
     received: list[signal.Signals] = []
     previous: dict[int, Any] = {}
 
     def note(number: int, frame: FrameType | None) -> None:
         received.append(signal.Signals(number))
-        if number not in system.WARNING_SIGNALS:
+        if number not in repeatable:
             signal.signal(number, previous[number])
         signal.signal(signal.SIGINT, previous[signal.SIGINT])
 

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from safetensors.numpy import save_file
 
 from cocon.datasets.manifest import read_manifest
 from tests.slurm.cluster import Cluster, wait_until
@@ -103,7 +104,7 @@ def test_a_site_gets_its_options_and_its_refusal_is_shown(
     monkeypatch.setitem(cluster.environment, "SLURM_JOB_ID", "1")
     run = blobs("refused", batch_size=8)
     (run.folder / "results/blobs/pretrain/random").mkdir(parents=True)
-    (run.folder / "results/blobs/pretrain/random/rgb.safetensors").touch()
+    save_file({}, run.folder / "results/blobs/pretrain/random/rgb.safetensors")
     probe = "results/blobs/evaluation/random/rgb/linear_split1.json"
     rules = ["--allowed-rules", "pretrain_stage1", "features", "evaluate_features"]
 

@@ -24,8 +24,11 @@ def test_second_signal_has_its_usual_effect() -> None:
         assert stop == [signal.SIGTERM]
 
 
-def test_the_signals_of_slurm_and_of_the_run_do_not_cut_the_saving_short() -> None:
-    numbers = [signal.SIGUSR1, signal.SIGTERM, signal.SIGUSR1]
+def test_the_signals_of_slurm_and_of_the_run_do_not_cut_the_saving_short(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setenv("SLURM_JOB_ID", "1")
+    numbers = [signal.SIGUSR1, signal.SIGTERM, signal.SIGTERM, signal.SIGUSR1]
     with stop_requests() as stop:
         for number in numbers:
             assert callable(signal.getsignal(number))
