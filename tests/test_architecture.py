@@ -27,6 +27,7 @@ ALLOWED_BY_EXTRACTORS = {
     "cocon.machine.gpu",
     "cocon.machine.gpu_check",
     "cocon.machine.host",
+    "cocon.machine.onnx_session",
     "cocon.registry.backends",
     "cocon.registry.costs",
     "cocon.registry.parts",

@@ -10,6 +10,7 @@ from cocon.errors import AssetError, CheckpointError
 from cocon.files import atomic_path
 from cocon.files.assets import cache_folder, cache_lock
 from cocon.installation import how_to_install, is_installed
+from cocon.machine.onnx_session import cpu_session
 from cocon.registry.published_models import PINNED
 from cocon.registry.views import MOBILENET
 from cocon.student.maps import INPUT, Maps
@@ -36,21 +37,15 @@ class Network:
     """
 
     def __init__(self, path: Path | None = None, threads: int = 1) -> None:
-        import onnxruntime
-
         # A run never repeats a training unasked, so it would not replace a deleted result.
         hint = "copy it again, or repeat your `cocon run` with --forcerun teach"
         if path is None:
             path = untaught_file()
             hint = "delete it, and run the same command again"
-        onnxruntime.disable_telemetry_events()  # for a program that imported it before cocon
-        options = onnxruntime.SessionOptions()
-        options.intra_op_num_threads = 1
-        options.log_severity_level = 4  # errors are raised as well
         try:
-            self._session = onnxruntime.InferenceSession(
-                path.read_bytes(), options, providers=["CPUExecutionProvider"]
-            )
+            self._session = cpu_session(path.read_bytes())
+        except ImportError:  # a missing package says nothing about the file
+            raise
         except Exception as error:  # those of ONNX Runtime have no other base in common
             raise CheckpointError(f"the network {path} is missing or damaged", hint) from error
         self._threads = threads

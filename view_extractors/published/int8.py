@@ -18,6 +18,7 @@ from cocon.errors import AssetError
 from cocon.files import atomic_path
 from cocon.files.assets import cache_folder, cache_lock
 from cocon.files.hub import ModelFiles
+from cocon.machine.onnx_session import cpu_session
 from view_extractors.published.inputs import Inputs
 
 log = logging.getLogger(__name__)
@@ -50,15 +51,7 @@ def int8_encoder(
         threads: the number of CPU threads.
         legacy: whether the first layers are rounded too, as up to release 0.13.0.
     """
-    import onnxruntime
-
-    onnxruntime.disable_telemetry_events()  # for a program that imported it before cocon
-    options = onnxruntime.SessionOptions()
-    options.intra_op_num_threads = threads
-    options.log_severity_level = 3
-    options.add_session_config_entry("session.intra_op.allow_spinning", "0")  # other jobs share the cores
-    network = converted(files, inputs, legacy=legacy)
-    session = onnxruntime.InferenceSession(network, options, providers=["CPUExecutionProvider"])
+    session = cpu_session(converted(files, inputs, legacy=legacy), threads)
     return lambda frames_TCHW: session.run(None, {"frames": frames_TCHW})[0]
 
 

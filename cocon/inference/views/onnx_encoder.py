@@ -4,6 +4,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
 
+from cocon.machine.onnx_session import cpu_session
+
 # The names of the input and the output in the ONNX graph.
 INPUT = "frames"
 OUTPUT = "features"
@@ -25,15 +27,7 @@ class OnnxEncoder:
     """
 
     def __init__(self, network: bytes, threads: int = 1, part: int = 16) -> None:
-        import onnxruntime
-
-        onnxruntime.disable_telemetry_events()  # for a program that imported it before cocon
-        options = onnxruntime.SessionOptions()
-        options.intra_op_num_threads = 1
-        options.log_severity_level = 4  # errors are raised as well
-        self._session = onnxruntime.InferenceSession(
-            network, options, providers=["CPUExecutionProvider"], disabled_optimizers=_HARMFUL + _FAULTY
-        )
+        self._session = cpu_session(network, disabled_optimizers=_HARMFUL + _FAULTY)
         self._threads = threads
         self._part = part
 
