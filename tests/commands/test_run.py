@@ -370,6 +370,15 @@ def test_errors_and_long_waits_without_an_event_are_shown() -> None:
     )
 
 
+@pytest.mark.parametrize(("stopped", "shown"), [(False, "The failed job is tried again.\n"), (True, "")])
+def test_a_retry_is_announced_unless_the_run_is_stopping(stopped: bool, shown: str) -> None:
+    stream = io.StringIO()
+    progress = Progress(stream)
+    progress.stopped = stopped
+    progress.take(record(None, "Trying to restart job 3."))
+    assert stream.getvalue() == shown
+
+
 def record(
     event: str | None, message: str = "", level: int = logging.INFO, **fields: Any
 ) -> logging.LogRecord:

@@ -204,6 +204,21 @@ def test_a_new_test_video_trains_nothing(project: Callable[[str], Project], rele
     assert not [rule for rule in planned if rule.startswith("pretrain")]
 
 
+@pytest.mark.thorough
+@pytest.mark.parametrize("release", RELEASES)
+def test_the_manual_s_step_for_older_results_extracts_and_trains_nothing(
+    project: Callable[[str], Project], release: str
+) -> None:
+    finished = project(release)
+    target = f"eval_{finished.name}"
+    step = ["--forcerun", "ensemble", "audit", "summary", "model"]
+    planned = finished.plan(target, *step)
+    assert "summary" in planned
+    assert not [rule for rule in planned if rule.startswith(("extract", "pretrain", "teach", "finetune"))]
+    finished.run(target, *step)
+    assert finished.plan(target) == {}
+
+
 def test_a_followed_table_remembers_the_row_of_a_clip_that_has_left(
     project: Callable[[str], Project],
 ) -> None:
