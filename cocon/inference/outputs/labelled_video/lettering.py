@@ -82,13 +82,15 @@ def _runs_by_font(text: str) -> list[tuple[str, FontFile]]:
     runs = []
     rest = text
     while rest:
-        best_file, best_length = None, 0
+        best_file = None
+        best_length = 0
         for file in (*_font_files(), *_BUILT_IN):
             length = len(list(itertools.takewhile(functools.partial(_has, file), rest)))
             while 0 < length < len(rest) and _is_mark(rest[length]):  # a mark stays with its letter
                 length -= 1
             if length > best_length:
-                best_file, best_length = file, length
+                best_file = file
+                best_length = length
             if length == len(rest):
                 break
         if not best_length:
