@@ -152,7 +152,7 @@ def simulated_machine(cores: int, gpus: int, jobs: SleepingJobs) -> Iterator[Non
         mock.patch("cocon.wiring.machine.find_gpus", return_value=survey),
         mock.patch("cocon.wiring.machine.available_cores", return_value=cores),
         mock.patch("cocon.wiring.machine.memory_mb", return_value=MEMORY_MB),
-        mock.patch("cocon.wiring.session.Session._fetch_models"),
+        mock.patch("cocon.wiring.plan.Plan._fetch_models"),
         mock.patch("cocon.commands.summary.say_results"),
         mock.patch("snakemake.executors.local.Executor.cached_or_run", jobs.run),
     ):
