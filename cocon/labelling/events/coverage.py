@@ -5,6 +5,7 @@ from collections.abc import Sequence
 import numpy as np
 
 from cocon.registry.views import SWAY
+from cocon.timelines.features.components import principal_axes
 from cocon.timelines.features.tracks import Track, context
 
 #: Principal components that are kept of each view, and of the contexts of all views together.
@@ -28,7 +29,7 @@ def describe_moments(tracks: Sequence[Track], steps: Sequence[np.ndarray]) -> np
         if view.endswith(SWAY):
             continue
         at_steps = [track.components[view][rows] for track, rows in zip(tracks, steps, strict=True)]
-        axes_DK = _principal_axes(np.concatenate(at_steps), _VIEW_COMPONENTS)
+        axes_DK = principal_axes(np.concatenate(at_steps), _VIEW_COMPONENTS, _SAMPLE)
         contexts = [
             context(track.components[view] @ axes_DK, rows) for track, rows in zip(tracks, steps, strict=True)
         ]
@@ -36,7 +37,7 @@ def describe_moments(tracks: Sequence[Track], steps: Sequence[np.ndarray]) -> np
         x_NPK /= np.sqrt(x_NPK.var(0).sum(1, keepdims=True)).clip(1e-3)
         views.append(x_NPK.reshape(len(x_NPK), -1))
     x_ND = np.hstack(views)
-    x_NK = (x_ND - x_ND.mean(0)) @ _principal_axes(x_ND, _COMPONENTS)
+    x_NK = (x_ND - x_ND.mean(0)) @ principal_axes(x_ND, _COMPONENTS, _SAMPLE)
     return np.asarray(x_NK / max(np.sqrt(x_NK.var(0).sum()), 1e-6), np.float32)
 
 
@@ -49,11 +50,3 @@ def coverage(excerpts_EMD: np.ndarray, moments_RD: np.ndarray) -> np.ndarray:
         np.minimum(nearest_ER, distances_ER, out=nearest_ER)
     nearest_ER += np.square(moments_RD).sum(1)
     return np.asarray(np.exp(-_GAMMA * nearest_ER))
-
-
-def _principal_axes(x_ND: np.ndarray, count: int) -> np.ndarray:
-    """Return the first principal axes of a sample of the rows, float32 (D, count) or fewer."""
-    sample_SD = x_ND[:: 1 + len(x_ND) // _SAMPLE].astype(np.float32)
-    sample_SD -= sample_SD.mean(0)
-    _, axes_DD = np.linalg.eigh(sample_SD.T @ sample_SD)
-    return np.ascontiguousarray(axes_DD[:, -count:])

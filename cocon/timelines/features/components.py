@@ -66,6 +66,17 @@ class Projection(NamedTuple):
         return np.asarray(_unit(z_ND) @ self.axes_DK if len(self.axes_DK) else z_ND, np.float16)
 
 
+def principal_axes(x_ND: np.ndarray, count: int, sample_size: int) -> np.ndarray:
+    """Return at most ``count`` principal axes, float32 (D, K), the most important first.
+
+    They are estimated from evenly spaced rows, at most ``sample_size``.
+    """
+    sample_SD = x_ND[:: 1 + len(x_ND) // sample_size].astype(np.float32)
+    sample_SD -= sample_SD.mean(0)
+    _, axes_DD = np.linalg.eigh(sample_SD.T @ sample_SD)
+    return np.ascontiguousarray(axes_DD[:, ::-1][:, :count])
+
+
 def _unit(x_ND: np.ndarray) -> np.ndarray:
     """Scale rows to length 1.
 

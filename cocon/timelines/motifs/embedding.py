@@ -10,6 +10,7 @@ from collections.abc import Sequence
 import numpy as np
 
 from cocon.registry.views import SPARSE_SILHOUETTE, SWAY
+from cocon.timelines.features.components import principal_axes
 from cocon.timelines.features.sources import filled, has_views
 from cocon.timelines.features.tracks import WINDOWS, context
 from cocon.timelines.motifs.clustering import k_means
@@ -99,7 +100,7 @@ def _complete_views(pieces: Sequence[Piece]) -> list[str]:
 def _describe_view(pieces: Sequence[Piece], view: str) -> np.ndarray:
     """Return the principal components of each step's context in one view, (N, D)."""
     surroundings = [_with_surroundings(piece, view) for piece in pieces]
-    axes_FK = _principal_axes(np.concatenate(surroundings), _FEATURE_COMPONENTS)
+    axes_FK = principal_axes(np.concatenate(surroundings), _FEATURE_COMPONENTS, _STEPS_FOR_AXES)
     contexts = []
     for features_LF in surroundings:
         own_rows = np.arange(WINDOWS.reach, len(features_LF) - WINDOWS.reach)
@@ -108,18 +109,10 @@ def _describe_view(pieces: Sequence[Piece], view: str) -> np.ndarray:
     context_NPK -= context_NPK.mean(0)
     context_NPK /= np.sqrt(context_NPK.var(0).sum(1, keepdims=True)).clip(1e-3)
     context_NC = context_NPK.reshape(len(context_NPK), -1)
-    return np.asarray(context_NC @ _principal_axes(context_NC, _CONTEXT_COMPONENTS))
+    return np.asarray(context_NC @ principal_axes(context_NC, _CONTEXT_COMPONENTS, _STEPS_FOR_AXES))
 
 
 def _with_surroundings(piece: Piece, view: str) -> np.ndarray:
     """Return the features of a piece and of ``WINDOWS.reach`` steps to either side, without NaN."""
     rows = np.arange(piece.rows[0] - WINDOWS.reach, piece.rows[-1] + 1 + WINDOWS.reach)
     return filled(piece.track.components[view].take(rows, axis=0, mode="clip"), WINDOWS.reach)
-
-
-def _principal_axes(x_ND: np.ndarray, count: int) -> np.ndarray:
-    """Return at most ``count`` principal axes as columns, the most important first."""
-    sample_MD = x_ND[:: 1 + len(x_ND) // _STEPS_FOR_AXES].astype(np.float32)
-    sample_MD -= sample_MD.mean(0)
-    _, axes_DD = np.linalg.eigh(sample_MD.T @ sample_MD)
-    return np.ascontiguousarray(axes_DD[:, ::-1][:, :count])
