@@ -7,7 +7,7 @@
 # files whose keys apply unless this one sets them; their paths are relative to the folder of this file, the working
 # folder, or the program's [list, each text]
 include: []
-plugins: []  # Python files that add your own parts, such as an encoder; they are run [list, each path]
+plugins: []  # Python files that add your own components, such as an encoder; they are run [list, each path]
 results: results  # folder for everything that is computed [path]
 shard_storage: ''  # s3://bucket/folder for the shards; empty: among the results
 seed: 0  # seed of initialisation, sampling and augmentation [integer]
@@ -465,7 +465,7 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
         sim: hinge
         # mu of the hinge: the distance 1 - cos that different instances keep (Rai et al. 2021) [number > 0, ≤ 2]
         margin: 1.0
-        # tau of every InfoNCE: sim: infonce, and the presets cmc, nce and coclr (Wu et al. 2018) [number > 0]
+        # tau of every InfoNCE: sim: infonce, and the losses cmc, nce and coclr (Wu et al. 2018) [number > 0]
         contrast_temperature: 0.07
         # with the term cmc: a batch comes from about this many recordings, and negatives from a clip's own recording;
         # 0: from all clips [integer ≥ 0]

@@ -8,7 +8,7 @@ from cocon.shards import ShardSet
 include: "../Snakefile"
 
 
-rule mean_picture_value:
+rule mean_pixel_value:
     input:
         shards=lambda wildcards: PATHS.shards(wildcards.dataset, wildcards.view),
     output:

@@ -35,11 +35,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="list the files of this extra modality (key `observed`) instead",
     )
     add("--sample", type=int, metavar="N", help="list only N videos whose files exist, evenly spaced")
-    add("--split", help="list the roles of this split only, or of common, all, any")
+    add("--split", help="assign train and test by this split only, or by common, all, any")
     add(
         "--for-pretraining",
         action="store_true",
-        help="leave out labels of videos that encoders are tested on; of recordings, list stretches",
+        help="leave out labels of videos that encoders are tested on; of recordings, list time ranges",
     )
     add("--events", action="store_true", help="write the annotated time of untrimmed recordings instead")
     add(

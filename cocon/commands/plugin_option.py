@@ -14,7 +14,7 @@ _WRAPPERS = ("lease", "launch", "rank")
 def add_plugin_option(parser: argparse.ArgumentParser, command: str) -> None:
     """Declare the option for a command."""
     if command not in _WRAPPERS:
-        about = "a Python file with your own parts; may be repeated"
+        about = "a Python file with your own components; may be repeated"
         parser.add_argument("--plugin", type=Path, action="append", default=[], metavar="FILE", help=about)
 
 

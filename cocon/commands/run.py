@@ -226,7 +226,7 @@ def run(args: argparse.Namespace) -> None:
         options.logger = [*options.logger, register(progress)]
         done = _run_snakemake(snakemake, options, parser)
     if not done and (count := len(progress.failed)):
-        fault = "1 step failed, see above" if count == 1 else f"{count} steps failed, see above"
+        fault = "1 job failed, see above" if count == 1 else f"{count} jobs failed, see above"
         raise CoConError(fault, "fix the cause; the same command resumes the run")
     if not done:
         raise _error("\n".join(progress.errors or progress.said), options.targets)

@@ -233,7 +233,7 @@ class Progress:
         done = self._done.total()
         total = self.total.total()
         end = "" if self._end.is_set() else " Ctrl-C stops; the same command resumes."
-        last = f"{done} of {total} steps, {passed}.{end}"
+        last = f"{done} of {total} jobs, {passed}.{end}"
         return [*lines[: height - 1], disp_trim(last, width)]
 
 

@@ -1,8 +1,21 @@
 """Decodes the codec ``dct``, in which earlier releases could store rgb. Nothing writes it.
 
-It has JPEG's colour space, chroma at half resolution, 8 x 8 cosine transform and quantisation (ITU-T T.81),
-but the coefficients are packed by LZ4, frequency by frequency; see ``docs/shard_format.md``. Encoders were
-trained on these very pixels, so the order of the sums and every rounding have to stay.
+The image is that of baseline JPEG (ITU-T T.81, JFIF), in 45 % more bytes:
+
+1. Y, Cb and Cr of ITU-R BT.601 in full range; Cb and Cr at half the width and height, rounded up.
+2. Each plane in blocks of 8 x 8 pixels, row by row, padded at the right and lower edge by replication.
+3. The orthonormal cosine transform of the samples minus 128.
+4. Division by the tables of annex K, scaled by the quality as in libjpeg (below 50: 5000 / quality, else
+   200 - 2 * quality percent, rounded down, then (entry * percent + 50) // 100, from 1 to 255).
+
+The coefficients are ordered by frequency, 8 * vertical + horizontal, then by plane (Y, Cb, Cr) and block.
+Those of frequency 0 are differences from the previous block of the plane. The header, which
+``docs/shard_format.md`` describes, is followed by the number of coefficients outside -127 to 127 (uint32),
+the position (uint32) and value (int16) of each of them, and one LZ4 block of all coefficients as int8, with 0
+for those listed. Cb and Cr are upsampled as in libjpeg: in each direction 3/4 of the nearer and 1/4 of the
+farther sample.
+
+Encoders were trained on these very pixels, so the order of the sums and every rounding have to stay.
 """
 
 import math

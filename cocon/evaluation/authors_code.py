@@ -42,8 +42,8 @@ ON_PURPOSE = (
     ),
     Difference(
         topic="frames of the detectors",
-        ours="Every frame is searched, and all views show the same moment.",
-        theirs="Every second frame is searched, and mask and pose lag one frame behind rgb.",
+        ours="The detectors run on every frame, and all views show the same moment.",
+        theirs="They run on every second frame, and mask and pose lag one frame behind rgb.",
         reason="The lag is a bug, and the mean of two frames shows a moving limb twice.",
         file="test/dataset_3d_lc.py",
     ),
@@ -100,7 +100,7 @@ ON_PURPOSE = (
         topic="aggregator in fine-tuning",
         ours="It is trained.",
         theirs="It stays frozen.",
-        reason="It is meant to be released after the first epoch, but by a name that matches nothing.",
+        reason="It is meant to be unfrozen after the first epoch, but by a name that matches nothing.",
         file="test/test.py",
     ),
     Difference(

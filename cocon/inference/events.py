@@ -175,10 +175,9 @@ class EventSegmenter:
             fault = error.message.replace(f"{video.path} ", "it ", 1)
             fault = fault.removeprefix(str(video.path)).lstrip(":, ")
             return None, "; ".join(filter(None, [fault, error.hint]))
-        return (
-            scores,
-            reason if scores else "all its values are missing, or far less sure than those of the training",
-        )
+        if not scores:
+            reason = "all its values are missing, or have a far lower confidence than in training"
+        return scores, reason
 
     def _score_recording(
         self, video: Video, chunks: Sequence[Video], encoded: Iterable[EncodedChunk]

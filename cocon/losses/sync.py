@@ -34,7 +34,7 @@ def sync_term(ha_MD: Tensor, hb_MD: Tensor, loss: Loss) -> Tensor:
         hb_MD: the same instances in another view, L2-normalised.
         loss: ``sync`` is the kind of distance. ``earned`` switches on an adaptive weight, which grows from 0,
             while the contrast of the two views is at chance, to that value, when it makes no error. So views
-            that make all instances equal, or show nothing, teach nothing.
+            that make all instances equal, or show nothing, get no weight.
     """
     value = sync_loss(ha_MD, hb_MD, loss.sync)
     if not loss.earned:

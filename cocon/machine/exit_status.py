@@ -28,7 +28,7 @@ EXIT_STATUS = """exit status:
   0    done
   1    a bug, with a traceback; finished work is kept
   2    an error that you can fix; the message says how
-  3    done, except for some videos, which are listed (`predict`, `embed`)
+  3    done, except for some videos, which are listed (`predict`, `adapt`, `embed`)
   69   one process of a distributed training run has lost contact with the others
   75   training was stopped by a signal, its state is saved; the same command resumes it
   130  stopped by Ctrl-C

@@ -143,7 +143,7 @@ class PretrainJob:
         preset = self.preset
         if self.stage == "stage1" and preset != "cpc":
             raise ConfigError(
-                f"stage1 trains every view by itself; the preset '{preset}' has nothing to act on",
+                f"stage1 trains every view by itself; the loss '{preset}' has nothing to act on",
                 "leave --preset out, or use --stage stage2",
             )
         if self.stage == "stage1" and self.init is not None:

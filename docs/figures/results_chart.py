@@ -1,4 +1,4 @@
-"""Draws README's chart, docs/results.svg, from the tables of docs/results.md.
+"""Draws the chart docs/results.svg from the tables of docs/results.md.
 
 python docs/figures/results_chart.py
 """

@@ -431,7 +431,7 @@ def test_a_terminal_shows_the_stages(tmp_path: Path) -> None:
     stream = Terminal()
     with Progress(stream) as progress:
         run_of_three_jobs(progress, tmp_path / "a.log")
-    assert stream.getvalue().endswith("views         1/2\nreport        0/1\n1 of 3 steps, 0:00.\n")
+    assert stream.getvalue().endswith("views         1/2\nreport        0/1\n1 of 3 jobs, 0:00.\n")
 
 
 def test_the_device_and_what_jobs_say_of_their_gpu_are_shown_once(tmp_path: Path) -> None:

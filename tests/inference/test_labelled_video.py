@@ -259,7 +259,7 @@ def test_what_cannot_be_shown_is_refused(video: Path) -> None:
         ([clip(video), missing], "holds one video, not 2"),
         ([missing], "needs the frames of .*b.mp4: file is missing"),
         ([replace(missing, video="<video 1>")], "was given in memory"),
-        ([replace(missing, signals={"tracks": SignalFile(missing.path)})], "has only signals"),
+        ([replace(missing, signals={"tracks": SignalFile(missing.path)})], "has only tracks"),
     ]:
         with pytest.raises(CoConError, match=sentence):
             saved(*results)

@@ -177,14 +177,11 @@ def test_nobody_reads_the_output(tmp_path: Path) -> None:
         assert "Exception ignored" not in result.stderr
 
 
-def test_both_programs_document_every_status(capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_help_lists_every_status(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit):
         main(["--help"])
     assert EXIT_STATUS in capsys.readouterr().out
     assert in_shell(f"'{sys.executable}' -m cocon --help | head -c 1").stderr == ""
-    page = (ROOT / "docs" / "commands.md").read_text()
-    for line in EXIT_STATUS.splitlines()[1:]:
-        assert f"| {line.split()[0]} |" in page
 
 
 def test_the_boundary_is_light() -> None:

@@ -36,7 +36,7 @@ def path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 @pytest.mark.parametrize(("codec", "view", "channels"), [("delta", "flow", 2), ("jpeg", "rgb", 3)])
 def test_pictures(repository: Path, path: Path, codec: Any, view: str, channels: int) -> None:
     write_shard(path, view, codec, {"a": [encode_as(codec, np.dstack(PICTURES[:channels]), 90)]})
-    np.testing.assert_array_equal(snippet(repository, codec)["picture"], Shard(path).read("a", [0])[0])
+    np.testing.assert_array_equal(snippet(repository, codec)["image"], Shard(path).read("a", [0])[0])
 
 
 def dct_as_specified(frame: bytes) -> np.ndarray:

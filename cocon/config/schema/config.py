@@ -102,7 +102,7 @@ class Config(Section):
         "folder of this file, the working folder, or the program's",
     )
     plugins: tuple[Path, ...] = Field(
-        (), description="Python files that add your own parts, such as an encoder; they are run"
+        (), description="Python files that add your own components, such as an encoder; they are run"
     )
     results: Place = Field(Path("results"), description="folder for everything that is computed")
     shard_storage: str = Field(

@@ -56,7 +56,7 @@ class Loss(Extensible):
     )
     contrast_temperature: PositiveFloat = Field(
         0.07,
-        description="tau of every InfoNCE: sim: infonce, and the presets cmc, nce and coclr (Wu et al. 2018)",
+        description="tau of every InfoNCE: sim: infonce, and the losses cmc, nce and coclr (Wu et al. 2018)",
     )
     recordings_per_batch: int = Field(
         0,

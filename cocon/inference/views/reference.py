@@ -105,7 +105,7 @@ class ViewReference(BaseModel, frozen=True):
             if subject in self.ranges.get(kind, {}):
                 yield from self._difference(kind, subject, float(np.median(values)))
         if any(map(self._has_new_bars, traits)):
-            yield "bars surround the picture: cut them off, unless the training had them too"
+            yield "black bars surround the image: cut them off, unless the training had them too"
 
     def _has_new_bars(self, traits: Traits) -> bool:
         """Return whether the frames have wider bars than the training had, or is likely to have had."""

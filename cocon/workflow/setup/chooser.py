@@ -125,7 +125,7 @@ class Chooser:
         self.new.choose_for_dataset(reason, published_models=list(models))
         left_out = [model for model in named or () if model_views and view_name(model) not in model_views]
         if left_out and self.new.section.form == CLIPS and is_chosen("published_teachers", self.results):
-            reason = "Named models outside model_views help to label the unlabelled clips."
+            reason = "Pretrained models outside model_views help to label the unlabelled clips."
             self.new.choose_for_dataset(reason, published_teachers=True)
         if self.download and not overwrite:
             section = self.new.section.model_copy(update={"model_views": tuple(model_views)})
@@ -222,9 +222,7 @@ class Chooser:
             subjects = self._detect_subjects(self.config, recipe, listing)
         wanted = {PHOTOGRAPH, "pose"} if subjects == "persons" else {PHOTOGRAPH}
         if views := [view for view in self.config.views if view in wanted]:
-            reason = (
-                "Recorded modalities replace inferred views, except the poses of persons in colour videos."
-            )
+            reason = "Extra modalities replace inferred views, except the poses of persons in colour videos."
             new.choose_for_dataset(reason, views=views)
 
     def _keep_usual_or_named_recipe(self, listing: Listing, given: Given) -> None:

@@ -57,7 +57,9 @@ def check_labelled_video(path: Path, videos: Sequence[Video | Result]) -> None:
         raise ConfigError(f"{path} holds one video, not {len(recordings)}", "write a .csv, or name one video")
     video = videos[0]
     if any(file.path.absolute() == video.path.absolute() for file in video.signals.values()):
-        raise ConfigError(f"{path} needs a video, and {video.path} has only signals", "write .csv or .html")
+        raise ConfigError(
+            f"{path} needs a video, and {video.path} has only tracks or sensors", "write .csv or .html"
+        )
     inputs = video.files if isinstance(video, Video) else [video.path]
     files = [file for name in inputs for file in Footage.of(name).files]
     if path.exists() and any(file.exists() and file.samefile(path) for file in files):
