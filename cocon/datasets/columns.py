@@ -8,6 +8,7 @@ from pathlib import Path
 from cocon.config.schema import Columns
 from cocon.errors import DatasetError
 from cocon.files import from_spreadsheet_cell
+from cocon.files.addresses import without_credentials
 from cocon.text.tables import Names, Table, cell_text
 from cocon.text.words import look_alike
 
@@ -127,6 +128,8 @@ def rows_of(table: Table, *, literal: bool) -> list[Row]:
         row = dict(zip(table.columns, texts, strict=True))
         if not literal and not EMPTY.isdisjoint(texts):
             _clear_placeholders(row, table)
+        if "video" in row:  # an address counts as a missing file, whose name many outputs repeat
+            row["video"] = without_credentials(row["video"])
         rows.append((f"{table.place}, line {line}", row))
     return rows
 

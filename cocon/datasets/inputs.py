@@ -14,9 +14,18 @@ from cocon.datasets.own.layout import LAYOUTS, other_files, read_layout
 from cocon.datasets.partners.offsets import Offsets
 from cocon.datasets.video_table import read_videos
 from cocon.errors import DatasetError
-from cocon.files.videos import VIDEO_SUFFIXES, is_picture_folder, left_out_in_words, refuse_url, videos_below
+from cocon.files.videos import (
+    VIDEO_SUFFIXES,
+    is_picture_folder,
+    left_out_in_words,
+    refuse_incomplete_address,
+    refuse_url,
+    videos_below,
+)
 from cocon.signals.recordings import files_in
 from cocon.text.tables import open_table
+from cocon.text.terminal import printable
+from cocon.video import Footage
 
 log = logging.getLogger(__name__)
 
@@ -52,6 +61,7 @@ def videos_from(
     by_id: dict[str, Video] = {}
     for given in paths:
         refuse_url(os.fspath(given))
+        refuse_incomplete_address(os.fspath(given))
         path = Path(given)
         if signals and not _names_recordings(path, columns):
             videos = _signal_files(path)
@@ -59,6 +69,8 @@ def videos_from(
             videos = _videos_in_folder(path)
         elif path.suffix.lower() in _TABLE_SUFFIXES:
             videos = read_videos(path, root, columns)
+            if not (root or signals):  # a table of tracks may name the videos that were tracked
+                _warn_if_all_are_missing(path, videos)
         else:
             videos = [Video(os.fspath(given), path, "", "", {})]
         for video in videos:
@@ -68,6 +80,14 @@ def videos_from(
     if not by_id:
         raise DatasetError("no video is given", "name files, folders of videos, or a table")
     return list(by_id.values())
+
+
+def _warn_if_all_are_missing(table: Path, videos: Iterable[Video]) -> None:
+    if not any(os.path.exists(file) for video in videos for file in Footage.of(video.path).files):
+        log.warning(
+            "no file of %s exists; its paths start from its own folder or the working folder",
+            printable(table),
+        )
 
 
 def _signal_files(path: Path) -> list[Video]:

@@ -4,6 +4,7 @@ A new kind is a module with its ``SOURCE``, a line here, and a class in the sche
 """
 
 from collections import Counter
+from collections.abc import Sequence
 from operator import attrgetter
 from pkgutil import resolve_name
 from typing import Any
@@ -82,11 +83,8 @@ def _checked_clips(settings: Any) -> list[Video]:
     if not videos:
         raise DatasetError("the dataset has no videos", "add rows to its table, or files to its folder")
     for video_id, count in Counter(map(_ID, videos)).items():
-        if count > 1:  # as a.mp4 and a.avi
-            paths = ", ".join(str(video.path) for video in videos if video.id == video_id)
-            raise DatasetError(
-                f"{count} videos have the id '{video_id}': {paths}", "rename or remove all but one of them"
-            )
+        if count > 1:
+            raise _repeated_id([video for video in videos if video.id == video_id])
     if settings.shards > max(len(videos), FEW_SHARDS):
         raise DatasetError(
             f"{settings.shards:,} shards for {counted(len(videos), 'video')}: most are empty",
@@ -95,3 +93,14 @@ def _checked_clips(settings: Any) -> list[Video]:
     if settings.evaluate_on == VALIDATION:
         videos = with_validation_tested(videos)
     return sorted(videos, key=_ID)
+
+
+def _repeated_id(videos: Sequence[Video]) -> DatasetError:
+    """Return the error for videos of one id: one file in several rows, or files such as a.mp4 and a.avi."""
+    paths = [str(video.path) for video in videos]
+    if len(set(paths)) == 1:
+        return DatasetError(f"{paths[0]} is listed {len(paths)} times", "keep only one of its rows")
+    return DatasetError(
+        f"{len(paths)} videos have the id '{videos[0].id}': {', '.join(paths)}",
+        "rename or remove all but one of them",
+    )

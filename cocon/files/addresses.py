@@ -27,6 +27,17 @@ def without_secrets(address: str) -> str:
     return f"{prefix}{_HIDDEN}@{location}" if at_sign else prefix + location
 
 
+def without_credentials(address: str) -> str:
+    """Return an address with stars for its user and password; any other text is unchanged.
+
+    Unlike :func:`without_secrets`, it keeps apart addresses that differ only in their parameters.
+    """
+    scheme = SCHEME.match(address) if "@" in address else None
+    if not scheme:
+        return address
+    return f"{scheme[0]}{_HIDDEN}@{address.rpartition('@')[2]}"
+
+
 class Address(str):
     """A text that equals an address :func:`without_secrets`, so that no message can show them.
 

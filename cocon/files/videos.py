@@ -25,6 +25,8 @@ _NO_VIDEO = (
 _STREAM = re.compile(r"(rtsps?|https?|rtmps?|srt|rtp|udp|tcp)://")
 #: Matches the address of a file to download. With parameters, such a name may be that of a live stream.
 _DOWNLOAD = re.compile(r"https?://[^?]+/[^?]*\.(mp4|m4v|mov|avi|mkv|wmv|csv|zip)", re.IGNORECASE)
+#: Matches USER:PASSWORD@HOST/PATH, which is an address without its scheme.
+_WITHOUT_SCHEME = re.compile(r"[^/\\:]+:[^/\\]+@(?P<location>[\w.-]+(:\d+)?)/.*")
 
 
 def videos_below(
@@ -117,6 +119,16 @@ def refuse_url(name: str, where: str = "") -> None:
         if is_stream(name):
             hint += "; a live stream is labelled by `cocon predict ADDRESS`, or by a model's watch()"
         raise DatasetError(f"{where}{without_secrets(name)} is a URL, not a file", hint)
+
+
+def refuse_incomplete_address(name: str) -> None:
+    """Raise DatasetError for an address without its scheme, whose password an output would repeat."""
+    address = _WITHOUT_SCHEME.fullmatch(name)
+    if address and not os.path.lexists(name.partition("/")[0]):
+        raise DatasetError(
+            f"***@{address['location']} is neither a file nor a complete address",
+            "the address of a stream begins with rtsp:// or http://",
+        )
 
 
 def is_stream(name: str) -> bool:

@@ -9,6 +9,7 @@ from cocon.commands.run_folder import describe_folder
 from cocon.commands.run_guide import Choices
 from cocon.commands.run_tables import one_table
 from cocon.config.load import load_config
+from cocon.config.schema import FolderDataset
 from cocon.datasets.own.split_lists import splits_of_lists
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
@@ -85,6 +86,29 @@ def test_a_project_that_was_made_of_the_last_list_keeps_it(caplog: pytest.LogCap
     begin(Path("val.txt"))
     assert table_of(LISTS) == Path("val.txt")
     assert "--table train.txt is ignored, since --table val.txt follows" in caplog.text
+
+
+def test_an_address_in_a_list_is_a_missing_file_without_its_password() -> None:
+    with Path("train.txt").open("a") as rows:
+        rows.write(
+            "rtsp://admin:secret@camera/live?channel=1 0\nrtsp://admin:secret@camera/live?channel=2 0\n"
+        )
+    joined = table_of(LISTS)
+    assert "secret" not in joined.read_text()
+    settings = FolderDataset(kind="folder", recipe="small", shards=1, videos="videos", table=Path("own.csv"))
+    settings.table.write_text("video,label,split\nrtsp://admin:secret@camera/live,0,train\n")
+    assert [video.id for video in list_videos(settings)] == ["rtsp:/***@camera/live"]
+
+
+def test_a_clip_in_two_lists_is_named_until_one_row_is_left() -> None:
+    begin(table_of(LISTS))
+    Path("val.txt").write_text("a_0_1.mp4 0\nc_0_1.mp4 0\nd_0_1.mp4 1\n")
+    table_of(LISTS)
+    with pytest.raises(DatasetError, match=r"a_0_1\.mp4 is listed 2 times"):
+        splits()
+    Path("val.txt").write_text("c_0_1.mp4 0\nd_0_1.mp4 1\n")
+    table_of(LISTS)
+    assert splits() == ["train", "train", "test", "test"]
 
 
 def test_of_other_tables_the_last_counts(caplog: pytest.LogCaptureFixture) -> None:

@@ -110,3 +110,16 @@ def test_a_folder_obeys_its_layout_and_shows_it() -> None:
     coloured = np.flatnonzero(np.ptp(np.asarray(cv2.imread("r.jpg"))[200], axis=1) > 60)
     assert coloured[[0, -1]] == pytest.approx([324, 644], abs=3)
     assert "cannot be written" in list(preview(videos, Path("a.mp4/r.jpg")))[-1]
+
+
+def test_a_table_without_any_of_its_files_says_where_paths_start(
+    tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
+    table = tmp_path / "clips.csv"
+    table.write_text("video\nx.mp4\ny.mp4\n")
+    videos_from([table])
+    assert "its paths start from its own folder or the working folder" in caplog.text
+    caplog.clear()
+    (tmp_path / "x.mp4").touch()
+    videos_from([table])
+    assert "its paths start" not in caplog.text

@@ -313,6 +313,10 @@ def test_names_of_published_models_may_be_separated_by_spaces() -> None:
         ("empty --model model", "empty has no videos"),
         ("new --model new", "new is not a model"),
         ("https://example.org/a.mp4 --model model", "is a URL, not a file"),
+        (
+            "admin:secret@camera:554/live --model model",
+            "@camera:554 is neither a file nor",
+        ),
         ("new --model model --evaluate", "no video has one of the classes"),
         ("new --model model --evaluate --timeline", "one folder and its table of events"),
         ("new --model model --table t.csv", "one folder and its table of events"),

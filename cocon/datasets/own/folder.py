@@ -193,7 +193,7 @@ def open_labels(settings: FolderDataset, path: Path) -> Iterator[Table]:
             "'table:' if the folders are the classes",
         )
     with open_clips(path, known_names(settings.columns), [settings.videos], settings.columns) as table:
-        if names := _guess_header(table.columns):
+        if names := _guess_header(path, table.columns):
             table.name_columns(names)
         _name_video_and_label(table, settings.columns)
         yield table
@@ -254,7 +254,7 @@ def _name_video_and_label(table: Table, columns: Columns) -> None:
             table.need(key, hint=f"it needs video,label; or add {options}")
 
 
-def _guess_header(cells: Sequence[str]) -> list[str]:
+def _guess_header(path: Path, cells: Sequence[str]) -> list[str]:
     """Infer column names from a first line that is a row of data. Return [] if it is a real header."""
     suffixes = (*VIDEO_SUFFIXES, *RARE_SUFFIXES)
     if len(cells) == 2 and cells[1].isdecimal() and re.search(r"\D\d", cells[0]):  # AUTSL: signer0_sample1,41
@@ -269,6 +269,8 @@ def _guess_header(cells: Sequence[str]) -> list[str]:
             names.append("split")
         else:
             names.append("label" if cell else "")
+    if names == ["video"]:
+        raise DatasetError(f"{path} lists videos without labels", f"write a label after each: '{cells[0]} 0'")
     if sorted(filter(None, names)) not in (["label", "video"], ["label", "split", "video"]):
         raise DatasetError(
             f"the first line of the table is a data row: {','.join(cells)}",

@@ -115,7 +115,7 @@ def _found_in(videos: Sequence[Video], config: Config, download: bool) -> tuple[
     frames = f"{counts['frames']} sampled frames"
     counted = f"in {counts['convincing']} of {frames}"
     if counts["persons"]:
-        return "persons", f"The videos show persons (clearly {counted})"
+        return "persons", f"The videos show persons (the detector is confident {counted}, which is enough)"
     # It also misses persons who are very small, or seen from above.
     finding = f"finds a person only {counted}" if counts["convincing"] else f"finds nobody in {frames}"
     return "other", f"The person detector {finding}, so what moves is the subject"
