@@ -354,10 +354,14 @@ class ShardSet:
         counts = [f"{len(ids)} {description} (first: '{ids[0]}')" for ids, description in mismatches if ids]
         if counts:
             folder = self.shards[0].path.parent
+            hint = f"run the extraction again: cocon run {extraction_target(self.shards[0].path)}"
+            if absent or changed:
+                hint += "; add --forceall if it finds nothing to do"
+            else:
+                hint = f"if the list is cut short, add `--forcerun index` to your run; otherwise {hint}"
             raise ShardError(
                 f"the shards in {folder} do not match the list of {len(listed)} videos: {', '.join(counts)}",
-                f"run the extraction again: cocon run {extraction_target(self.shards[0].path)}; "
-                "add --forceall if it finds nothing to do",
+                hint,
             )
 
     def of_video(self, video_id: str) -> Shard:

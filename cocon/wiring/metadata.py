@@ -5,6 +5,7 @@ finished.
 """
 
 import math
+import os
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable
 from graphlib import TopologicalSorter
@@ -53,7 +54,8 @@ class Metadata:
             keep_former_release(self._project.config.results / dataset)
         for node, job in self._reruns.with_jobs(self._workflow.dag.jobs):
             if len(node.output) > len(job.results) and self._project.records.has_notes_on(job):
-                self._project.records.note(job.results, {"files": list(node.output)})
+                files = [*node.output, *filter(os.path.exists, job.side_outputs)]
+                self._project.records.note(job.results, {"files": files})
         if self._project.records.has_unsaved_notes:
             self._project.records.save()
             self._project.times.read_new_records()
@@ -73,7 +75,11 @@ class Metadata:
                 project.lists.note_files(dataset, project.times)
         self._list_shards(nodes)
         project.times.save([*free_datasets, _COMBINED])
-        project.times.will_be_replaced(file for node in nodes for file in node.output)
+        project.times.will_be_replaced(file for node in nodes for file in self._outputs_of(node))
+
+    def _outputs_of(self, node: Any) -> list[str]:
+        side_outputs = [file for _, job in self._reruns.with_jobs([node]) for file in job.side_outputs]
+        return [*node.output, *side_outputs]
 
     def _list_shards(self, nodes: Iterable[Any]) -> None:
         """Hand the videos of their shards to the extractions among some jobs."""
@@ -99,14 +105,17 @@ class Metadata:
         times = self._project.times
         finished = set(filter(has_finished, self._planned_nodes)) - repairs.skipped
         repaired = set(filter(repairs.has_same_inputs, finished))
-        # A training may outlast its inputs, and its record identifies them.
         trainings = {node for node, job in self._reruns.with_jobs(finished) if job.is_training}
         times.accept_edits({file for node in finished for file in node.input})
         times.read_new_records()
         for node in TopologicalSorter(self._workflow.dag.dependencies).static_order():
             if node in finished:
-                sources = () if node in trainings else node.input
-                times.note_job(node.output, sources, is_repair=node in repaired)
+                times.note_job(
+                    self._outputs_of(node),
+                    node.input,
+                    is_repair=node in repaired,
+                    is_training=node in trainings,
+                )
         times.save([*self._reruns.datasets, _COMBINED])
         self.forget_shards(self._reruns.datasets)
 

@@ -76,7 +76,7 @@ class Repairs:
             self._reruns.say_once(f"{dataset}: results are missing")
         else:
             return False
-        self._reruns.say_once("the jobs after a rebuilt result are skipped if it comes out the same")
+        self._reruns.say_once("jobs that only follow a rebuilt result are skipped if it comes out the same")
         return True
 
     def _find_costly_gap(self, dataset: str) -> bool:

@@ -132,10 +132,12 @@ class Reruns:
             self._explain(job, reasons)
         elif returned := self._returned_videos(job):
             self.say_once(f"{job.title}: the source file of {named(returned)} exists again")
-        elif self._records.is_pending(job):
-            self.say_once(f"{job.dataset}: a rerun was interrupted, and is continued; --touch cancels it")
-        else:
+        elif not self._records.is_pending(job):
             return []
+        elif self._records.is_damaged(job):
+            self.say_once(f"{job.title}: its record is damaged")
+        else:
+            self.say_once(f"{job.dataset}: a rerun was interrupted, and is continued; --touch cancels it")
         self._changed_results.add(job.results)
         return self.marker()
 

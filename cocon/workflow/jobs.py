@@ -42,6 +42,8 @@ class Job:
         rows: what messages call the rows of its table of videos.
         names_videos: whether a run says that its videos have changed. Otherwise only the manifest's job does.
         gone: the ids of the videos that it would extract, and whose files are gone.
+        side_outputs: files that its record describes, but that its rule does not declare. So a finished job
+            of an earlier release, which has not written them, does not run again.
     """
 
     results: tuple[str, ...]
@@ -58,6 +60,7 @@ class Job:
     rows: str = "videos"
     names_videos: bool = True
     gone: Sequence[str] = ()
+    side_outputs: Sequence[str] = ()
 
     @property
     def dataset(self) -> str:

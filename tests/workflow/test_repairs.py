@@ -68,6 +68,7 @@ def _in_a_copy(finished: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
         ("pretrain/random/rgb.safetensors", "Initialising"),
         ("model/classifier.npz", "Fitting"),
         ("made/model.json", "Fitting"),
+        ("test_predictions.csv", "Summarising"),
     ],
 )
 def test_only_what_is_cut_short_is_rebuilt(name: str, job: str) -> None:
@@ -161,6 +162,39 @@ def test_a_damaged_table_of_the_pretraining_trains_nothing() -> None:
     assert "up to date" not in output
     assert "Pretraining" not in jobs_done(output + follow_hint(output) + cocon(COMMAND))
     assert_all_is_well()
+
+
+def test_a_manifest_that_is_cut_at_a_line_end_is_listed_again_without_a_training() -> None:
+    manifest = RESULTS / "manifest.csv"
+    lines = manifest.read_text().splitlines(keepends=True)
+    manifest.write_text("".join(lines[:-1]))
+    assert "add `--forcerun index`" in cocon(COMMAND, fails=True)
+    assert {"Extracting", "Pretraining"}.isdisjoint(jobs_done(cocon(f"{COMMAND} --forcerun index")))
+    assert_all_is_well()
+
+
+def test_a_damaged_record_is_the_reason_that_a_run_gives() -> None:
+    cut_short(RESULTS / "made/model.json")
+    assert "its record is damaged" in cocon(f"{COMMAND} --dry-run")
+
+
+def test_touch_accepts_no_unreadable_encoder() -> None:
+    cut_short(RESULTS / "pretrain/cmc_sync/together/rgb.safetensors")
+    cocon(f"{COMMAND} --touch")
+    assert "together is incomplete" in cocon(f"{COMMAND} --dry-run")
+
+
+def test_the_predictions_of_an_earlier_run_are_written_again() -> None:
+    predictions = RESULTS / "test_predictions.csv"
+    former = predictions.read_bytes()
+    table = Path("clips.csv")
+    table.write_text(table.read_text().replace(",test,", ",train,", 1))
+    cocon(COMMAND)
+    assert_all_is_well()
+    current = predictions.read_bytes()
+    predictions.write_bytes(former)
+    assert set(jobs_done(cocon(COMMAND))) == {"Summarising"}
+    assert predictions.read_bytes() == current != former
 
 
 def test_an_edit_stays_and_touch_accepts_it() -> None:

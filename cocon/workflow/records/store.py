@@ -112,13 +112,18 @@ class Records:
         """Return whether a rerun of a job has been asked for, and has not finished."""
         return any(self._record(result).get("pending") for result in job.results)
 
+    def is_damaged(self, job: Job) -> bool:
+        """Return whether a job has a record that cannot be read."""
+        path = self.path(job.results[0])
+        return path.exists() and not read(path)
+
     def mark_pending(self, job: Job) -> None:
         """Note that a job has to run again, if it has ever run. Its next record lacks the mark."""
         self.note([result for result in job.results if self._record(result)], {"pending": True})
 
     def command(self, job: Job, files: Iterable[str]) -> str:
         """Return the shell command that writes a job's record, once it has made these files."""
-        entries: Document = {"files": list(files), "with": job.depends}
+        entries: Document = {"files": [*files, *job.side_outputs], "with": job.depends}
         if job.code:
             entries["code"] = job.code
         if job.gone:
@@ -167,7 +172,7 @@ class Records:
             return
         recorded = self.settings(job)
         if not recorded or ("videos" in job.depends and "videos" not in recorded):
-            is_cut_short = not self._record(job.results[0]) and self.path(job.results[0]).exists()
+            is_cut_short = not self._record(job.results[0]) and self.is_damaged(job)
             if is_cut_short and not job.is_training and not is_costly(job.results[0]):
                 self.note(job.results, {"pending": True})  # nothing tells which run has made its results
             self.note(job.results, {"with": merged(job.read_provenance(), recorded) or job.depends})

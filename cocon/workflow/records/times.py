@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 from cocon.errors import CoConError
 from cocon.files import write_text
-from cocon.workflow.records.damage import is_cut_short, is_editable
+from cocon.workflow.records.damage import is_cut_short, is_editable, is_unreadable
 from cocon.workflow.records.outputs import (
     Content,
     Output,
@@ -261,18 +261,30 @@ class ResultTimes:
                 former = self._verdicts[path].content.former  # without its own hashes: an edit may be undone
                 self._verdicts[path] = _Verdict(State.INTACT, Content(edited_at, {}, {}, former))
 
-    def note_job(self, outputs: Iterable[str], inputs: Iterable[str], *, is_repair: bool = False) -> None:
+    def note_job(
+        self,
+        outputs: Iterable[str],
+        inputs: Iterable[str],
+        *,
+        is_repair: bool = False,
+        is_training: bool = False,
+    ) -> None:
         """Note a finished job, after those that have made its inputs and after :meth:`read_new_records`.
 
         Args:
             outputs: what it has made.
             inputs: the files of which no earlier version may go with these outputs.
             is_repair: whether it had the settings and inputs of its last run. An equal output keeps its time.
+            is_training: if so, the outputs go with any version of the inputs, which its record identifies.
         """
         sources = self._newest_of_each_folder(inputs)
         earliest = max([self._now, *(made_at for made_at, _ in sources.values())])  # clocks of nodes differ
+        if is_training:
+            sources = {}
         for path in self._outputs.keys() & map(os.path.normpath, outputs):
             with suppress(OSError):
+                if self._is_still_unreadable(path):  # `--touch` has not made it again
+                    continue
                 if is_repair and self.is_as_before(path):
                     made_at = self._verdicts[path].content.time
                 else:
@@ -280,6 +292,10 @@ class ResultTimes:
                 former = self._verdicts[path].content.history if path in self._verdicts else []
                 self._verdicts[path] = _Verdict(State.INTACT, Content(made_at, {}, sources, former))
                 self._replaced.discard(path)
+
+    def _is_still_unreadable(self, path: str) -> bool:
+        was_incomplete = path in self._verdicts and self._verdicts[path].state is State.INCOMPLETE
+        return was_incomplete and any(is_unreadable(Path(path + member)) for member in members_of(path))
 
     def _newest_of_each_folder(self, inputs: Iterable[str]) -> Sources:
         """Choose the sources of a result. All shards would make its record large."""

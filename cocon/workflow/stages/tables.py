@@ -3,6 +3,7 @@
 import os
 from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
 from cocon.config.keys_read import protocol_settings, shown_in_report
@@ -81,13 +82,13 @@ def summary(project: Project, dataset: str) -> Job:
     job = summary_job(project, dataset, cells, audit=[project.paths.audit(dataset)], no_accuracy=reason)
     manifest = project.paths.manifest(dataset)
     evaluation = project.config.recipe_of(dataset).evaluation
-    return job.extended(
+    predictions = f"{project.paths.dataset(dataset)}/test_predictions.csv"
+    return replace(job, side_outputs=[predictions]).extended(
         {"manifest": manifest},
         {"evaluation": {"model_protocol": evaluation.model_protocol}},
         manifest=manifest,
         protocol=evaluation.model_protocol if evaluation.saves_finetuned else None,
-        # It is no output of the rule, or projects that lack it would make their summary and model again.
-        predictions=f"{project.paths.dataset(dataset)}/test_predictions.csv",
+        predictions=predictions,
     )
 
 

@@ -102,6 +102,19 @@ def test_a_job_that_has_run_again_is_newer_than_a_clock_that_was_ahead() -> None
     assert is_outdated()
 
 
+def test_a_training_is_no_older_than_an_input_of_the_same_run() -> None:
+    """`--touch` gives a folder no new time, and the clocks of nodes differ."""
+    run()
+    times = ResultTimes(ROOT)
+    times.load("mine")
+    times.will_be_replaced([TABLE, SUMMARY])
+    os.utime(TABLE, (2**32, 2**32))
+    times.note_job([TABLE], [])
+    times.note_job([SUMMARY], [TABLE], is_training=True)
+    times.save(["mine"])
+    assert not is_outdated()
+
+
 def test_an_edit_of_what_no_run_has_noted_is_told_by_its_time() -> None:
     for record in ROOT.glob("mine/made/*.json"):
         os.utime(record, (LONG_AGO, LONG_AGO))
