@@ -178,12 +178,6 @@ def test_a_damaged_record_is_the_reason_that_a_run_gives() -> None:
     assert "its record is damaged" in cocon(f"{COMMAND} --dry-run")
 
 
-def test_touch_accepts_no_unreadable_encoder() -> None:
-    cut_short(RESULTS / "pretrain/cmc_sync/together/rgb.safetensors")
-    cocon(f"{COMMAND} --touch")
-    assert "together is incomplete" in cocon(f"{COMMAND} --dry-run")
-
-
 def test_the_predictions_of_an_earlier_run_are_written_again() -> None:
     predictions = RESULTS / "test_predictions.csv"
     former = predictions.read_bytes()

@@ -37,11 +37,6 @@ def is_cut_short(file: Path) -> bool:
     return file.stat().st_size == 0
 
 
-def is_unreadable(file: Path) -> bool:
-    """Return whether a binary result is cut short. A text that looks so may be just what a user wants."""
-    return file.suffix in (".h5", ".npz", ".safetensors") and is_cut_short(file)
-
-
 def _is_shard(file: Path) -> bool:
     return file.suffix == ".h5" and file.parent.parent.name == "shards"
 

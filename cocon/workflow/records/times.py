@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 from cocon.errors import CoConError
 from cocon.files import write_text
-from cocon.workflow.records.damage import is_cut_short, is_editable, is_unreadable
+from cocon.workflow.records.damage import is_cut_short, is_editable
 from cocon.workflow.records.outputs import (
     Content,
     Output,
@@ -283,8 +283,6 @@ class ResultTimes:
             sources = {}
         for path in self._outputs.keys() & map(os.path.normpath, outputs):
             with suppress(OSError):
-                if self._is_still_unreadable(path):  # `--touch` has not made it again
-                    continue
                 if is_repair and self.is_as_before(path):
                     made_at = self._verdicts[path].content.time
                 else:
@@ -292,10 +290,6 @@ class ResultTimes:
                 former = self._verdicts[path].content.history if path in self._verdicts else []
                 self._verdicts[path] = _Verdict(State.INTACT, Content(made_at, {}, sources, former))
                 self._replaced.discard(path)
-
-    def _is_still_unreadable(self, path: str) -> bool:
-        was_incomplete = path in self._verdicts and self._verdicts[path].state is State.INCOMPLETE
-        return was_incomplete and any(is_unreadable(Path(path + member)) for member in members_of(path))
 
     def _newest_of_each_folder(self, inputs: Iterable[str]) -> Sources:
         """Choose the sources of a result. All shards would make its record large."""
