@@ -18,7 +18,6 @@ ROOT_FILES = {
     "config.yaml": "config.yaml",
     "CITATION.cff": "CITATION.cff",
     "cocon/losses/cocon.py": "cocon/losses/cocon.py",
-    "cocon/losses/terms.py": "cocon/losses/terms.py",
     "cocon/losses/cpc.py": "cocon/losses/cpc.py",
     "cocon/losses/sync.py": "cocon/losses/sync.py",
     "cocon/losses/sim.py": "cocon/losses/sim.py",
