@@ -89,7 +89,7 @@ def test_the_manual_s_own_rules_and_its_renamed_module(workflow: Workflow, repos
     results = workflow.folder / "results" / "mine"
 
     workflow.snakefile = repository / "examples" / "own_rules.smk"
-    assert workflow.snakefile.read_text().startswith(example)
+    assert workflow.snakefile.read_text() == example
     workflow.run("results/mine/lab/mean_rgb.csv", "results/mine/lab/features_random_rgb.csv")
     features = read_features(results / "features/random/rgb.h5")
     rows = list(csv.reader((results / "lab/features_random_rgb.csv").read_text().splitlines()))
