@@ -135,6 +135,9 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     archives: null  # where get_<name> puts its archives, or finds yours; null: next to the videos [path or null]
     # archives or folders that get_<name> takes as they are, instead of downloading [list, each path]
     from_archives: []
+    # the classes that are used, named as in the official lists; the download stays whole, and a part gets no published
+    # figures beside it; empty: all [list, each text]
+    classes: []
     kind: ucf101  # UCF101 (Soomro et al. 2012)
     videos: data/ucf101/videos  # folder with <Class>/v_<Class>_gXX_cYY.avi [path]
     lists: data/ucf101/lists  # folder with classInd.txt, trainlist01.txt, testlist01.txt, ... [path]

@@ -23,8 +23,8 @@ from cocon.datasets.own.layout import LAYOUTS
 from cocon.datasets.own.likely_files import with_likely_file
 from cocon.datasets.own.ranges import check_ends, overlapping
 from cocon.datasets.own.unlabelled import is_untrimmed, why_no_accuracy
-from cocon.datasets.published import Official, archive_folder
-from cocon.datasets.registry import source
+from cocon.datasets.published import archive_folder
+from cocon.datasets.registry import is_part, source
 from cocon.datasets.splits import (
     check_labels,
     evaluated_splits,
@@ -88,10 +88,9 @@ def check_videos(
         DatasetError: with the first files that are missing, or that are in train and test, or with the
             line of a range beyond the end of its file.
     """
-    dataset_source = source(settings.kind)
     duplicates = _same_files(videos) if settings.own else []
     findings = [
-        *against_official(videos, dataset_source.official),
+        *against_official(settings, videos),
         *_spelling_faults(videos),
         *_table_notes(settings, videos),
     ]
@@ -155,7 +154,7 @@ def find(
         second_files: the videos of other cameras, which may lie in the same folder.
     """
     official = source(settings.kind).official
-    yield from against_official(videos, official)
+    yield from against_official(settings, videos)
     yield from _label_faults(settings, videos)
     yield from _spelling_faults(videos)
     yield from _table_notes(settings, videos)
@@ -184,7 +183,15 @@ def find(
             f"{_videos_have(short)} fewer than {min_frames} frames{rate}: {examples}", serious=False
         )
     folder = settings.root / "videos" if settings.rendered else settings.videos
-    yield from _stray_files([*videos, *(Video("", file, "", "", {}) for file in second_files)], folder)
+    second_videos = [Video("", file, "", "", {}) for file in second_files]
+    yield from _stray_files([*videos, *second_videos], folder, _files_of_other_classes(settings))
+
+
+def _files_of_other_classes(settings: Any) -> set[str]:
+    """Return the names of the listed files that the key ``classes`` leaves out."""
+    chosen = settings.chosen_classes
+    whole = source(settings.kind).list_videos(settings) if chosen else []
+    return {video.path.name for video in whole if video.label not in chosen}
 
 
 def about_observed_views(
@@ -212,8 +219,11 @@ def about_observed_views(
             yield Finding(f"{_videos_have(lacking)} no view {name}: {examples}", serious=False)
 
 
-def against_official(videos: Sequence[Video], official: Official) -> Iterator[Finding]:
-    """Yield the differences between the lists and the counts that the data set's authors published."""
+def against_official(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
+    """Yield the differences between the lists and the published counts, which a chosen part need not have."""
+    if is_part(settings):
+        return
+    official = source(settings.kind).official
     labels = sorted({video.label for video in videos})
     if official.classes and len(labels) != official.classes:
         yield Finding(f"the lists have {len(labels)} classes, but the published number is {official.classes}")
@@ -422,8 +432,8 @@ def _several_names(duplicates: Sequence[Sequence[Video]]) -> Iterator[Finding]:
         yield Finding(f"the same content has several names{also}: {examples}", serious=labels_conflict)
 
 
-def _stray_files(videos: Sequence[Video], folder: Path) -> Iterator[Finding]:
-    """Report files in the folder of another class, and files that no list names."""
+def _stray_files(videos: Sequence[Video], folder: Path, unused_names: set[str]) -> Iterator[Finding]:
+    """Report files in the folder of another class, and files that no list names, nor ``unused_names``."""
     by_name: dict[str, list[Video]] = defaultdict(list)
     for video in videos:
         by_name[video.path.name].append(video)
@@ -452,7 +462,7 @@ def _stray_files(videos: Sequence[Video], folder: Path) -> Iterator[Finding]:
         )
         if is_owned and folder_label in labels and folder_label != _normalised_label(owners[0].label):
             misplaced.append(f"{path} belongs to {owners[0].label}")
-        elif not is_listed:
+        elif not is_listed and path.name not in unused_names:
             unlisted.append(str(path))
     listed.update(real_location(folder / name) for name in LAYOUTS)
     if line := left_out_in_words([path for path in left_out if real_location(path) not in listed]):

@@ -1,7 +1,7 @@
 """The description of a kind of data set: its :class:`Source`, official counts and archives."""
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path, PurePath
 from typing import Any
@@ -62,6 +62,7 @@ class Official:
         per_class: the numbers of training and test videos per class, or empty if they vary.
         expected: the approximate numbers of training and test videos, if ``splits`` is empty.
         extent: the amount of video, or None if unknown.
+        class_names: the names of the classes, or none if only the lists tell them.
     """
 
     videos: int = 0
@@ -71,11 +72,18 @@ class Official:
     per_class: tuple[int, int] | tuple[()] = ()
     expected: tuple[int, int] = (0, 0)
     extent: Extent | None = None
+    class_names: frozenset[str] = frozenset()
 
     @property
     def typical_split(self) -> tuple[int, int]:
         """The numbers of training and test videos in the first split, or else the expected ones."""
         return next(iter(self.splits.values()), self.expected)
+
+    def has_classes(self, names: Collection[str]) -> bool:
+        """Return whether these are the published classes. Where their names are unknown, the number tells."""
+        if self.class_names:
+            return set(names) == self.class_names
+        return len(set(names)) == self.classes
 
 
 @dataclass(frozen=True)

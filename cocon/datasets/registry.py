@@ -13,6 +13,7 @@ from cocon.datasets.elsewhere import stand_in_for_absent_videos
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import VALIDATION, Video, no_collection
+from cocon.datasets.public.chosen_classes import check_names, videos_of_classes
 from cocon.datasets.published import Source
 from cocon.datasets.splits import with_validation_tested
 from cocon.errors import DatasetError
@@ -38,6 +39,19 @@ def source(kind: str) -> Source:
     entry = SOURCES[kind]
     description: Source = resolve_name(f"{entry}:SOURCE") if isinstance(entry, str) else entry
     return description
+
+
+def is_part(settings: Any) -> bool:
+    """Return whether the key ``classes`` leaves out any of a data set's published classes."""
+    chosen = settings.chosen_classes
+    return bool(chosen) and not source(settings.kind).official.has_classes(chosen)
+
+
+def check_published_classes(settings: Any) -> None:
+    """Check the key ``classes`` without lists, by the published names. Raise an ``UnknownClassError``."""
+    dataset_source = source(settings.kind)
+    if names := dataset_source.official.class_names:
+        check_names(settings.classes, names, dataset_source.title)
 
 
 def listing_of(settings: Any) -> Listing:
@@ -66,8 +80,8 @@ def list_clips(settings: Any) -> Listing:
     With ``evaluate_on: validation``, the validation videos are tested and the test videos are not used.
 
     Raises:
-        DatasetError: when lists are missing or contradict themselves, there are far more shards than videos,
-            or no validation videos to evaluate on, with what to do about it.
+        DatasetError: when lists are missing or contradict themselves, a chosen class is unknown, there are
+            far more shards than videos, or no validation videos to evaluate on, with what to do about it.
     """
     if settings.observed:
         from cocon.datasets.paired import list_with_observed_views  # it loads all readers
@@ -80,6 +94,8 @@ def list_clips(settings: Any) -> Listing:
 def _checked_clips(settings: Any) -> list[Video]:
     with no_collection():
         videos = source(settings.kind).list_videos(settings)
+    if videos and settings.chosen_classes:
+        videos = videos_of_classes(videos, settings.classes, f"the lists of {settings.lists}")
     if not videos:
         raise DatasetError("the dataset has no videos", "add rows to its table, or files to its folder")
     for video_id, count in Counter(map(_ID, videos)).items():

@@ -6,11 +6,12 @@ al., MemDPC, ECCV 2020 (arXiv 2008.01065). DPC and CMC are as quoted in P, MemDP
 
 A published figure is compared with ours if data set, architecture, input size, views and data of the
 pretraining are the same (`Setting`). DPC's loss is L_cpc of one view, so DPC is compared with our
-stage 1. All other differences from the paper are listed beside the figure.
+stage 1. All other differences from the paper are listed beside the figure. A part of a data set that the
+key ``classes`` chooses gets no published figures, and a copy with other classes gets them with a note.
 """
 
 from collections.abc import Iterable, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from statistics import mean
 from typing import Any
 
@@ -19,6 +20,7 @@ from pydantic import Field
 from cocon.config.schema import Layers, PositiveInt, Protocol, Section
 from cocon.datasets.registry import source
 from cocon.evaluation.metrics import Result, deviation
+from cocon.text.words import joined_clauses
 
 SOURCES = {
     "P": "Rai et al. 2021, arXiv 2104.14764",
@@ -118,6 +120,21 @@ class Setting(Section):
     differences: tuple[str, ...] | None = Field(
         None, description="a line for each difference from the paper's experiment; null: not known"
     )
+    is_part: bool = Field(False, description="whether only some chosen classes were tested")
+    other_classes: int = Field(
+        0, description="number of the tested classes if they are not the published ones; otherwise 0"
+    )
+
+    @property
+    def note_on_classes(self) -> str:
+        """The sentence that belongs beside published figures if they are of other classes, or ""."""
+        if not self.other_classes:
+            return ""
+        public = source(self.kind)
+        return (
+            f"Published figures are of the {public.official.classes} classes of {public.title}, and not "
+            f"comparable with those of this copy's {self.other_classes}."
+        )
 
     @property
     def network(self) -> str:
@@ -138,7 +155,8 @@ class PaperCell:
         splits: the splits that were evaluated.
         coverage: the smallest fraction of a split's test videos that was evaluated.
         differences: how our experiment differs from the paper's.
-        warning: a sentence on test videos that the pretraining has seen, if it has seen any.
+        warning: sentences on classes that are not the published ones, and on test videos that the
+            pretraining has seen.
     """
 
     published: Published
@@ -163,6 +181,17 @@ class PaperCell:
         }
 
 
+def figures_beside(kind: str, protocol: str, setting: Setting | None) -> list[Published]:
+    """Return all published figures to show beside a protocol's results, whose ``setting`` may be unknown."""
+    figures = published(kind, protocol)
+    if setting and setting.is_part:
+        return []
+    if setting and setting.other_classes:
+        note = f"of {source(kind).official.classes} classes, not of these {setting.other_classes}"
+        return [replace(figure, note=joined_clauses(note, figure.note)) for figure in figures]
+    return figures
+
+
 def cells_beside(results: Iterable[Result], setting: Setting) -> list[PaperCell]:
     """Return the published figures that have a result of ours in ``setting``, in the order of the paper."""
     tuned = [result for result in results if result.task.protocol == "finetune"]
@@ -176,9 +205,8 @@ def cells_beside(results: Iterable[Result], setting: Setting) -> list[PaperCell]
             accuracies = [result.top1 for result in ours]
             splits = tuple(dict.fromkeys(result.task.split for result in ours))
             coverage = min(result.coverage for result in ours)
-            cells.append(
-                PaperCell(figure, mean(accuracies), deviation(accuracies), splits, coverage, differences)
-            )
+            cell = PaperCell(figure, mean(accuracies), deviation(accuracies), splits, coverage, differences)
+            cells.append(replace(cell, warning=setting.note_on_classes))
     return cells
 
 
@@ -197,6 +225,8 @@ def whole_table(cells: Sequence[PaperCell]) -> list[PaperCell]:
 
 def _comparable(setting: Setting) -> list[Published]:
     """Return the published fine-tuning figures in this setting whose method we implement."""
+    if setting.is_part:
+        return []
     return [
         figure
         for figure in published(setting.kind, "finetune")

@@ -11,7 +11,7 @@ from typing import Any
 
 from cocon.config import flat, keys_read, merged
 from cocon.config.schema import Config, Recipe
-from cocon.datasets.registry import source
+from cocon.datasets.registry import is_part, source
 
 _DETECTED = {"backend": "detectron2", "short_side": 80, "detectron2": {"frame_short_side": 192}}
 _RESNET18_AT_128 = {
@@ -50,7 +50,8 @@ def paper_differences(config: Config, dataset: str, video_counts: Mapping[str, i
     by_kinetics = is_224 or config.datasets[pretrained_on].kind == "kinetics400"
     lines = [
         *_data_differences(config, dataset, by_kinetics),
-        *_size_differences(config, video_counts),
+        *_size_differences(config, dataset, video_counts.get(dataset)),
+        *_size_differences(config, pretrained_on, video_counts.get(pretrained_on)),
         *_pretraining_differences(config, pretrained_on, _paper_recipe(is_224, kinetics=by_kinetics)),
         *_finetuning_differences(config, dataset, _paper_recipe(is_224, kinetics=False)),
     ]
@@ -62,6 +63,9 @@ def splits_seen_in_pretraining(config: Config, dataset: str) -> list[str]:
     evaluated = config.datasets[dataset]
     pretrained = config.datasets[config.trained_on(dataset)]
     if pretrained.kind != evaluated.kind:
+        return []
+    are_parts = pretrained.chosen_classes and evaluated.chosen_classes
+    if are_parts and pretrained.chosen_classes.isdisjoint(evaluated.chosen_classes):
         return []
     splits = []
     for split in evaluated.splits:
@@ -100,10 +104,13 @@ def _data_differences(config: Config, dataset: str, by_kinetics: bool) -> Iterat
         yield from _compare({"views": sorted(evaluated_views)}, {"views": paper_views})
 
 
-def _size_differences(config: Config, video_counts: Mapping[str, int]) -> Iterator[str]:
-    for dataset, count in video_counts.items():
-        public = source(config.datasets[dataset].kind)
-        official = public.official
+def _size_differences(config: Config, dataset: str, count: int | None) -> Iterator[str]:
+    section = config.datasets[dataset]
+    public = source(section.kind)
+    official = public.official
+    if is_part(section):
+        yield f"classes of {public.title}: {len(section.chosen_classes)} chosen ones (paper: all)"
+    elif count is not None:
         if official.videos and count != official.videos:
             yield f"videos of {public.title}: {count:,} (paper: {official.videos:,})"
         elif count < (1 - official.may_lack) * sum(official.expected):

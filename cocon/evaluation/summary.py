@@ -116,6 +116,8 @@ class Summary:
             warnings += class_warnings(self.by_class)
         if headline:
             warnings += headline.warnings()
+        if self.setting and self.setting.other_classes and self.published:
+            warnings.append(self.setting.note_on_classes)
         return warnings + [note for note in self.notes if _VIEWS_OF_ENSEMBLE not in note]
 
     @property
@@ -156,7 +158,8 @@ class Summary:
         cells = []
         for cell in cells_beside(self.results, self.setting):
             seen = {split: counts for split, counts in self.seen.items() if split in cell.splits}
-            cells.append(replace(cell, warning=seen_sentence(seen)) if cell.published.pretrained_on else cell)
+            on_seen = seen_sentence(seen) if cell.published.pretrained_on else ""
+            cells.append(replace(cell, warning=f"{cell.warning} {on_seen}".strip()))
         return cells
 
 

@@ -1,12 +1,14 @@
 """The amount of work: the videos of a data set, and how many of them each stage uses."""
 
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 
 from cocon.config.schema import Dataset
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, Video
-from cocon.datasets.registry import listing_of, source
+from cocon.datasets.public.chosen_classes import UnknownClassError
+from cocon.datasets.registry import check_published_classes, is_part, listing_of, source
 from cocon.datasets.splits import evaluated_splits, pretraining_splits, role_in
 from cocon.errors import DatasetError
 from cocon.registry.forms import code_or, form_named
@@ -41,28 +43,36 @@ class Roles:
 def roles_of(name: str, settings: Dataset, listing: Listing | None = None) -> tuple[Roles, list[Video]]:
     """Return a data set's numbers of videos, and the videos that are extracted.
 
-    Without lists, the numbers are the published ones, and there are no videos.
+    Without lists, the numbers are the published ones, or the chosen classes' share of them, and there are no
+    videos.
 
     The lists are read unless their ``listing`` is given.
 
     Raises:
-        DatasetError: there are no lists, and it is not known how large the data set is.
+        DatasetError: a chosen class is unknown, or there are no lists and the data set's size is unknown.
     """
     try:
         listing = listing or listing_of(settings)
+    except UnknownClassError:
+        raise
     except DatasetError:
         official = source(settings.kind).official
         if (extent := official.extent) is None:
             raise
-        train, test = official.typical_split
+        check_published_classes(settings)
+        classes = len(settings.chosen_classes) or official.classes
+        videos, train, test = (
+            math.ceil(number * classes / official.classes) if is_part(settings) else number
+            for number in (extent.videos, *official.typical_split)
+        )
         roles = Roles(
-            videos=extent.videos,
+            videos=videos,
             pretrained=train,
-            labelled=extent.videos,
+            labelled=videos,
             train=train,
             test=test,
-            classes=official.classes,
-            source=extent.source,
+            classes=classes,
+            source=f"{classes} classes of {extent.source}" if is_part(settings) else extent.source,
             splits=settings.splits,
         )
         return roles, []

@@ -14,7 +14,7 @@ from cocon.config.schema import Config, Dataset, DemoDataset
 from cocon.datasets.findings import without_file
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video, write_manifest
-from cocon.datasets.registry import source
+from cocon.datasets.registry import is_part, source
 from cocon.errors import CoConError
 from cocon.files.hub import is_cached
 from cocon.machine.host import environment_for_others
@@ -76,6 +76,8 @@ def measure_extraction(config: Config, name: str, videos: Sequence[Video]) -> Me
         assumed += [line for line in answer["assumed"] if "cores" not in line]
         for view, cost in answer["views"].items():
             costs[view] = ViewCost.from_stages(cost)
+    if not present and is_part(config.datasets[name]):
+        frames = 0  # these are of the whole data set; a plan derives those of the part from its videos
     return Measured(frames, costs, assumed=assumed)
 
 

@@ -13,7 +13,7 @@ from cocon.config.advised_commands import with_settings_files
 from cocon.config.schema import Config, Recipe
 from cocon.datasets.listing import Listing
 from cocon.datasets.public.get import room_needed
-from cocon.datasets.registry import source
+from cocon.datasets.registry import is_part, source
 from cocon.errors import OutputError
 from cocon.evaluation import authors_code
 from cocon.evaluation.paper import TESTED_ON
@@ -71,9 +71,9 @@ class Notice:
     def lines(self) -> list[str]:
         """Return the text of the notice: a title, and one entry per topic."""
         source_name = self.config.trained_on(self.dataset)
-        title = self._title(self.dataset)
+        title = self._title_of_part(self.dataset)
         if source_name != self.dataset and self.verb not in PARTIAL_TARGETS:
-            title += f", pretrained on {self._title(source_name)}"
+            title += f", pretrained on {self._title_of_part(source_name)}"
         rows = {
             "download": self._download(),
             "disk": self._disk(),
@@ -163,6 +163,11 @@ class Notice:
 
     def _title(self, dataset: str) -> str:
         return source(self.config.datasets[dataset].kind).title
+
+    def _title_of_part(self, dataset: str) -> str:
+        section = self.config.datasets[dataset]
+        chosen = f" ({len(section.chosen_classes)} of its classes)" if is_part(section) else ""
+        return self._title(dataset) + chosen
 
     def _download(self) -> str:
         datasets = self.config.datasets
@@ -254,6 +259,8 @@ class Notice:
     def _differences_from_paper(self) -> list[str]:
         if self.verb == "extract" or self.config.datasets[self.dataset].kind not in TESTED_ON:
             return []
+        if is_part(self.config.datasets[self.dataset]):
+            return ["not comparable, because only some classes are chosen"]
         video_counts = {name: len(listing.videos) for name, listing in self.listings.items()}
         differences = paper_differences(self.config, self.dataset, video_counts)
         if not differences:

@@ -15,12 +15,14 @@ from snakemake.logging import logger
 
 from cocon.config.advised_commands import run_command
 from cocon.config.schema.datasets import PublicDataset
+from cocon.datasets.registry import check_published_classes
 from cocon.errors import CoConError, ConfigError
 from cocon.text.terminal import printable
 from cocon.wiring import checked
 from cocon.wiring.machine import Machine
 from cocon.wiring.patches import MissingInternalError, options
 from cocon.workflow.project import Project
+from cocon.workflow.records.lists import errors_named
 from cocon.workflow.setup.backend_choice import uses_conda
 from cocon.workflow.stages import downloads
 
@@ -137,10 +139,13 @@ class Downloads:
             logger.warning(printable(f"A run would stop before its downloads: {missing[0]}", keep="\n"))
 
     def _check_other_videos(self, verb: str, dataset: str) -> None:
-        """Report missing videos that a target does not download, before it begins a long download."""
+        """Before a long download, report unknown classes, and missing videos that it does not bring."""
         for name in downloads.read_by(self._config, verb, dataset):
             if not self._downloader(name):
                 self._project.lists.videos(name)
+                continue
+            with errors_named(name):
+                check_published_classes(self._config.datasets[name])
 
     def postponed_files(self, dataset: str) -> list[str]:
         """Return the files of the command line that are planned after the download of a data set."""

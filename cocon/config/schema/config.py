@@ -459,6 +459,10 @@ def _misfits(config: Config, name: str) -> Iterator[str]:
         theirs = owner.rendered_as()
         if different := [setting for setting in ours if ours[setting] != theirs[setting]]:
             yield f"{key}.shards_of: '{other}' has a different {different[0]}, and so different videos"
+    if owner.chosen_classes and not (
+        dataset.chosen_classes and dataset.chosen_classes <= owner.chosen_classes
+    ):
+        yield f"{key}.shards_of: '{other}' keeps only some classes; set {key}.classes to these, or to fewer"
     if lacking := {*views, *dataset.observed} - {*config.views_of(other), *owner.observed}:
         yield f"{key}.shards_of: '{other}' lacks the view {min(lacking)}"
     if lacking := {*views, *dataset.observed} - {*config.views_of(source), *config.observed_of(source)}:

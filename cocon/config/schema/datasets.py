@@ -210,6 +210,11 @@ class _Dataset(Section):
         return not (self.rendered or self.published)
 
     @property
+    def chosen_classes(self) -> frozenset[str]:
+        """The classes to which it is limited, which only a public data set can be."""
+        return frozenset()
+
+    @property
     def form(self) -> str:
         """The name of the entry in :mod:`cocon.registry.forms` that handles this data set."""
         return CLIPS
@@ -287,6 +292,16 @@ class PublicDataset(_Dataset):
     from_archives: tuple[Path, ...] = Field(
         (), description="archives or folders that get_<name> takes as they are, instead of downloading"
     )
+    classes: tuple[str, ...] = Field(
+        (),
+        description="the classes that are used, named as in the official lists; the download stays whole, "
+        "and a part gets no published figures beside it; empty: all",
+    )
+
+    @property
+    def chosen_classes(self) -> frozenset[str]:
+        """The classes to which the key ``classes`` limits it; none if it is whole."""
+        return frozenset(self.classes)
 
 
 class _InClassFolders(PublicDataset):

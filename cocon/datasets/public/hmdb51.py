@@ -18,9 +18,16 @@ _ADVICE = (
     "first, or the folders of the classes into {videos}"
 )
 _COUNT = 6_766
+_CLASSES = """
+    brush_hair cartwheel catch chew clap climb climb_stairs dive draw_sword dribble drink eat fall_floor
+    fencing flic_flac golf handstand hit hug jump kick kick_ball kiss laugh pick pour pullup punch push
+    pushup ride_bike ride_horse run shake_hands shoot_ball shoot_bow shoot_gun sit situp smile smoke
+    somersault stand swing_baseball sword sword_exercise talk throw turn walk wave
+"""
 _OFFICIAL = Official(
     videos=_COUNT,
     classes=51,
+    class_names=frozenset(_CLASSES.split()),
     splits=dict.fromkeys(SPLITS, (3570, 1530)),
     per_class=(70, 30),
     extent=Extent(_COUNT, 630_000, (240, 320), "mpeg4"),

@@ -16,7 +16,7 @@ from cocon.evaluation.accuracy_table import (
 from cocon.evaluation.authors_code import ON_PURPOSE
 from cocon.evaluation.headline import Headline
 from cocon.evaluation.metrics import TRADEOFFS, ranks_of
-from cocon.evaluation.paper import SOURCES, published
+from cocon.evaluation.paper import SOURCES, figures_beside
 from cocon.registry.pretrainings import PRETRAININGS
 from cocon.registry.protocols import PROTOCOLS
 from cocon.registry.views import ENSEMBLES
@@ -37,7 +37,8 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         return {}
     by_protocol = grouped(rows, lambda row: row.task.protocol)
     tables = {name: AccuracyTable(by_protocol[name]) for name in ordered("protocol", by_protocol)}
-    reported = [figure for protocol in tables for figure in published(inputs.settings.kind, protocol)]
+    kind = inputs.settings.kind
+    reported = [figure for name in tables for figure in figures_beside(kind, name, inputs.summary.setting)]
     headline = inputs.summary.headline(inputs.pretraining)
     tradeoffs = headline.accuracy.tradeoffs
     return {

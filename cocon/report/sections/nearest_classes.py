@@ -57,11 +57,13 @@ def section(inputs: Inputs, missing: Missing) -> Values:
 
 
 def _as_paper(inputs: Inputs) -> bool:
-    """Return whether the paper counted in the same way: on UCF101, 4 of 5, with its four networks."""
+    """Return whether the paper counted in the same way: on all of UCF101, 4 of 5, with its networks."""
     settings = inputs.settings.recipe.evaluation.relations
     network = inputs.settings.recipe.network
+    setting = inputs.summary.setting
     return (
         inputs.settings.kind == "ucf101"
+        and not (setting and setting.other_classes)
         and (settings.neighbours, settings.shared) == (5, 4)
         and all(network.of(view) == Network(dropout=network.dropout) for view in VIEWS)
     )

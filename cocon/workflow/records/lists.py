@@ -115,7 +115,7 @@ class VideoLists:
         if dataset in self.config.variants:
             return self.listing(self.config.original_of(dataset))
         settings = self.config.datasets[dataset]
-        with _named(dataset), reading_of(settings).applied():
+        with errors_named(dataset), reading_of(settings).applied():
             stand_in_for_absent_videos(settings, self.config.results / dataset)
             listing = listing_of(settings)
             if self.look:
@@ -423,7 +423,7 @@ class VideoLists:
             CoConError: a split has no labelled videos to train or to test with, or a class lacks one of them.
         """
         listing = self.listing(dataset)
-        with _named(dataset):
+        with errors_named(dataset):
             listing.check_labels(self.config.datasets[dataset])
 
 
@@ -449,7 +449,7 @@ def _warn_of_misreading(results: Path, settings: Dataset, listing: Listing) -> N
 
 
 @contextlib.contextmanager
-def _named(dataset: str) -> Iterator[None]:
+def errors_named(dataset: str) -> Iterator[None]:
     """Name the data set in errors, and in the targets that their hints advise."""
     try:
         yield

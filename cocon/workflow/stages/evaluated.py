@@ -9,6 +9,7 @@ from typing import NamedTuple
 from cocon.config.compat.releases import is_chosen
 from cocon.config.keys_read import Document
 from cocon.config.schema import Config
+from cocon.datasets.registry import is_part
 from cocon.errors import ConfigError
 from cocon.evaluation.paper import NETWORKS, Setting, wanted
 from cocon.registry.pretrainings import RANDOM, STAGE1, start_of
@@ -177,6 +178,7 @@ def setting_of(config: Config, dataset: str) -> Setting:
         layers=network.layers,
         pixels=config.recipe_of(dataset).clip.crop.get("rgb", 1),
         views=len(views),
+        is_part=is_part(config.datasets[dataset]),
         **shape,
     )
 

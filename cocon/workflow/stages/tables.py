@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 from cocon.config.keys_read import protocol_settings, shown_in_report
+from cocon.datasets import registry
 from cocon.datasets.manifest import VALIDATION
 from cocon.datasets.own.unlabelled import why_no_accuracy
 from cocon.errors import DatasetError
@@ -133,6 +134,9 @@ def _summary(project: Project, path: str, dataset: str, cells: Sequence[Cell], *
             with suppress(DatasetError):  # encoders can be evaluated without the videos of their pretraining
                 video_counts[name] = len(project.lists.videos(name))
         setting = setting | {"differences": paper_differences(project.config, dataset, video_counts)}
+        classes = {video.label for video in project.lists.videos(dataset)}
+        if not registry.source(project.config.datasets[dataset].kind).official.has_classes(classes):
+            setting["other_classes"] = len(classes)
     return project.job(path, f"summary of {dataset}", inputs, depends, setting=setting, **options)
 
 
