@@ -29,6 +29,8 @@ _PORTS = 10000
 #: seconds until a controller that does not answer counts as unavailable
 _TIMEOUT = 60
 _COMMANDS = ("sacct", "sacctmgr", "sbatch", "scancel", "scontrol", "sinfo", "squeue", "srun", "sshare")
+#: Variables that begin so are defaults of squeue and scancel. As filters, they would hide our jobs.
+_FILTERS = ("SQUEUE_", "SCANCEL_")
 #: wraps a command of SLURM; another node may have the configuration and the command in other places
 _WRAPPER = """\
 #!/bin/sh
@@ -40,15 +42,22 @@ exec "$(PATH={path}; command -v {name})" "$@"
 
 
 def ask(*command: str) -> str:
-    """Run one of SLURM's commands and return its output.
+    """Run one of SLURM's commands and return its output. Only its options choose the jobs and the cluster.
 
     Raises:
         CoConError: with the command's error message.
     """
+    environment = {name: value for name, value in os.environ.items() if not name.startswith(_FILTERS)}
+    environment.pop("SLURM_CLUSTERS", None)
     try:
-        # In its own session, an scancel outlasts a second Ctrl-C.
         done = subprocess.run(
-            command, capture_output=True, text=True, timeout=_TIMEOUT, check=True, start_new_session=True
+            command,
+            env=environment,
+            capture_output=True,
+            text=True,
+            timeout=_TIMEOUT,
+            check=True,
+            start_new_session=True,  # so an scancel outlasts a second Ctrl-C
         )
     except FileNotFoundError as error:
         raise CoConError(f"there is no '{command[0]}'", "run this on a machine of the cluster") from error
@@ -57,6 +66,12 @@ def ask(*command: str) -> str:
     except subprocess.CalledProcessError as error:
         raise CoConError(f"'{' '.join(command)}' failed: {error.stderr.strip()}") from error
     return done.stdout.strip()
+
+
+def drop_filters() -> None:
+    """Remove the user's defaults of squeue and scancel from this process, for those who call them in it."""
+    for name in [name for name in os.environ if name.startswith(_FILTERS)]:
+        del os.environ[name]
 
 
 def keep_configuration(folder: Path) -> None:

@@ -1,11 +1,15 @@
 """Sees to it that no job stays on a cluster after its run. The caller must hold the shared lock."""
 
+from collections.abc import Iterable
+from contextlib import suppress
 from pathlib import Path
 
 from cocon.errors import CoConError
-from cocon.machine.slurm_queue import cancel_jobs
+from cocon.machine.slurm import drop_filters
+from cocon.machine.slurm_queue import cancel_jobs, default_clusters
 
-#: exists while jobs may be on a cluster, so that a local run asks SLURM only after one that was killed
+#: Exists while jobs may be on a cluster, so that a local run asks SLURM only after one that was killed.
+#: It has a line for each of these clusters.
 _SUBMITTED = Path(".snakemake/cocon.submitted")
 
 
@@ -14,14 +18,33 @@ def may_be_left() -> bool:
     return _SUBMITTED.exists()
 
 
+def clusters() -> set[str]:
+    """Return the clusters that may have jobs of this folder."""
+    return _noted_clusters() or default_clusters()
+
+
+def note_clusters(names: Iterable[str]) -> None:
+    """Note that these clusters may have jobs of this folder. Several threads may do so at once."""
+    for name in set(names) - _noted_clusters():
+        with _SUBMITTED.open("a", encoding="utf-8") as file:
+            file.write(f"{name}\n")
+
+
+def _noted_clusters() -> set[str]:
+    return set(_SUBMITTED.read_text("utf-8").splitlines()) if may_be_left() else set()
+
+
 def cancel_orphans() -> None:
     """Cancel this folder's jobs, and wait for their end.
 
     Raises:
         CoConError: that has failed, and some :func:`may_be_left`.
     """
+    if may_be_left() and not _noted_clusters():  # releases up to 0.17.0 note none
+        with suppress(CoConError):  # without a database, SLURM knows no other cluster
+            cancel_jobs(Path.cwd(), ["all"])
     try:
-        cancel_jobs(Path.cwd())
+        cancel_jobs(Path.cwd(), clusters())
     except CoConError as error:
         if may_be_left():
             raise CoConError(
@@ -33,8 +56,9 @@ def cancel_orphans() -> None:
 
 def begin() -> None:
     """Note that jobs are going to be submitted."""
-    cancel_jobs(Path.cwd())  # before the planning, the lock or the controller may have been busy
-    _SUBMITTED.touch()
+    drop_filters()  # the executor calls squeue and scancel itself
+    cancel_jobs(Path.cwd(), clusters())  # before the planning, the lock or the controller may have been busy
+    note_clusters(default_clusters())
 
 
 def end(*, has_succeeded: bool) -> None:

@@ -1,6 +1,7 @@
 """Each way in which SLURM ends a job has an outcome; tests/slurm has the real executor and daemons."""
 
 import asyncio
+import os
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
@@ -10,7 +11,7 @@ import pytest
 
 from cocon.errors import CoConError
 from cocon.wiring import cluster_jobs
-from cocon.wiring.patches import job_ends
+from cocon.wiring.patches import cluster, job_ends
 from tests.machine.test_slurm import pretend
 
 FAILURES = [
@@ -125,3 +126,69 @@ def test_jobs_that_were_left_are_cancelled_once_slurm_answers(
     cluster_jobs.cancel_orphans()
     assert Path("cancelled").read_text() == "7\n"
     assert not cluster_jobs.may_be_left()
+
+
+def two_clusters(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Job 7 runs on the cluster b once the file ``running`` exists. Any filter hides it."""
+    monkeypatch.chdir(folder)
+    Path(".snakemake").mkdir()
+    is_shown = """env | grep -qE '^(SQUEUE_|SCANCEL_|SLURM_CLUSTERS)' && exit 0
+case "$*" in *--clusters=b*) ;; *) exit 0;; esac"""
+    squeue = f"""{is_shown}
+echo 'CLUSTER: b'
+[ -e running ] || exit 0
+case "$*" in *%k*) echo '7|rule_extract|{folder.resolve()}';; *) echo '7|RUNNING|None';; esac"""
+    pretend(folder, monkeypatch, squeue=squeue, scancel=f"{is_shown}\nrm running", sacctmgr="echo a; echo b")
+
+
+@pytest.mark.parametrize(
+    ("resources", "variables"),
+    [
+        ({"slurm_cluster": "b"}, {}),
+        ({"clusters": "a,b"}, {}),
+        ({"slurm_extra": "'--exclude=node7 -M b'"}, {}),
+        ({}, {"SBATCH_CLUSTERS": "b"}),
+        ({}, {"SLURM_CLUSTERS": "all"}),
+    ],
+)
+def test_a_job_on_another_cluster_is_awaited_and_the_next_run_cancels_it(
+    watched: Watched, tmp_path: Path, resources: dict[str, str], variables: dict[str, str]
+) -> None:
+    monkeypatch = watched.monkeypatch
+    two_clusters(tmp_path, monkeypatch)
+    with monkeypatch.context() as killed_run:
+        for name, value in (variables | {"SQUEUE_PARTITION": "other"}).items():
+            killed_run.setenv(name, value)
+        cluster_jobs.begin()
+        assert "SQUEUE_PARTITION" not in os.environ, "the executor's own squeue would get it"
+        cluster.supervise(watched.executor, 60, print)
+        watched.executor._report_job_submission_threadsafe(Mock(job=Mock(resources=resources)))
+        Path("running").touch()
+        for _ in range(3):
+            asyncio.run(watched.check())
+        assert watched.outcome_of() == ["awaited"]
+    monkeypatch.setenv("SQUEUE_ACCOUNT", "other")
+    monkeypatch.setenv("SCANCEL_STATE", "PENDING")
+    monkeypatch.setenv("SLURM_CLUSTERS", "c")
+    cluster_jobs.cancel_orphans()
+    assert not Path("running").exists()
+
+
+def test_the_jobs_of_a_run_that_has_noted_no_cluster_are_sought_on_all(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    two_clusters(tmp_path, monkeypatch)
+    Path("running").touch()
+    Path(".snakemake/cocon.submitted").touch()
+    cluster_jobs.cancel_orphans()
+    assert not Path("running").exists()
+
+
+def test_a_cluster_that_this_folder_has_not_used_is_left_alone(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    two_clusters(tmp_path, monkeypatch)
+    Path("running").touch()  # it may have other files under the same path
+    cluster_jobs.begin()
+    cluster_jobs.end(has_succeeded=False)
+    assert Path("running").exists()

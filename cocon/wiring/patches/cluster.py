@@ -5,10 +5,15 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from cocon.machine.run_guard import stopping
+from cocon.wiring import cluster_jobs
 from cocon.wiring.patches import internal, optional, replace
 
 #: the resource with the options for sbatch that a rule cannot do without
 _OWN_OPTIONS = "sbatch_options"
+#: the resources that send a job to other clusters, in the executor's order
+_CLUSTER_RESOURCES = ("cluster", "clusters", "slurm_cluster")
+#: the same among the options for sbatch; the executor refuses only the long form
+_CLUSTER_OPTION = re.compile(r"""(?:^|[\s'"])-M\s*([\w,.-]+)""")
 #: how the executor reports what sbatch said; the whole call follows
 _REFUSAL = re.compile(r"SLURM sbatch failed\. The error message was '(.*?)'\.\n +sbatch call:", re.S)
 
@@ -45,7 +50,7 @@ def _with_own_options(expand: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def supervise(executor: Any, minutes: int, tell: Callable[[str], object]) -> None:
-    """Keep groups of jobs within a time limit, and say why a job was not submitted.
+    """Keep groups of jobs within a time limit, note the cluster of a job, and say why one was not submitted.
 
     Args:
         executor: Snakemake's executor for the cluster.
@@ -76,7 +81,21 @@ def supervise(executor: Any, minutes: int, tell: Callable[[str], object]) -> Non
             tell(f"{submitted.job.name}: {msg}")
         print_error(submitted, msg, **named)
 
+    def note_submission(submitted: Any) -> None:
+        cluster_jobs.note_clusters(_named_clusters(submitted.job.resources))
+        report_submission(submitted)
+
     replace(executor, "run_job", run_job)
+    with optional():
+        report_submission = internal(executor, "_report_job_submission_threadsafe")
+        replace(executor, "_report_job_submission_threadsafe", note_submission)
     with optional():
         print_error = internal(executor, "print_job_error")
         replace(executor, "print_job_error", print_job_error)
+
+
+def _named_clusters(resources: Any) -> list[str]:
+    """Return the clusters to which a job's resources send it; none if they leave that to sbatch."""
+    lists = _CLUSTER_OPTION.findall(str(resources.get("slurm_extra") or ""))
+    lists += [str(resources.get(key)) for key in _CLUSTER_RESOURCES if resources.get(key)][:1]
+    return [name for names in lists for name in names.split(",")]

@@ -16,6 +16,7 @@ from snakemake_interface_common.exceptions import WorkflowError
 from cocon.errors import CoConError
 from cocon.machine.run_guard import stopping
 from cocon.machine.slurm_queue import COMPLETED, FINAL_STATES, FORGOTTEN, HELD, job_states
+from cocon.wiring import cluster_jobs
 from cocon.wiring.patches import internal, replace
 
 #: A job may show a final state just before it is requeued. So it is looked at again, after so many seconds.
@@ -35,7 +36,6 @@ class JobEnds:
         self._has_finished = has_finished
         self._job_name = internal(executor, "run_uuid")
         self._submissions = internal(executor, "_job_submission_executor")
-        self._other_clusters = internal(executor, "_submitted_job_clusters")
         self._own_check = internal(executor, "check_active_jobs")
         self._own_success = internal(executor, "report_job_success")
         self._own_error = internal(executor, "report_job_error")
@@ -84,7 +84,7 @@ class JobEnds:
         if not self._open_jobs or stopping.is_set():
             return {}
         try:
-            listed = job_states(self._job_name, on_all_clusters=bool(self._other_clusters))
+            listed = job_states(self._job_name, cluster_jobs.clusters())
         except CoConError as error:
             if not self._is_controller_down:
                 logger.warning(f"the run waits until SLURM answers again: {error.message}")
