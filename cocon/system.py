@@ -34,6 +34,8 @@ CAN_DELETE_OPEN_FILES = sys.platform != "win32"
 CAN_TRAIN = sys.platform != "win32"
 #: Whether the GPU is one that torch calls ``mps``.
 HAS_APPLE_GPU = sys.platform == "darwin"
+#: Whether the first attempt to open a camera fails, while the system asks the user to allow it.
+ASKS_FOR_CAMERA = sys.platform == "darwin"
 
 if sys.platform == "win32":
     #: Flags of ``os.open`` for the bytes of a file. They do not wait for the writer of a pipe.
