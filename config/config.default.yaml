@@ -233,7 +233,8 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
       # resolution
       scale_early: false
       fill_gaps: false  # where a camera has dropped frames, the one before is repeated, as a player shows it
-      # constant borders, such as black bars, are cut off your own videos before any view is extracted
+      # borders that are empty in every frame, such as black bars, are cut off your own videos before any view is
+      # extracted
       cut_borders: false
       # frames per second that are stored, the same ones in every view; flow also reads frames in between; 0: all
       # [number ≥ 0]
@@ -458,6 +459,9 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
         temperature: 0.005  # tau of L_cpc, by which cosines are divided (Rai et al. 2021) [number > 0]
         cooperation: 10.0  # lambda, weight of L_sync + alpha L_sim (Rai et al. 2021) [number ≥ 0]
         similarity: 1.0  # alpha, weight of L_sim relative to L_sync (Rai et al. 2021) [number ≥ 0]
+        # L_sync, L_sim and L_cmc compare each view's instances less their mean in the batch, as the pretraining
+        # cocon_centred always does
+        centred: false
         # distance of L_sync: absolute, as in the authors' code; squared, as in US 2022/0180101 [l1 or squared]
         sync: l1
         # with the terms cmc and sync: adaptive weight of L_sync; for each pair of views it grows from 0 at chance to
@@ -509,14 +513,15 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
         # probability that a block of tracks or of a sensor loses a handcrafted feature [number ≥ 0, < 1]
         dropped_measures: 0.2
     evaluation:  # Which encoders are evaluated, how, and with what weights the views are fused.
-      # encoders that are evaluated [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync,
-      # cocon_nce or coclr]
+      # encoders that are evaluated [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cocon_centred, cmc, nce,
+      # cmc_sync, cocon_nce or coclr]
       pretrainings: [random, stage1, cocon]
       # ways to evaluate: linear, linear_sgd, retrieval, finetune, finetune_probe, finetune_dpc, finetune_memdpc,
       # finetune_coclr, segmentation, and the names under own [list, each text]
       protocols: [linear, retrieval, finetune]
       # encoders that are evaluated by the slow protocols, which train on frames: linear_sgd and the kinds of finetune
-      # [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync, cocon_nce or coclr]
+      # [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cocon_centred, cmc, nce, cmc_sync, cocon_nce or
+      # coclr]
       finetune_pretrainings: [random, cocon]
       # the protocol whose classifier the saved model has; linear: on frozen features, fitted on all labels; a kind of
       # finetune: the fine-tuned networks of the first split
@@ -642,8 +647,8 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
 ablations:  # by name; each gives the target ablation_<name>
   example:  # What each loss term contributes: several pretrainings with the same budget, over several seeds.
     dataset: demo  # name of the dataset, under datasets
-    # encoders that are compared [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync,
-    # cocon_nce or coclr]
+    # encoders that are compared [list, each random, stage1, cpc, cpc_sync, cpc_sim, cocon, cocon_centred, cmc, nce,
+    # cmc_sync, cocon_nce or coclr]
     pretrainings: [random, cpc, cpc_sync, cpc_sim, cocon, cmc, nce, cmc_sync, cocon_nce, coclr]
     seeds: 3  # number of repetitions, with the seeds seed, seed + 1, ... [integer ≥ 1]
     # ways to evaluate them [list, each linear, linear_sgd, retrieval, finetune, finetune_probe, finetune_dpc,

@@ -22,6 +22,7 @@ from cocon.errors import CoConError
 from cocon.evaluation.summary import read_summary
 from cocon.files import read_json
 from cocon.registry.forms import CLIPS, form_named
+from cocon.registry.views import view_named
 from cocon.text.terminal import say
 from cocon.text.words import counted
 
@@ -79,7 +80,7 @@ def _say_where_results_are(config: Config, name: str, targets: Sequence[str]) ->
 
 
 def _say_new_results(config: Config, targets: Sequence[str], progress: Progress) -> None:
-    """Print the accuracies, the views that are empty, and how to use the model."""
+    """Print the accuracies, the views that are empty, the borders that were cut, and how to use the model."""
     evaluated = say_results(config, targets)
     modelled = [name for name in config.datasets if f"model_{name}" in targets]
     if not evaluated and not modelled:
@@ -87,6 +88,7 @@ def _say_new_results(config: Config, targets: Sequence[str], progress: Progress)
         say(f"done: {made}" if progress.total else "\n".join(progress.said))
     for name in data_sets_of(config, targets):
         _warn_of_empty_views(config, name)
+        _say_cut_borders(config, name)
     for name in modelled:
         folder = config.results / name
         model = shlex.join([str(folder / "model"), *plugin_options()])
@@ -130,3 +132,20 @@ def _warn_of_empty_views(config: Config, dataset: str) -> None:
     shards = {view: map(Path, paths.shards(dataset, view)) for view in config.views_of(dataset)}
     for line in empty_views(shards):
         log.warning("%s: %s", dataset, line)
+
+
+def _say_cut_borders(config: Config, dataset: str) -> None:
+    from cocon.shards import Shard
+    from cocon.shards.borders import cuts_by_camera
+    from cocon.workflow.project import Paths
+
+    if not config.extraction_of(dataset).cut_borders:
+        return
+    paths = Paths(config)
+    shards = {}
+    for view in [*config.encoded_views_of(dataset, in_training=True), *config.published_views_of(dataset)]:
+        files = [Path(file) for file in paths.shards(dataset, view) if os.path.isfile(file)]
+        if files and not view_named(view).is_observed:
+            shards[view] = list(map(Shard, files))
+    for line in cuts_by_camera(shards):
+        say(f"{dataset}: {line}")

@@ -2,7 +2,8 @@
 
 Borders are two bars on opposite sides. They have one even shade, nothing moves in them, and they end at a
 straight, sharp edge. A night sky lacks the second bar; a dark room and the background of a depth video lack
-the edge. ``benchmarks/borders.py`` counts the borders that are found and missed.
+the edge. A few frames tell where they may be, and :mod:`cocon.video.empty_borders` checks that in all frames.
+``benchmarks/borders.py`` counts the borders that are found and missed.
 
 Axes: T frames; L lines, which are rows or columns counted from the outside; P pixels along a line.
 """
@@ -16,12 +17,13 @@ import cv2
 import numpy as np
 
 from cocon.video.decoder import open_video
+from cocon.video.empty_borders import RINGING, edge_blur, within_empty_borders
 from cocon.video.footage import Footage, Region
 from cocon.video.levels import are_deep_grey
 from cocon.video.opening import VideoError, per_file
 from cocon.video.samples import sample_instants
 
-#: So many frames of a video are looked at, and about so many pixels of each line.
+#: The search looks at so many frames of a video, and at about so many pixels of each line.
 _FRAMES = 12
 _PIXELS = 128
 #: Grey levels: the noise within a bar, the least step at its edge, and the change that is a movement.
@@ -33,8 +35,6 @@ _BLACK = 24
 #: A logo may cover the first share of a bar's line. A bar is empty if only the second share is covered.
 _LOGO = 0.25
 _SPECKS = 0.01
-#: Compression carries traces of the picture so many px into a bar.
-_RINGING = 16
 #: At a sharp edge, the difference from the bar's shade grows by this factor.
 _SHARPNESS = 3
 #: Both edges must show along the first share of the frame's side, or one of them along the second.
@@ -59,35 +59,54 @@ class _Bar(NamedTuple):
     clarity: float
 
 
-def without_borders(path: Path) -> Path:
+def without_borders(path: Path, *, check_all: bool = True) -> Path:
     """Return the path of the region between a video's borders, which is the same for all its ranges.
 
-    ``path`` is that of a whole picture. It stays as it is if the video has no borders or cannot be read.
+    Args:
+        path: that of a whole picture. It stays as it is if the video has no borders or cannot be read.
+        check_all: whether borders must be empty in every frame, for which a video that has some is decoded
+            once. Without that, they may hold a logo, or a person.
     """
     with contextlib.suppress(VideoError):  # its extraction reports it
-        if region := _picture_of_file(path):
-            return Footage.of(path)._replace(region=region).path
+        pictures = _checked_pictures_of_file(path) if check_all else _pictures_of_file(path)
+        if pictures:
+            return Footage.of(path)._replace(region=pictures[-1]).path
     return path
 
 
-def picture_in(frames: Sequence[np.ndarray] | np.ndarray) -> Region | None:
-    """Return the region between the borders of ``uint8`` RGB frames (H, W, 3); None if they have none."""
+def picture_in(frames: Sequence[np.ndarray] | np.ndarray, *, check_all: bool = True) -> Region | None:
+    """Return the region between the borders of ``uint8`` RGB frames (H, W, 3); None if they have none.
+
+    ``check_all`` is as in :func:`without_borders`.
+    """
     if not _may_have_borders(frames[0]):
         return None
     numbers = np.linspace(0, len(frames) - 1, min(_FRAMES, len(frames))).astype(int)
-    return _innermost_picture(np.stack([_grey(frames[number]) for number in numbers]))
+    pictures = _nested_pictures(np.stack([_grey(frames[number]) for number in numbers]))
+    if check_all:
+        pictures = within_empty_borders(frames, pictures)
+    return pictures[-1] if pictures else None
 
 
 @per_file
-def _picture_of_file(path: Path) -> Region | None:
+def _checked_pictures_of_file(path: Path) -> Sequence[Region]:
+    pictures = _pictures_of_file(path)
+    if not pictures:
+        return []
+    with open_video(path, as_displayed=True) as video:
+        return within_empty_borders(video, pictures)
+
+
+@per_file
+def _pictures_of_file(path: Path) -> Sequence[Region]:
     with open_video(path, as_displayed=True) as video:
         first_HW3 = next(iter(video))
     if not _may_have_borders(first_HW3) or are_deep_grey([path]):
-        return None
+        return []
     samples = sample_instants(path, _FRAMES, lambda instant: _grey(instant.frame), as_displayed=True)
     if any(sample_HW.shape != first_HW3.shape[:2] for sample_HW in samples):
-        return None
-    return _innermost_picture(np.stack(samples))
+        return []
+    return _nested_pictures(np.stack(samples))
 
 
 def _grey(frame_HW3: np.ndarray) -> np.ndarray:
@@ -103,10 +122,10 @@ def _may_have_borders(frame_HW3: np.ndarray) -> bool:
     return False
 
 
-def _innermost_picture(grey_THW: np.ndarray) -> Region | None:
-    """Cut borders until none are left, since a film that is shared by phone has two sets of them."""
+def _nested_pictures(grey_THW: np.ndarray) -> Sequence[Region]:
+    """Return the region within each set of borders, from the outside. A film in a phone's frame has two."""
     least_area = _SMALLEST * grey_THW[0].size
-    picture = None
+    pictures: list[Region] = []
     x = y = 0
     while True:
         top, bottom = _widths_of_bars(grey_THW)
@@ -114,13 +133,13 @@ def _innermost_picture(grey_THW: np.ndarray) -> Region | None:
         height = grey_THW.shape[1] - top - bottom
         width = grey_THW.shape[2] - left - right
         if not (top or left) or height * width < least_area or min(height, width) < _LEAST_SIDE:
-            return picture
+            return pictures
         grey_THW = grey_THW[:, top : top + height, left : left + width]
         if grey_THW[:, ::4, ::4].std((1, 2)).max() <= _NOISE:  # a plain object, and no picture
-            return picture
+            return pictures
         x += left
         y += top
-        picture = Region(x, y, width, height)
+        pictures.append(Region(x, y, width, height))
 
 
 def _widths_of_bars(grey_TLP: np.ndarray) -> tuple[int, int]:
@@ -154,7 +173,7 @@ def _plausible_widths(difference_TLP: np.ndarray, edge_share: float, is_black: b
     narrow, wide = sorted([first, last])
     if narrow.width < _THINNEST * lines:
         return 0, 0
-    outer_lines = max(1, narrow.width - _RINGING // 2)
+    outer_lines = max(1, narrow.width - RINGING // 2)
     outer_TLP = np.concatenate([difference_TLP[:, :outer_lines], difference_TLP[:, -outer_lines:]], axis=1)
     is_empty = np.mean(outer_TLP > _NOISE) <= _SPECKS
     is_centred = wide.width - narrow.width <= _THINNEST * lines
@@ -180,9 +199,8 @@ def _first_bar(difference_TLP: np.ndarray) -> _Bar:
     profile_L = np.quantile(difference_TLP.mean(0), 1 - _LOGO, axis=1)
     has_movement_L = np.ptp(difference_TLP, axis=0).max(1) > _MOVEMENT
     even_lines = int(np.argmax((profile_L > _NOISE) | has_movement_L))
-    # Scaling spreads an edge over a few lines.
-    blur = max(2, len(profile_L) // 300)
-    for line in range(max(even_lines, blur), min(even_lines + _RINGING, len(profile_L) - blur)):
+    blur = edge_blur(len(profile_L))
+    for line in range(max(even_lines, blur), min(even_lines + RINGING, len(profile_L) - blur)):
         outside = profile_L[line - blur]
         inside = profile_L[line : line + 4 * blur].max()
         if inside > _SHARPNESS * outside and profile_L[line] >= max(_STEP, inside / 2):

@@ -1,5 +1,6 @@
 """With ``--cut-borders`` a video between bars has the views of the plain one."""
 
+import logging
 from contextlib import closing
 
 import cv2
@@ -10,9 +11,12 @@ from cocon.datasets.inputs import videos_from
 from cocon.inference.views.extraction import Extractor, Machine
 from cocon.inference.views.given_frames import GivenFrames
 from cocon.shards import Shard
+from cocon.shards.borders import cuts_by_camera
 from cocon.video import Footage, Region, Span, decode
 from tests.video.test_borders import PICTURE, barred
 from view_extractors.base import Output
+from view_extractors.pipeline import borders
+from view_extractors.pipeline.progress import ConsoleProgress
 from view_extractors.pipeline.run import extract
 from view_extractors.registry import extractor_of
 
@@ -23,6 +27,14 @@ BARS = {"rows": (32, 32), "columns": (8, 8)}
 def videos(tmp_path, write_video):
     frames = {"plain": PICTURE, "barred": barred(PICTURE, **BARS)}
     return {name: write_video(tmp_path / f"{name}.mov", frames[name], "png", "rgb24") for name in frames}
+
+
+@pytest.fixture
+def visited(tmp_path, write_video):
+    """A video in whose bars somebody is seen in one frame, which the search does not look at."""
+    frames = barred(PICTURE.repeat(10, axis=0), **BARS)
+    frames[1, 2:12, 30:40] = 200
+    return {"visited": write_video(tmp_path / "visited.mov", frames, "png", "rgb24")}
 
 
 def extracted(videos, folder, extractor=None, **options):
@@ -75,3 +87,44 @@ def test_a_prediction_cuts_as_its_training_did(tmp_path, videos):
 def test_frames_in_memory():
     video = GivenFrames("a", "", "", "", {}, pictures=barred(PICTURE, **BARS), fps=10)
     np.testing.assert_array_equal(video.without_borders().pictures, PICTURE)
+
+
+def test_what_was_cut_is_said(tmp_path, videos, visited, caplog):
+    with caplog.at_level(logging.INFO):
+        shard = extracted(videos | visited, tmp_path, progress=ConsoleProgress())
+    sentence = "Borders were cut off 1 video, which leaves 64x48 px at 8,32 of 'barred'."
+    assert sentence in caplog.messages
+    assert list(cuts_by_camera({"rgb": [shard]})) == [sentence]
+
+
+def test_a_shard_of_release_0_17_keeps_its_frames_with_a_warning(tmp_path, videos, visited, caplog):
+    former = extracted(visited, tmp_path, legacy_borders=True, progress=ConsoleProgress())
+    assert "legacy_borders" not in former.parameters, "that release has stored no such key"
+    assert "visited has something in borders that are cut off" in caplog.text
+    assert "somebody may be cut off" in next(cuts_by_camera({"rgb": [former]}))
+    assert extracted(visited | videos, tmp_path).videos["visited"].borders == (8, 32)
+    assert extracted(visited, tmp_path, legacy_borders=False).videos["visited"].borders == (0, 0)
+
+
+@pytest.mark.parametrize(("legacy", "corner"), [(False, (0, 0)), (True, (8, 32))])
+def test_a_prediction_judges_borders_as_its_training_did(tmp_path, videos, visited, legacy, corner):
+    parameters = extracted(videos, tmp_path, legacy_borders=legacy).parameters
+    with closing(Extractor(Machine("cpu", 1))) as extractor:
+        (new,), shards = next(extractor.batches(videos_from([visited["visited"]]), {"rgb": parameters}, 1))
+        assert shards["rgb"].videos[new.id].borders == corner
+
+
+def test_the_jobs_of_a_long_recording_share_one_check(tmp_path, videos, visited, monkeypatch):
+    monkeypatch.setattr(borders, "_LONG_SECONDS", 0)
+    monkeypatch.setenv("COCON_CACHE", str(videos["plain"]))  # no folder can be made there
+    path = videos["barred"]
+    cut = borders.without_empty_borders(path)
+    assert Footage.of(cut).region == (8, 32, 64, 48)
+
+    monkeypatch.setenv("COCON_CACHE", str(tmp_path / "cache"))
+    assert borders.without_empty_borders(path) == cut
+    with monkeypatch.context() as in_another_job:
+        in_another_job.delattr("cocon.video.borders._checked_pictures_of_file")
+        assert borders.without_empty_borders(path) == cut
+    visited["visited"].replace(path)
+    assert borders.without_empty_borders(path) == path

@@ -37,6 +37,7 @@ class Summary:
             ``seconds``. Decode includes reading, write includes scaling and encoding, inference includes
             waiting for a GPU.
         advice: what in the videos makes a view misleading with these settings, and the option for it.
+        borders: which borders were cut off the videos of the shards, in words; empty if none.
         nobody: the share of frames without a detected person, by view; None for views that detect none.
         backends: the name of each view's backend.
     """
@@ -50,6 +51,7 @@ class Summary:
     nobody: dict[str, float | None] = field(default_factory=dict)
     backends: dict[str, str] = field(default_factory=dict)
     advice: list[str] = field(default_factory=list)
+    borders: str = ""
     _counting: Lock = field(default_factory=Lock, init=False, repr=False, compare=False)
 
     @property
@@ -176,6 +178,8 @@ class ConsoleProgress(Progress):
                 f"{summary.frames:,} frames in {duration(seconds)}, {summary.frames / seconds:.1f} frames/s\n"
                 f"busy: {shares} of the time; bottleneck: {summary.bottleneck}"
             )
+        if summary.borders:
+            self._log(summary.borders)
         for sentence in summary.advice:
             self._log(sentence, logging.WARNING)
         for view, share in summary.nobody.items():

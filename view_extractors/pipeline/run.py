@@ -13,11 +13,12 @@ from typing import Any
 
 import cv2
 
-from cocon.config.schema.extraction import DECODING
+from cocon.config.schema.extraction import DECODING, has_legacy_borders
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import CoConError, ShardError
 from cocon.files import VIDEO_SUFFIXES, check_output, no_room, sha256_of, videos_below
 from cocon.shards import Shard, ShardWriter, nobody
+from cocon.shards.borders import what_was_cut
 from cocon.shards.format import FileState
 from cocon.shards.reader import verify
 from cocon.shards.writer import essential
@@ -116,6 +117,7 @@ def extract(
     scale_early: bool = False,
     fill_gaps: bool = False,
     cut_borders: bool = False,
+    legacy_borders: bool | None = None,
     spans: Mapping[str, Span] | None = None,
     networks: dict[Any, SharedNetwork] | None = None,
     zoom: Callable[[Path], float] | None = None,
@@ -152,7 +154,8 @@ def extract(
         scale_early: scale large frames as they are decoded. Views that need them large get a decoding of
             their own, so that no shard depends on which others are written with it.
         fill_gaps: where a camera has dropped frames, repeat the one before.
-        cut_borders: of a video with constant borders, such as black bars, store the region between them.
+        cut_borders: of a video with empty borders, such as black bars, store the region between them.
+        legacy_borders: judge them on a few frames, as release 0.17.0 did; None: if an output was cut so.
         spans: by id, the range of its file that a video is; without one it is the whole file.
         networks: keeps the networks of this call, for later calls with the same dictionary and resources.
         zoom: gives the factor of all sizes in px for a file, such as 2 for a camera at twice the distance.
@@ -175,10 +178,14 @@ def extract(
     outdated = []
     states = {path: FileState.of(path) for path in set(videos.values())}
     sources = {key: _with_range(states[path], key, spans.get(key)) for key, path in videos.items()}
+    if legacy_borders is None:
+        legacy_borders = cut_borders and any(map(_has_legacy_borders, outputs))
     decoding_options = Decoding(
-        fps, brighten, as_displayed, skip_unchanged, scale_early, fill_gaps, cut_borders, zoom
+        fps, brighten, as_displayed, skip_unchanged, scale_early, fill_gaps, cut_borders, legacy_borders, zoom
     )
     decoding = {key: getattr(decoding_options, key) for key in DECODING if getattr(decoding_options, key)}
+    if cut_borders and not legacy_borders:
+        decoding["legacy_borders"] = False
     decoding |= current_reading().parameters()
     for output in outputs:
         if _up_to_date(output, _sources_of(output, videos, sources), checksums, decoding):
@@ -224,9 +231,18 @@ def extract(
         missing = [video_id for video_id, there in was_there.items() if not there]
         for writer in () if ahead else writers:
             summary.backends[writer.view] = writers[writer].backend
-            summary.nobody[writer.view] = nobody.share(writer.finish(max_failed_fraction, missing))
+            rows = writer.finish(max_failed_fraction, missing)
+            summary.nobody[writer.view] = nobody.share(rows)
+            summary.borders = what_was_cut(rows)
     progress.finish(summary)
     return summary
+
+
+def _has_legacy_borders(output: Output) -> bool:
+    try:
+        return has_legacy_borders(Shard(output.path).parameters)
+    except (OSError, ShardError):
+        return False
 
 
 def _sources_of(

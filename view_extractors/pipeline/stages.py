@@ -38,6 +38,7 @@ from view_extractors.base import (
     work_of,
 )
 from view_extractors.pipeline.advice import Advice
+from view_extractors.pipeline.borders import without_empty_borders
 from view_extractors.pipeline.overlap import prefetched, written_behind
 from view_extractors.pipeline.progress import Progress, Summary
 from view_extractors.pipeline.sharing import copies, in_turns
@@ -66,6 +67,7 @@ class Decoding(NamedTuple):
     scale_early: bool
     fill_gaps: bool
     cut_borders: bool
+    legacy_borders: bool = False
     zoom: Callable[[Path], float] | None = None
 
 
@@ -116,14 +118,6 @@ class WorkItem:
     def region(self) -> Region | None:
         """The part of the picture that is the video; None: all."""
         return Footage.of(self.path).region
-
-    def cut_borders(self) -> None:
-        """Make the region between the borders the video, so that every view treats it as any other region."""
-        if self.region:
-            return
-        self.path = without_borders(self.path)
-        if picture := Footage.of(self.path).region:
-            self.borders = (picture.x, picture.y)
 
     @contextlib.contextmanager
     def named_in_errors(self, stage: str) -> Iterator[None]:
@@ -278,7 +272,7 @@ class Stages:
         first = items[0]
         if decoding.cut_borders:
             with first.named_in_errors("decoding"), self._summary.at_work("decode"):
-                first.cut_borders()
+                self._cut_borders(first)
         path = Footage.of(first.path).uncropped
         displayed = decoding.as_displayed or bool(first.region)
         with first.named_in_errors("decoding"), contextlib.ExitStack() as stack:
@@ -306,6 +300,17 @@ class Stages:
             )
             if not first.skipped:
                 self._advice.add(first.id, video, displayed, repeats)
+
+    def _cut_borders(self, item: WorkItem) -> None:
+        """Make the region between the borders the video, so that every view treats it as any other region."""
+        if item.region:
+            return
+        checked = without_empty_borders(item.path)
+        item.path = without_borders(item.path, check_all=False) if self.decoding.legacy_borders else checked
+        if item.path != checked:
+            self._advice.add_cut_off(item.id)
+        if picture := Footage.of(item.path).region:
+            item.borders = (picture.x, picture.y)
 
     def _batches(
         self, item: WorkItem, video: VideoReader, decoded: Iterator[Instant]

@@ -45,6 +45,7 @@ FORMER: dict[str, Values] = {
     "0.12.0": {"evaluation.finetune.as_authors": False, "evaluation.finetune.milestones": [0.5, 0.7, 0.9]},
     "0.13.0": {"extraction.published.legacy_networks": True},
     "0.14.0": {"evaluation.legacy_classifier": True},
+    "0.17.0": {"extraction.legacy_borders": True},
 }
 #: The former defaults of a data set's keys. Each applies only to the kinds that have the key.
 FORMER_LISTING: dict[str, Values] = {
@@ -147,6 +148,7 @@ def unrecorded(release: str) -> Values:
         "evaluation.legacy_classifier": True,
         "evaluation.finetune.as_authors": False,
         "extraction.published.legacy_networks": True,
+        "extraction.legacy_borders": True,
     }
     return defaults_of(recipe_of_release(release)) | before_keys | WITHOUT_GLOBAL_BATCH
 
@@ -162,6 +164,8 @@ def kept_keys(config: Config, dataset: str) -> dict[str, tuple[Any, Any]]:
         del values["evaluation.legacy_classifier"]
     if not config.datasets[dataset].own or not config.views_of(dataset):
         del values["extraction.cut_borders"]
+    if "extraction.cut_borders" not in values or not kept["extraction.cut_borders"]:
+        del values["extraction.legacy_borders"]
     if not config.published_views_of(dataset):
         del values["extraction.published.legacy_networks"]
     if "finetune" not in today["evaluation.protocols"] and dataset not in config.paper:

@@ -1,6 +1,6 @@
 """Section ``extraction`` of a recipe: a sub-section per view."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from functools import cache
 from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
@@ -17,6 +17,19 @@ from cocon.registry.views import view_named
 MAX_FAILED_FRACTION = 0.05
 #: The keys that apply to all views. They are passed to ``extract`` and, unless off, stored in each shard.
 DECODING = ("fps", "brighten", "as_displayed", "skip_unchanged", "scale_early", "fill_gaps", "cut_borders")
+
+
+def has_legacy_borders(parameters: Mapping[str, Any]) -> bool:
+    """Return whether a shard with these parameters is cut as in release 0.17.0, which stored no such key."""
+    return bool(parameters.get("cut_borders") and parameters.get("legacy_borders", True))
+
+
+def decoding_of(parameters: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the settings of all views that a shard with these parameters was extracted with."""
+    decoding = {key: parameters.get(key, Extraction.model_fields[key].default) for key in DECODING}
+    if decoding["cut_borders"]:
+        decoding["legacy_borders"] = has_legacy_borders(parameters)
+    return decoding
 
 
 def _with_own_environment() -> list[str]:
@@ -46,7 +59,7 @@ class RgbExtraction(ViewExtraction):
 class Extraction(Extensible):
     """How the views are made from videos; one sub-section per view."""
 
-    deprecated: ClassVar[frozenset[str]] = frozenset({"max_failed_fraction"})
+    deprecated: ClassVar[frozenset[str]] = frozenset({"max_failed_fraction", "legacy_borders"})
 
     brighten: bool = Field(
         False, description="amplify dark frames, up to 16 times, before any view is extracted"
@@ -72,8 +85,13 @@ class Extraction(Extensible):
     )
     cut_borders: bool = Field(
         False,
-        description="constant borders, such as black bars, are cut off your own videos before any view is "
-        "extracted",
+        description="borders that are empty in every frame, such as black bars, are cut off your own videos "
+        "before any view is extracted",
+    )
+    legacy_borders: bool = Field(
+        False,
+        description="cut_borders judges on 12 frames of a file, as in release 0.17.0, which can cut off "
+        "somebody",
     )
     fps: float = Field(
         0.0,
@@ -107,7 +125,7 @@ class Extraction(Extensible):
         """Return the settings that the shards of these views depend on, as a JSON document."""
         sections = [view_named(view).like for view in views]
         view_settings = {section: getattr(self, section).in_use() for section in sections}
-        return {key: getattr(self, key) for key in DECODING} | view_settings
+        return decoding_of(dict(self)) | view_settings
 
 
 def section_of_view(view: str) -> type[ViewExtraction]:

@@ -5,12 +5,14 @@ from statistics import mean
 from typing import Any
 
 from cocon.classifiers.costs import COST_IN_WORDS, DELIVERED, FAST, cost_of
+from cocon.config.schema.extraction import has_legacy_borders
 from cocon.evaluation.by_class import ByClass
 from cocon.evaluation.class_tables import class_note, class_table, threshold_note, threshold_table
 from cocon.evaluation.headline import Headline
 from cocon.evaluation.metrics import TRADEOFFS, Result
 from cocon.evaluation.summary import Summary
 from cocon.export.card import labels_used
+from cocon.export.parameters import cuts_borders
 from cocon.features.clips.selection import stored_views
 from cocon.inference.saved_model.config import Finetuned, ModelConfig
 from cocon.inference.saved_model.networks import Network, networks_of
@@ -54,6 +56,7 @@ def model_card(
     onnx_fault: str = "",
     training_views: Sequence[str] = (),
     teachers: Sequence[str] = (),
+    cuts: Sequence[str] = (),
 ) -> str:
     """Return the text of the model's ``README.md``.
 
@@ -68,6 +71,7 @@ def model_card(
         onnx_fault: why the encoders could not be written as ONNX.
         training_views: the views that only took part in pretraining.
         teachers: the views that helped to give its pseudo-labels.
+        cuts: which borders were cut off the videos of its project, in words.
     """
     labels = labels_used([info.network for info in encoders], [info.extra for info in encoders])
     training = f"trained here ({config.pretraining}) {labels}"
@@ -163,7 +167,7 @@ import cocon
 {views}
 
 {shares} Nothing in this folder is executed. Made with {versions}.
-
+{_borders(config, cuts)}
 ## Networks
 
 {_networks(config, predicted_from, networks)}
@@ -244,6 +248,17 @@ def _requirements(
         subject = "A bundle of it" if must_be_converted else "It"
         text += f"{subject} predicts without torch on a CPU.\n\n"
     return text
+
+
+def _borders(config: ModelConfig, cuts: Sequence[str]) -> str:
+    """Return the section on the borders that a model cuts off videos, or nothing if it reads whole frames."""
+    if not cuts_borders(config.extraction):
+        return ""
+    is_legacy = any(map(has_legacy_borders, config.extraction.values()))
+    condition = "nothing moves in them in 12 of its frames" if is_legacy else "they are empty in every frame"
+    rule = f"It cuts borders, such as black bars, off a new video if {condition}."
+    paragraphs = ["## Borders", rule, *map(_text, cuts or ["No video of its project was cut."])]
+    return "".join(f"\n{paragraph}\n" for paragraph in paragraphs)
 
 
 def _networks(config: ModelConfig, views: Sequence[str], networks: Sequence[Network]) -> str:

@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from cocon.config.schema.extraction import DECODING
+from cocon.config.schema.extraction import decoding_of
 from cocon.datasets.manifest import Video
 from cocon.errors import CheckpointError, ConfigError
 from cocon.export.parameters import settings_of
@@ -269,7 +269,7 @@ class Extractor:
                 "videos": {video.id: str(video.path.absolute()) for video in videos},
                 "spans": {video.id: video.span for video in videos if video.span},
                 "outputs": [(view, settings[view], str(folder / view / "00000.h5")) for view in views],
-                "decoding": {name: value for name, value in parameters[views[0]].items() if name in DECODING},
+                "decoding": decoding_of(parameters[views[0]]),
                 "precomputed": {
                     view: _folders_of_pictures(view, videos)
                     for view in views

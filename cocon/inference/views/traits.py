@@ -60,7 +60,7 @@ def picture_traits(pictures: Pictures) -> Traits:
     _, height, width, channels = x_THWC.shape
     grey_THW1 = np.einsum("thwc->thw", x_THWC)[..., None] / channels  # several times as fast as mean(3)
     colour_THWC = x_THWC - grey_THW1
-    picture = picture_in(frames_THWC) if channels == 3 else None
+    picture = picture_in(frames_THWC, check_all=False) if channels == 3 else None
     values = {
         ("brightness", ""): float(grey_THW1.mean()),
         ("contrast", ""): float(grey_THW1.std((1, 2, 3)).max()),

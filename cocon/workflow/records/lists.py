@@ -17,7 +17,7 @@ from typing import Any
 
 from cocon.config.advised_commands import run_command
 from cocon.config.schema import Config, Dataset, FolderDataset
-from cocon.config.schema.extraction import DECODING, Extraction
+from cocon.config.schema.extraction import decoding_of
 from cocon.datasets.elsewhere import stand_in_for_absent_videos
 from cocon.datasets.findings import check_videos, named
 from cocon.datasets.frame_folders import reading_of, review_frame_folders, review_numbering
@@ -478,7 +478,7 @@ def said_by_shard(path: Path | str) -> dict[str, Any]:
     shard = Shard(Path(path))
     files = {name: info.source for name, info in shard.videos.items()}
     videos = members_named(shard.videos, if_known(files))
-    decoding = {key: shard.parameters.get(key, Extraction.model_fields[key].default) for key in DECODING}
+    decoding = decoding_of(shard.parameters)
     if READING in shard.parameters:
         decoding |= reading_in_record(Reading.of(shard.parameters), view_named(shard.view).origin)
     return {"extraction": decoding | {view_named(shard.view).like: shard.parameters}, "videos": videos}
