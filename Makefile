@@ -1,4 +1,5 @@
 # make demo: from rendered clips to a model, and with it the timeline of a new recording.
+# make clean: deletes the folders of the demos in data/ and results/, and leaves those of other datasets.
 # make test: the quick tests, of every package. Both create .venv first.
 # make test-slow: whole workflows, earlier releases, several processes; tests/slow.txt lists them.
 # make test-thorough: costly cases, such as the middle releases and a dry run of every command in the manual.
@@ -308,4 +309,4 @@ conda-environments: .venv-conda/cocon.txt .venv-conda/weights.txt
 	@$(PYTHON) -m venv $(firstword $(subst /, ,$@))
 
 clean:
-	rm -rf results data/demo data/demo_large $(RECORDING)
+	rm -rf results/demo results/demo_large data/demo data/demo_large $(RECORDING)

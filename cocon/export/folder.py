@@ -10,8 +10,9 @@ from pydantic import BaseModel, ValidationError
 from cocon.config.problems import name_missing_part
 from cocon.config.schema.clip import STORED
 from cocon.errors import CheckpointError, ConfigError
-from cocon.files import sha256_of
+from cocon.files import ownership, sha256_of
 from cocon.files.checked import in_short, read_object, reading
+from cocon.files.folders import check_foreign_folders
 from cocon.registry.plugins import load_plugins
 
 SchemaT = TypeVar("SchemaT", bound=BaseModel)
@@ -72,16 +73,17 @@ class FolderFormat:
             raise CheckpointError(f"{path} is damaged: its checksum is wrong", self.again)
 
     def check_replaceable(self, output: Path) -> None:
-        """Raise ConfigError unless ``output`` is absent, empty, or such a folder."""
-        # Other programs have a config.json as well, and the whole folder is replaced.
-        path = output / self.file
-        if path.is_file() and f'"format": "{self.format}"'.encode() in path.read_bytes():
+        """Raise CoConError unless ``output`` is absent, empty, such a folder, or what is left of one."""
+        if not output.exists() or (output.is_dir() and not any(output.iterdir())):
             return
-        is_empty_folder = output.is_dir() and not any(output.iterdir())
-        if output.exists() and not is_empty_folder:
+        # The name alone says nothing: other programs have a config.json as well.
+        is_such_a_folder = self.file in ownership.written_names(output)
+        is_remainder = (output / ownership.LIST).exists() and not describes_itself(output)
+        if not (is_such_a_folder or is_remainder):
             raise ConfigError(
                 f"{output} exists and is not {self.article} {self.noun}", "give another --output"
             )
+        check_foreign_folders(output)
 
 
 def describes_itself(folder: Path) -> bool:

@@ -3,6 +3,7 @@
 import contextlib
 import functools
 import glob
+import logging
 import os
 import time
 from collections.abc import Callable, Iterable, Iterator
@@ -11,8 +12,10 @@ from pathlib import Path, PurePath
 from typing import TypeVar
 
 from cocon import system
-from cocon.errors import CoConError
-from cocon.files import full_disk_named, leftovers
+from cocon.errors import CoConError, OutputError
+from cocon.files import full_disk_named, leftovers, ownership
+
+log = logging.getLogger(__name__)
 
 T = TypeVar("T")
 
@@ -24,22 +27,46 @@ _PAUSE_SECONDS = 0.01
 
 
 @contextlib.contextmanager
-def replaced_folder(final: Path) -> Iterator[Path]:
-    """Yield a temporary folder that replaces ``final`` once the block has finished without an error."""
+def replaced_folder(output: Path) -> Iterator[Path]:
+    """Yield a temporary folder that replaces ``output`` once the block has finished without an error.
+
+    Whatever we did not write into the former folder is moved into the new one; see
+    :mod:`cocon.files.ownership`. If ``output`` is a link, its target is replaced.
+    """
+    final = Path(os.path.realpath(output))
     final.parent.mkdir(parents=True, exist_ok=True)
     leftovers.clear_beside(final)
     temporary = final.with_name(f".{final.name}.{os.getpid()}.tmp")
     try:
-        with full_disk_named(final, temporary):
+        with full_disk_named(output, temporary):
             temporary.mkdir()
             yield temporary
             for path in filter(Path.is_file, temporary.rglob("*")):
                 system.sync_file(path)
+            ownership.write_list(temporary)
+            if final.is_dir():  # as a leftover, it must not be taken for a half-written folder
+                ownership.ensure_list(final)
         system.sync_folder(temporary)
+        is_working_folder = final.is_dir() and final.samefile(os.curdir)
         _put_in_place(temporary, final)
+        if is_working_folder:
+            os.chdir(final)
+            log.warning("the working folder is replaced: type `cd .` to see its files")
         system.sync_folder(final.parent)
     finally:
         leftovers.clear_beside(final)
+
+
+def check_foreign_folders(output: Path) -> None:
+    """Raise OutputError if a folder has a user's subfolder that could not be moved into its successor."""
+    for path in ownership.foreign_entries(output):
+        if path.is_symlink() or not path.is_dir():
+            continue
+        if os.path.ismount(path) or not os.access(path, os.W_OK):
+            raise OutputError(
+                f"{output} cannot be replaced, since {path} in it is read-only or on another disk",
+                "give another --output, or keep that folder elsewhere",
+            )
 
 
 def _put_in_place(new: Path, final: Path) -> None:

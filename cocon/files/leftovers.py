@@ -10,6 +10,7 @@ import shutil
 from pathlib import Path
 
 from cocon import system
+from cocon.files import ownership
 
 #: The suffix of a folder that has given up its name, which its successor is about to take.
 REPLACED = ".old"
@@ -40,13 +41,17 @@ def clear_beside(final: Path) -> None:
 
 
 def _clear(leftover: Path, final: Path) -> None:
-    """Delete a leftover. A replaced folder whose successor never came gets its name back."""
+    """Delete what is ours of a leftover. A replaced folder whose successor never came gets its name back."""
+    is_replaced = leftover.suffix == REPLACED
     with contextlib.suppress(OSError):  # it belongs to another user
         if not os.path.isdir(leftover):
-            leftover.unlink()
-        elif leftover.suffix == REPLACED and not os.path.lexists(final):
+            if not is_replaced:  # we give that suffix only to folders
+                leftover.unlink()
+        elif is_replaced and not os.path.lexists(final):
             leftover.rename(final)
         elif leftover.is_symlink():
             leftover.unlink()
-        else:
+        elif is_replaced or (leftover / ownership.LIST).exists():
+            ownership.hand_over(leftover, final)
+        else:  # it is half written, and has never had the final name
             shutil.rmtree(leftover)

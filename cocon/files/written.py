@@ -5,6 +5,7 @@ A hidden file in their folder has a line for each: the sha256 of its content, an
 
 import contextlib
 import logging
+import os
 import shutil
 from collections.abc import Iterator
 from itertools import count
@@ -49,6 +50,13 @@ def replacing(path: Path) -> Iterator[None]:
         record.write(f"{sha256_of(path)} {fingerprint(path.name)}\n")
 
 
+def set_aside(path: Path, beside: Path | None = None) -> None:
+    """Rename somebody's file, whose name we need, to ``a.old.csv``; or to such a name ``beside`` another."""
+    taken = beside or path
+    kept = path.rename(_old_name(taken))
+    log.warning("%s is written anew; what had that name is kept as %s", taken, kept.name)
+
+
 def _is_somebodys(path: Path) -> bool:
     """Return whether a file has content that we did not write."""
     return path.is_file() and path.stat().st_size > 0 and not is_unchanged(path)
@@ -61,10 +69,15 @@ def _record(path: Path) -> list[str]:
     return []
 
 
-def _copied(path: Path) -> Path:
-    """Copy a file to the first free name such as ``a.old.csv`` or ``a.old2.csv``, and return that."""
+def _old_name(path: Path) -> Path:
+    """Return the first free name such as ``a.old.csv`` or ``a.old2.csv``."""
     names = (path.with_stem(f"{path.stem}.old{number if number > 1 else ''}") for number in count(1))
-    copy = next(name for name in names if not name.exists())
+    return next(name for name in names if not os.path.lexists(name))
+
+
+def _copied(path: Path) -> Path:
+    """Copy a file to its :func:`_old_name`, and return that."""
+    copy = _old_name(path)
     with atomic_path(copy) as temporary:
         shutil.copyfile(path, temporary)
     return copy

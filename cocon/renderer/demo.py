@@ -14,6 +14,7 @@ from cocon.datasets.manifest import Video
 from cocon.datasets.progress import RENDERING, in_processes, progress_of
 from cocon.errors import DatasetError
 from cocon.files import file_lock, fingerprint, write_csv
+from cocon.files.written import replacing, set_aside
 from cocon.versions import STAGES
 
 
@@ -47,6 +48,9 @@ def render(settings: DemoDataset, processes: int = 1) -> None:
         for video_id in progress_of(rendered, len(pending), len(videos), RENDERING):
             (work / f"{video_id}.done").touch()
         for video in videos:
+            # Every clip of ours has its truth.
+            if video.path.exists() and not truth_path(settings, video.id).exists():
+                set_aside(video.path)
             for temporary, final in _files(settings, work, video):
                 if temporary.exists():
                     final.parent.mkdir(parents=True, exist_ok=True)
@@ -55,7 +59,9 @@ def render(settings: DemoDataset, processes: int = 1) -> None:
             {"video": f"{clip.id}.mp4", "label": clip.label, "split": clip.splits["1"], "group": clip.group}
             for clip in videos
         ]
-        write_csv(settings.root / "videos.csv", rows, ["video", "label", "split", "group"])
+        table = settings.root / "videos.csv"
+        with replacing(table):
+            write_csv(table, rows, ["video", "label", "split", "group"])
         shutil.rmtree(work, ignore_errors=True)
 
 

@@ -13,6 +13,7 @@ import numpy as np
 
 from cocon.datasets.progress import RENDERING, in_processes, progress_of
 from cocon.files import write_csv
+from cocon.files.written import replacing, set_aside
 from cocon.renderer import FRAMES_PER_SECOND
 from cocon.renderer.camera import Filming
 from cocon.renderer.clip import Actor, ClipKey, act, film, person_of, write_video
@@ -95,15 +96,21 @@ def render_pairs(root: Path, seed: int = 0, processes: int = 1) -> None:
         {"video": f"{name}.mp4", "first": pair.first.action, "second": pair.second.action}
         for name, pair in PAIRS.items()
     ]
-    write_csv(root / "videos.csv", rows, ["video", "first", "second"])
+    table = root / "videos.csv"
+    with replacing(table):
+        write_csv(table, rows, ["video", "first", "second"])
 
 
 def _render_clip(root: Path, seed: int, name: str) -> None:
     """Render one clip; runs in a worker process."""
     cv2.setNumThreads(1)
     frames, truth = make_pair(name, seed)
-    truth.save(root / "truth" / f"{name}.npz")
-    write_video(root / "videos" / f"{name}.mp4", frames)
+    truth_file = root / "truth" / f"{name}.npz"
+    video = root / "videos" / f"{name}.mp4"
+    if video.exists() and not truth_file.exists():  # every clip of ours has its truth
+        set_aside(video)
+    truth.save(truth_file)
+    write_video(video, frames)
 
 
 def make_pair(name: str, seed: int = 0, frames: int = FRAMES, size: int = SIZE) -> tuple[np.ndarray, Truth]:

@@ -8,6 +8,7 @@ from pathlib import Path
 import numpy as np
 
 from cocon.files import write_csv
+from cocon.files.written import replacing
 from cocon.renderer import FRAMES_PER_SECOND
 from cocon.renderer.camera import Filming
 from cocon.renderer.clip import Actor, ClipKey, channels_of, film, person_of, within_circle, write_video
@@ -43,12 +44,15 @@ def render_recording(root: Path, actions: Sequence[str], seed: int = 0) -> None:
     actor = Actor(body, figure, motion)
     pictures, _ = film(key, [actor], filming, room, actor.hips, flow_every=frames)
     video = root / "recording.mp4"
-    write_video(video, pictures)
+    with replacing(video):
+        write_video(video, pictures)
     rows = [
         {"video": video.name, "start": number * SECONDS, "end": (number + 1) * SECONDS, "label": action}
         for number, action in enumerate(actions)
     ]
-    write_csv(video.with_suffix(".csv"), rows, ["video", "start", "end", "label"])
+    table = video.with_suffix(".csv")
+    with replacing(table):
+        write_csv(table, rows, ["video", "start", "end", "label"])
     log.info("wrote %s: %s, for %d s each", video, ", ".join(actions), SECONDS)
 
 

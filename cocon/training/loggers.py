@@ -5,7 +5,6 @@ How to add one: a function like :func:`_wandb`, a line in :data:`LOGGERS`, its n
 
 import importlib
 import logging
-import shutil
 import socket
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -59,7 +58,8 @@ def _tensorboard(run: Run, first_step: int, stack: ExitStack) -> Send:
 
     folder = run.file.parent / "tensorboard" / run.file.name.removesuffix("log.jsonl").rstrip(".")
     if first_step == 0:
-        shutil.rmtree(folder, ignore_errors=True)
+        for former in folder.glob("events.out.tfevents.*." + "[0-9]" * 9 + ".*"):  # only we name them so
+            former.unlink(missing_ok=True)
     folder.mkdir(parents=True, exist_ok=True)
     now = time.time_ns()  # TensorBoard reads the files in the order of their names
     name = f"events.out.tfevents.{now // 10**9}.{now % 10**9:09}.{socket.gethostname()}"

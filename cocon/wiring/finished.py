@@ -42,6 +42,7 @@ class FinishedResults:
         """Guard the outputs of the rules with these names, and of all others that keep a record."""
         self._own_rules = own_rules
         outputs.leave_in_place(self._workflow, self._is_guarded, self._begin)
+        outputs.spare_foreign_files(self._workflow, own_rules)
 
     def settle(self, dataset: str) -> None:
         """Put back the results of a data set that have a backup, unless their jobs have finished."""

@@ -29,7 +29,7 @@ KNN, LOSS = "k-NN on labelled training videos", "the loss on training videos hel
 
 def test_the_folder_says_all_that_an_embedding_depends_on(exported: Path) -> None:
     assert {path.name for path in exported.iterdir()} == {
-        *("config.json", "README.md", "rgb.safetensors", "flow.safetensors")
+        *("config.json", "README.md", "rgb.safetensors", "flow.safetensors", ".cocon_files.json")
     }
     config = read_config(exported)
     assert list(config.views) == ["rgb", "flow"], "in the order of the views, not of the arguments"
@@ -163,10 +163,9 @@ def test_the_extraction_must_be_known_and_agree(data: Path, checkpoint, tmp_path
 def test_an_export_replaces_an_export_and_nothing_else(checkpoints: Path, tmp_path: Path) -> None:
     rgb = [checkpoints / "rgb.safetensors"]
     (tmp_path / "x").mkdir()
+    export([*rgb, checkpoints / "flow.safetensors"], tmp_path / "x")
     export(rgb, tmp_path / "x")
-    (tmp_path / "x" / "stale").touch()
-    export(rgb, tmp_path / "x")
-    assert not (tmp_path / "x" / "stale").exists()
+    assert not (tmp_path / "x" / "flow.safetensors").exists()
     assert [path.name for path in tmp_path.iterdir()] == ["x"], "nothing temporary is left"
     (tmp_path / "y").mkdir()
     for name in ("thesis.txt", "config.json"):

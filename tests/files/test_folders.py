@@ -13,6 +13,7 @@ from cocon.errors import CheckpointError
 from cocon.files import leftovers
 from cocon.files.folders import replaced_folder, unmixed
 from cocon.files.held import HeldFiles
+from cocon.files.ownership import LIST
 
 
 def write(folder: Path, text: str) -> None:
@@ -22,7 +23,7 @@ def write(folder: Path, text: str) -> None:
 
 
 def names_in(folder: Path) -> set[str]:
-    return {path.name for path in folder.iterdir()}
+    return {path.name for path in folder.iterdir()} - {LIST}
 
 
 @pytest.fixture
@@ -41,9 +42,10 @@ def ended_process() -> int:
 def test_a_folder_is_replaced_whole(model: Path, can_exchange: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     if not can_exchange:
         monkeypatch.setattr(system, "exchange", lambda first, second: False)
-    (model / "stale").touch()
-    write(model, "new")
-    assert {path.name: path.read_text() for path in model.iterdir()} == {"a": "new", "b": "new"}
+    (model / "notes").write_text("mine")
+    with replaced_folder(model) as new:
+        (new / "a").write_text("new")
+    assert {name: (model / name).read_text() for name in names_in(model)} == {"a": "new", "notes": "mine"}
     assert names_in(model.parent) == {"model"}
 
 

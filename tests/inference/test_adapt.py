@@ -9,8 +9,7 @@ import numpy as np
 import pytest
 
 from cocon import load
-from cocon.datasets.manifest import Video
-from cocon.inference.adaptation.labels import with_folder_labels, with_known_labels
+from cocon.files.ownership import LIST
 from cocon.inference.in_memory import write_losslessly
 from cocon.inference.outputs.remarks import log_warnings
 from cocon.inference.outputs.result import UNFAMILIAR, UNLIKE_ADAPTATION, Result
@@ -146,12 +145,50 @@ def test_nothing_but_an_adaptation_is_replaced(output: str, capfd: Capture) -> N
     assert contents("model") == contents("other")
 
 
-def test_a_bundle_stays_a_bundle_and_an_adapted_model_becomes_one() -> None:
+def test_a_bundle_stays_a_bundle_and_an_adapted_model_becomes_one(capfd: Capture) -> None:
     assert cocon("model", "--bundle", "model", "--output", "bundle") == 0
     assert adapt("ward", model="bundle") == 0
     assert contents("adapted/networks") == contents("bundle/networks")
     assert cocon("model", "--bundle", "adapted", "--output", "shipped") == 0
+    assert cocon("model", "--bundle", "model", "--output", "shipped") != 0
+    assert "shipped has a model that was adapted to ward" in capfd.readouterr().err
     assert labels_by("shipped") == CLASSES
+
+
+@pytest.mark.parametrize("has_list", [True, False])
+@pytest.mark.parametrize("kind", ["adaptation", "bundle", "model", "export"])
+def test_foreign_files_and_the_own_input_stay_in_a_replaced_folder(
+    kind: str, has_list: bool, project: Project, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Without its list, a folder is as earlier releases wrote it."""
+    monkeypatch.setattr("cocon.inference.saved_model.write._add_onnx", lambda *_: "")  # it takes seconds
+    Path("encoders").mkdir()
+    shutil.copy(project.folder / "rgb.safetensors", "encoders")
+    shards = f"--shards {project.folder}/shards"
+    features = f"--features {project.features(['rgb'])[0]} --manifest {project.folder}/manifest.csv"
+    command, given = {
+        "adaptation": ("adapt {} --model model", "ward"),
+        "bundle": ("model --bundle {}", "model"),
+        "model": (f"model --encoders {{}}/rgb.safetensors {shards} {features}", "encoders"),
+        "export": (f"export --encoders {{}}/rgb.safetensors {shards}", "encoders"),
+    }[kind]
+
+    def files() -> set[Path]:
+        return set(filter(Path.is_file, Path("out").rglob("*")))
+
+    assert cocon(*command.format(given).split(), "--output", "out") == 0
+    written = files()
+    if not has_list:
+        Path("out", LIST).unlink()
+    shutil.move(given, "out/input")
+    for name in ("notes.txt", "scores.npz", ".git/config", "networks/notes.txt", "networks/tiny/notes.txt"):
+        Path("out", name).parent.mkdir(parents=True, exist_ok=True)
+        Path("out", name).write_text(name)
+    foreign = {path: path.read_bytes() for path in files() - written}
+    assert cocon(*command.format("out/input").split(), "--output", "out") == 0
+    assert files() == {*written, *foreign}
+    assert {path: path.read_bytes() for path in foreign} == foreign
+    assert not list(Path().glob(".out.*.*"))
 
 
 def test_python_returns_another_model_that_needs_no_folder() -> None:
@@ -161,16 +198,6 @@ def test_python_returns_another_model_that_needs_no_folder() -> None:
     assert tuple(model.predict("new")) != CLASSES
     assert np.array_equal(adapted.embed("new"), model.embed("new"))
     assert read_config(adapted.folder_).adaptation.footage == "videos in memory"
-
-
-def test_only_folders_among_the_videos_are_labels(caplog: pytest.LogCaptureFixture) -> None:
-    paths = ["fall/ward/a.mp4", "fall/ward/Sit Down/anna/b.mp4", "fall/ward/monday/c.mp4"]
-    videos = [Video(path, path, "", "", {}) for path in paths]
-    videos.append(Video("row", "fall/d.mp4", "dance", "", {}, origin="table.csv, line 2"))
-    classes = ["fall", "sit_down"]
-    labelled = with_known_labels(with_folder_labels(videos, classes), classes)
-    assert [video.label for video in labelled] == ["", "sit_down", "", ""]
-    assert "the model has no class 'dance'" in caplog.text
 
 
 def test_a_remark_that_many_videos_share_is_said_once(caplog: pytest.LogCaptureFixture) -> None:

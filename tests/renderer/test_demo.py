@@ -178,8 +178,13 @@ def test_interrupted_render_is_resumed_and_nothing_half_done_is_seen(tmp_path, m
         render(chosen)
     assert not (tmp_path / "demo").exists()
     limit = None
-    render(chosen)
     videos = list_videos(chosen)
+    taken = [videos[0].path, tmp_path / "demo" / "videos.csv"]
+    videos[0].path.parent.mkdir(parents=True)
+    for path in taken:
+        path.write_text("a user's")
+    render(chosen)
+    assert [path.with_stem(f"{path.stem}.old").read_text() for path in taken] == ["a user's"] * 2
     assert made == [video.id for video in videos], "each once"
     assert all(video.path.exists() and truth_path(chosen, video.id).exists() for video in videos)
     assert [path.name for path in tmp_path.iterdir()] == ["demo"]

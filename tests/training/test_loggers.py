@@ -55,8 +55,11 @@ def test_curves_of_a_resumed_run_do_not_appear_twice(run: Run) -> None:
                 loggers.step({"step": step, "loss": loss})
     expected = [1.0, 1.0, 1.0, 1.0, 2.0, 2.0, 3.0, 3.0]
     assert curves(run) == {"step/loss": list(enumerate(expected, start=1))}
+    notes = run.file.parent / "tensorboard/rgb/notes.txt"
+    notes.touch()
     log_all(Loggers(run))
     assert curves(run)["step/loss"] == [(3, 2.0)], "a run that starts over has none of them"
+    assert notes.exists()
 
 
 @pytest.mark.parametrize("missing", ["tensorboard", "tensorboard.summary.writer.record_writer"])

@@ -118,5 +118,30 @@ def test_a_damaged_model_is_made_again_when_forced(finished: Path, tmp_path: Pat
     workflow = Workflow(shutil.copytree(finished, tmp_path / "copy", symlinks=True))
     description = workflow.folder / "results/mine/model/model.json"
     description.unlink()
+    notes = description.with_name("notes.txt")
+    notes.touch()
     workflow.run("model_mine", "--forcerun", "model")
     assert description.exists()
+    notes.unlink()
+    assert workflow.plan("model_mine") == {}, "a user's file is no part of the result"
+
+
+@pytest.mark.thorough
+def test_a_users_files_outlast_all_that_removes_a_folder(finished: Path, tmp_path: Path) -> None:
+    workflow = Workflow(shutil.copytree(finished, tmp_path / "copy", symlinks=True))
+    folders = [
+        workflow.folder / "results/mine" / name for name in ("model", "export/cpc", "pretrain/cpc/together")
+    ]
+    notes = [folder / "notes.txt" for folder in folders]
+    for path in notes:
+        path.write_text("mine")
+    before = contents(folders[-1])
+    again = workflow.command(*TARGETS, "--forcerun", "pretrain_stage2")
+    sabotaged(workflow.folder, again, "--stage stage2", "full disk", str(notes[-1]))
+    assert contents(folders[-1]).items() >= before.items()
+    workflow.run(*TARGETS, "--delete-all-output")
+    assert [path for folder in folders for path in folder.glob("[!.]*")] == notes
+    workflow.run(*TARGETS)
+    assert (folders[0] / "model.json").exists()
+    assert all(path.exists() for path in notes)
+    assert workflow.plan(*TARGETS) == {}

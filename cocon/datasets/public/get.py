@@ -5,6 +5,7 @@ are written to the paths that follow from the lists. An archive that was downloa
 unpacked, so that there are never more than two copies of a video.
 
 If two files have the same name, a known replacement wins. Otherwise they must be identical.
+A different file that a user has put at such a path is kept under another name.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ import logging
 import os
 import shutil
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from itertools import chain
 from pathlib import Path, PurePath, PurePosixPath
@@ -23,9 +24,10 @@ from cocon.datasets.public.archives import Member, UnreadableArchiveError, check
 from cocon.datasets.published import Archive, Download, Part, archive_folder
 from cocon.datasets.registry import SOURCES, source
 from cocon.errors import AssetError, DatasetError
-from cocon.files import atomic_path, file_lock, read_json, write_json
+from cocon.files import atomic_path, file_lock, fingerprint, read_json, write_json
 from cocon.files.download import Offer, bytes_in, download_any, partial_path
 from cocon.files.folders import nearest_existing
+from cocon.files.written import set_aside
 
 log = logging.getLogger(__name__)
 
@@ -34,6 +36,10 @@ _BLOCK = 1 << 20
 _UNFINISHED = ".unfinished"
 #: Nested archives are unpacked here, in the folder of archives, since the user's folders are only read.
 _SCRATCH = ".inner"
+#: This file in the folder of archives has a line for each file that we have written, by its name and size.
+_PLACED = ".placed"
+#: A file has this name while it is compared with the one in its place.
+_INCOMING = ".incoming"
 Place = Callable[[str], Path | None]
 """Maps the name of a file to its destination, or to None if it is not needed."""
 
@@ -205,7 +211,8 @@ def _unpack_part(part: Part, store: Path, folder: Path, placer: _FilePlacer, kee
             return receipt
     path, receipt = _obtain(part, store)
     _need_room(folder, path.stat().st_size, f"unpacking {path.name}")
-    is_downloaded = bool(receipt["url"])
+    # A receipt outlasts its archive, in whose place a user may have put a copy.
+    is_downloaded = bool(receipt["url"]) and receipt.get("modified") == path.stat().st_mtime_ns
     try:
         receipt["files"] = placer.take(path, PurePath(path.name))
     except UnreadableArchiveError as error:
@@ -306,6 +313,8 @@ class _FilePlacer:
         self, store: Path, place: Place, is_replacement: Callable[[PurePath], bool] = lambda path: False
     ) -> None:
         self._scratch = store / _SCRATCH
+        self._record = store / _PLACED
+        self._placed = set(self._record.read_bytes().split()) if self._record.exists() else set()
         self._place = place
         self._is_replacement = is_replacement
         self._taken: dict[Path, _Origin] = {}
@@ -314,8 +323,8 @@ class _FilePlacer:
     def remove_conflicts(self) -> None:
         """Delete unpacked files with a conflict, or the next run would keep them if their size fits."""
         for target in self.conflicts:
-            if self._taken[target].in_archive:
-                target.unlink(missing_ok=True)
+            if self._taken[target].in_archive and self._is_ours(target):
+                target.unlink()
 
     def is_elsewhere(self, path: Path) -> bool:
         """Return whether a file is not at its destination."""
@@ -348,16 +357,52 @@ class _FilePlacer:
         if earlier is None or (replaces and not earlier.is_replacement):
             # A file of the right size is not written again, so that unpacking resumes.
             if in_archive and (replaces or not target.is_file() or target.stat().st_size != member.size):
-                member.write(target)
+                self._put(target, member.size, member.write)
             elif not in_archive and self.is_elsewhere(path):
-                with atomic_path(target) as temporary:
-                    shutil.copyfile(path, temporary)
+                self._put(target, member.size, partial(_copy, path))
             self._taken[target] = _Origin(replaces, source, in_archive)
             self.conflicts.pop(target, None)
         elif earlier.is_replacement == replaces and not _has_same_content(member, target):
             first = f"{earlier.description} ({target.stat().st_size:,} bytes)"
             self.conflicts.setdefault(target, f"{first} and {source} ({member.size:,} bytes)")
         return True
+
+    def _put(self, target: Path, size: int, write: Callable[[Path], None]) -> None:
+        """Write a file of so many bytes. A user's file in its place stays if it is equal, or is set aside."""
+        if not target.is_file() or self._is_ours(target):
+            self._note(target, size)
+            write(target)
+            return
+        incoming = target.with_name(_INCOMING)
+        try:
+            write(incoming)
+            if not _begins_with(incoming, _blocks(target)):  # a file that is cut short has nothing to lose
+                set_aside(target)
+            elif target.stat().st_size == size:
+                return
+            self._note(target, size)
+            incoming.replace(target)
+        finally:
+            incoming.unlink(missing_ok=True)
+
+    def _is_ours(self, target: Path) -> bool:
+        return _line_of(target, target.stat().st_size) in self._placed
+
+    def _note(self, target: Path, size: int) -> None:
+        line = _line_of(target, size)
+        if line not in self._placed:
+            self._placed.add(line)
+            with self._record.open("ab") as record:
+                record.write(line + b"\n")
+
+
+def _line_of(target: Path, size: int) -> bytes:
+    return fingerprint([target.name, size]).encode()
+
+
+def _copy(source: Path, target: Path) -> None:
+    with atomic_path(target) as temporary:
+        shutil.copyfile(source, temporary)
 
 
 def _blocks(path: Path) -> Iterator[bytes]:
@@ -368,10 +413,12 @@ def _blocks(path: Path) -> Iterator[bytes]:
 
 
 def _has_same_content(member: Member, target: Path) -> bool:
-    if member.size != target.stat().st_size:
-        return False
-    with target.open("rb") as handle:
-        return all(handle.read(len(block)) == block for block in member.blocks)
+    return member.size == target.stat().st_size and _begins_with(target, member.blocks)
+
+
+def _begins_with(path: Path, blocks: Iterable[bytes]) -> bool:
+    with path.open("rb") as handle:
+        return all(handle.read(len(block)) == block for block in blocks)
 
 
 def _receipt_path(path: Path) -> Path:
@@ -388,6 +435,7 @@ def _new_receipt(archive: Archive, path: Path, url: str) -> dict[str, Any]:
         "archive": archive.name,
         "url": url,
         "bytes": path.stat().st_size,
+        "modified": path.stat().st_mtime_ns,
         "checked": [name for name in ("size", "sha256") if getattr(archive.pin, name)],
         "time": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime()),
     }

@@ -86,7 +86,7 @@ def adapt_model(model: Model, videos: Sequence[Video], output: Path) -> Outcome:
     job: list[object] = [adaptation.model, *map(Reading.parameters, videos[0].readings.values())]
     job += [[name, file.rate, file.options] for name, file in videos[0].signals.items()]
     adapt = _adapt_recordings if model.untrimmed else _adapt_clips
-    with own_files(videos), kept_beside(output.absolute(), job) as kept:
+    with own_files(videos), kept_beside(Path(os.path.abspath(output)), job) as kept:
         outcome = adapt(model, videos, adaptation, kept, output)
     if not outcome.adaptation.is_new_place and not outcome.adaptation.labelled_clips:
         advice = _TRAIN_THERE if model.untrimmed else "label a clip of each class, and adapt again"

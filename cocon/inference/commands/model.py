@@ -135,6 +135,8 @@ def _bundle(model: Path, output: Path) -> None:
 
 def _add_onnx(model: Path) -> None:
     """Add the ONNX files to an existing model."""
+    from cocon.files.ownership import written_names
+    from cocon.files.written import set_aside
     from cocon.inference.saved_model.config import read_config
     from cocon.inference.saved_model.load import model_folder
     from cocon.inference.saved_model.onnx_export import write_onnx
@@ -142,5 +144,10 @@ def _add_onnx(model: Path) -> None:
 
     folder = model_folder(model)
     config = read_config(folder)
+    written = written_names(folder)
+    for kind in kinds_of(config):
+        for path in kind.files(folder, config).values():
+            if path.exists() and path.name not in written:  # its owner has converted the encoder
+                set_aside(path)
     paths = [path for kind in kinds_of(config) for path in write_onnx(folder, config, folder, kind)]
     log.info("%s has %s", folder, ", ".join(path.name for path in paths) or "no encoder to convert")

@@ -10,6 +10,7 @@ from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError
 from cocon.files import sha256_of, write_text
 from cocon.files.folders import replaced_folder
+from cocon.files.ownership import written_names
 from cocon.inference.saved_model.config import (
     CARD,
     FOLDER,
@@ -23,7 +24,7 @@ from cocon.inference.saved_model.config import (
 )
 from cocon.inference.saved_model.learned import Learned
 from cocon.inference.saved_model.load import Model
-from cocon.inference.saved_model.networks import NETWORKS
+from cocon.inference.saved_model.networks import NETWORKS, is_bundle
 from cocon.text.terminal import escaped_markdown
 from cocon.text.words import counted
 
@@ -41,7 +42,8 @@ def check_output(model: Model, output: Path) -> None:
             f"writing {output} would change the model that is to be adapted", "give another --output"
         )
     FOLDER.check_replaceable(output)
-    if (output / NAME).is_file() and not any(output.glob(f"{UNADAPTED}*")):
+    is_adaptation = any(name.startswith(UNADAPTED) for name in written_names(output))
+    if (output / NAME).is_file() and not is_adaptation:
         raise ConfigError(f"{output} has a model that was not written by adapting", "give another --output")
 
 
@@ -66,7 +68,7 @@ def write_adapted(
         for name in model.file_names:
             if not name.startswith(UNADAPTED):
                 shutil.copyfile(model.file(unadapted_name(config, name)), folder / name)
-        if (model.origin / NETWORKS).is_dir():
+        if is_bundle(model.origin):
             shutil.copytree(model.origin / NETWORKS, folder / NETWORKS, copy_function=shutil.copyfile)
 
         def set_aside(name: str) -> Path:

@@ -16,7 +16,7 @@ from cocon.files.folders import replaced_folder, unmixed
 from cocon.files.held import HeldFiles
 from cocon.files.hub import LEFT_OUT, model_files
 from cocon.inference.saved_model.config import CARD, FOLDER, NAME, STUDENT, ModelConfig, read_config
-from cocon.inference.saved_model.networks import NETWORKS, Network, networks_of, place_of
+from cocon.inference.saved_model.networks import LICENCES, NETWORKS, Network, is_bundle, networks_of, place_of
 from cocon.inference.saved_model.onnx_files import kinds_of, onnx_names, verified_onnx
 from cocon.registry.backends import BACKENDS
 from cocon.registry.published_models import PINNED
@@ -25,7 +25,6 @@ from cocon.text.words import listed
 
 log = logging.getLogger(__name__)
 
-LICENCES = "LICENCES.md"
 #: The files of a pretrained model that say how frames are prepared for it.
 _SETTINGS = ("config.json", "preprocessor_config.json")
 _OF_STUDENT = f"MobileNetV3 lies beside this folder as {STUDENT}, written as ONNX without its classifier."
@@ -104,6 +103,7 @@ def _check_same_project(config: ModelConfig, output: Path) -> None:
     """Raise ConfigError if a folder has another model, unless that is a bundle of an earlier training.
 
     Many data sets are called ``videos``, so an earlier training must also share most of its classes.
+    An adapted bundle may be the only copy of its adaptation, so only another adaptation replaces it.
     """
     try:
         former = read_object(output / NAME)
@@ -113,13 +113,19 @@ def _check_same_project(config: ModelConfig, output: Path) -> None:
         return
     classes = former.get("classes", [])
     shares_classes = not classes or 2 * len(set(classes) & set(config.classes)) > len(classes)
-    if not ((output / NETWORKS).is_dir() and former.get("dataset") == config.dataset and shares_classes):
+    if not (is_bundle(output) and former.get("dataset") == config.dataset and shares_classes):
         of_classes = f", with the classes {listed(classes, 3)}" if classes else ""
         raise ConfigError(
             f"{output} has another model, of the dataset {former.get('dataset')}{of_classes}",
             "give another --output, or delete that folder first",
         )
-    log.warning("%s has a bundle of another training on %s, which is replaced", output, config.dataset)
+    if not former.get("adaptation"):
+        log.warning("%s has a bundle of another training on %s, which is replaced", output, config.dataset)
+        return
+    holds = f"{output} has a model that was adapted to {former['adaptation'].get('footage')}"
+    if not config.adaptation:
+        raise ConfigError(holds, "give another --output, since this copy would undo that")
+    log.warning("%s, which is replaced", holds)
 
 
 def _warn_of_plugins(config: ModelConfig) -> None:

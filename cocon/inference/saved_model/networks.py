@@ -14,6 +14,8 @@ from cocon.registry.views import view_named
 
 #: The folder of a bundled model that holds these networks.
 NETWORKS = "networks"
+#: The file in it that lists them.
+LICENCES = "LICENCES.md"
 _BUNDLE = "`cocon model --bundle MODEL --output FOLDER`"
 _ASSET_TITLES = {
     "movenet": "MoveNet MultiPose Lightning",
@@ -45,6 +47,11 @@ class Network(NamedTuple):
     licence: str
     origin: str
     needs_torch: bool
+
+
+def is_bundle(model: Path) -> bool:
+    """Return whether the folder of a model holds its networks."""
+    return (model / NETWORKS / LICENCES).is_file()
 
 
 def networks_of(extraction: Mapping[str, Mapping[str, Any]], views: Iterable[str]) -> list[Network]:
@@ -100,7 +107,8 @@ def place_of(view: str, parameters: Mapping[str, Any], home: Path | None, for_te
     if home is None or "weights" not in parameters:
         return source
     bundled = home / NETWORKS / view
-    if bundled.is_dir() and not (for_texts and (bundled / LEFT_OUT).exists()):
+    # A user's file may have kept the folder of a former bundle.
+    if (bundled / "config.json").is_file() and not (for_texts and (bundled / LEFT_OUT).exists()):
         return str(bundled)
     if is_on_hub(source):
         return source if was_used(source) else find_weights(parameters["weights"], ()) or source

@@ -1,6 +1,7 @@
 """Writes the folder of a model: encoders, fitted classifier and similarity, settings and card."""
 
 import logging
+import os
 import shutil
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -152,7 +153,7 @@ def write_model(
             measures = observed.measures.at_step(timelines.time_step)
             ingredients.observed[name] = observed._replace(measures=measures)
     examples = _examples(manifest, ingredients, split, settings, step_result)
-    kept = output.with_name(f".{output.name}.features") if step_result and not examples.labelled else None
+    kept = _cache_beside(output, "features") if step_result and not examples.labelled else None
     tables = _features(ingredients, examples, features or {}, kept)
     similarities = _similarities(examples, tables, settings, of_clips=not step_result)
     if step_result and (ingredients.observed or any(by_origin(tables))):
@@ -241,7 +242,7 @@ def write_model(
         if tuned:
             weights = tuned.shares
         fast = list(classifiers[FAST_CLASSIFIER].weights) if FAST_CLASSIFIER in classifiers else []
-        onnx_fault = _add_onnx(folder, config, output.with_name(f".{output.name}.onnx"))
+        onnx_fault = _add_onnx(folder, config, _cache_beside(output, "onnx"))
         card = model_card(
             config,
             ingredients.infos,
@@ -256,6 +257,12 @@ def write_model(
         )
         write_text(folder / CARD, card)
     return config
+
+
+def _cache_beside(output: Path, what: str) -> Path:
+    """Return a hidden folder beside a model, for what the next model in its place can reuse."""
+    folder = Path(os.path.abspath(output))
+    return folder.with_name(f".{folder.name}.{what}")
 
 
 def _has_direction(files: Mapping[str, Path], manifest: Path, split: str | None) -> bool:

@@ -1,10 +1,13 @@
-"""A patch of how Snakemake treats the outputs of a job that it repeats."""
+"""Patches of how Snakemake treats the outputs of a job that it repeats, or that it is asked to delete."""
 
+import os
 from collections.abc import Callable, Collection
+from pathlib import Path
 from typing import Any
 
-from snakemake import jobs
+from snakemake import io, jobs
 
+from cocon.files import ownership
 from cocon.wiring.patches import internal, optional, replace
 
 
@@ -50,3 +53,26 @@ def leave_in_place(
     replace(job_class, "remove_existing_output", remove_existing_output)
     replace(job_class, "cleanup", cleanup)
     replace(job_class, "register", register)
+
+
+@optional()
+def spare_foreign_files(workflow: Any, rules: Collection[str]) -> None:
+    """Let Snakemake delete only our files of the folders that the rules with these names write.
+
+    It removes such a folder before a job, after a failure, and for ``--delete-all-output``.
+    """
+    file_class = internal(io, "_IOFile")
+    remove_whole = internal(file_class, "remove")
+
+    async def remove(file: Any, *arguments: Any, **named: Any) -> None:
+        folder = Path(file)
+        is_ours = file.rule and file.rule.workflow is workflow and file.rule.name in rules
+        if not is_ours or file.is_storage or not folder.is_dir() or folder.is_symlink():
+            await remove_whole(file, *arguments, **named)
+            return
+        ownership.remove_own_files(folder)
+        if folder.exists():  # what is left is older than any input, and so is no finished result
+            (folder / ownership.TIMESTAMP).touch()
+            os.utime(folder / ownership.TIMESTAMP, (1, 1))
+
+    replace(file_class, "remove", remove)

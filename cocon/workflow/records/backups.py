@@ -12,7 +12,8 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from cocon.files import fingerprint, write_json
+from cocon.files import fingerprint, ownership, write_json
+from cocon.files.folders import replaced_folder
 from cocon.system import copy_file, ignore_unsupported
 from cocon.workflow.jobs import Job
 from cocon.workflow.records.store import Records, read, without_contents, write_record
@@ -38,7 +39,8 @@ def back_up(records: Records, job: Job, outputs: Sequence[Path]) -> None:
     _remove(backup)
     backup.mkdir(parents=True)
     for path in existing:
-        _duplicate(path, backup / path.name)
+        duplicate = _duplicate_own_files if _is_own_folder(path) else _duplicate
+        duplicate(path, backup / path.name)
     names = [os.path.relpath(path, records.root) for path in existing]
     write_json(backup / _INDEX, {"result": result, "record": record, "outputs": names})
 
@@ -87,16 +89,39 @@ def _restore_unless_replaced(records: Records, backup: Path) -> list[Path]:
             return []
     write_record(record_path, index["record"])
     for path in outputs:
-        # A folder gets its name only once it is whole.
-        partial = path.with_name(f".{path.name}.restoring")
-        _remove(partial)
-        path.parent.mkdir(parents=True, exist_ok=True)
-        _duplicate(backup / path.name, partial)
-        if path.is_dir():
-            _remove(path)
-        partial.replace(path)
-        _remove(partial)  # a rename does nothing if both names are links to one file
+        _restore(backup / path.name, path)
     return outputs
+
+
+def _restore(saved: Path, path: Path) -> None:
+    """Put back a file or a folder, which gets its name only once it is whole."""
+    if _is_own_folder(saved) or _is_own_folder(path):
+        with replaced_folder(path) as folder:
+            _duplicate_own_files(saved, folder)
+        return
+    partial = path.with_name(f".{path.name}.restoring")
+    _remove(partial)
+    path.parent.mkdir(parents=True, exist_ok=True)
+    _duplicate(saved, partial)
+    if path.is_dir():
+        _remove(path)
+    partial.replace(path)
+    _remove(partial)  # a rename does nothing if both names are links to one file
+
+
+def _is_own_folder(path: Path) -> bool:
+    """Return whether we know which files of an output are ours. A user's own rule does not say."""
+    return (path / ownership.LIST).exists() or bool(ownership.written_names(path))
+
+
+def _duplicate_own_files(source: Path, target: Path) -> None:
+    target.mkdir(exist_ok=True)
+    for path in ownership.own_files(source):
+        duplicate = target / path.relative_to(source)
+        duplicate.parent.mkdir(parents=True, exist_ok=True)
+        _duplicate(path, duplicate)
+    with ignore_unsupported():
+        shutil.copystat(source, target)
 
 
 def _duplicate(source: Path | str, target: Path | str) -> None:

@@ -11,12 +11,12 @@ from pathlib import Path
 from typing import NamedTuple
 
 from cocon.errors import CoConError
+from cocon.files.ownership import written_names
 from cocon.files.sampled_hash import whole_hash
+from cocon.files.unlisted import ENCODERS
 from cocon.shards.format import shard_hash
 from cocon.workflow.records.store import FOLDER, read, write_record
 
-#: The rule ``encoder`` copies the files of this folder beside it, and keeps no record.
-_ENCODERS = "together"
 #: About so many former versions of an output are recognised.
 _VERSIONS = 16
 
@@ -86,7 +86,8 @@ def recorded_outputs(root: Path, dataset: str) -> Iterator[tuple[str, Output]]:
             name = path.removeprefix(former)
             today = folder + name if path.startswith(former) else path
             yield today, Output(dataset, name, file, record["at"], contents.get(name), is_copy=False)
-            if os.path.basename(today) == _ENCODERS:
+            # The rule `encoder` copies the files of this folder beside it, and keeps no record.
+            if os.path.basename(today) == ENCODERS:
                 copies = {str(copy).removeprefix(folder) for copy in Path(today).parent.glob("*.safetensors")}
                 copies.update(other for other in contents if other.endswith(".safetensors"))
                 for copy in copies:
@@ -111,10 +112,14 @@ def add_contents(file: Path, ended: float, contents: Mapping[str, Content]) -> N
 
 
 def members_of(path: str) -> list[str]:
-    """Return the keys of :attr:`Content.hashes` for an output as it is now. Hidden files do not count."""
+    """Return the keys of :attr:`Content.hashes` for an output as it is now.
+
+    Hidden files do not count, nor do those that a user has added to a folder of ours.
+    """
     if not os.path.isdir(path):
         return [""]
-    members = (str(file).removeprefix(path) for file in Path(path).rglob("*") if file.is_file())
+    files = [Path(path, name) for name in written_names(Path(path))] or Path(path).rglob("*")
+    members = (str(file).removeprefix(path) for file in files if file.is_file())
     return sorted(member for member in members if f"{os.sep}." not in member)
 
 

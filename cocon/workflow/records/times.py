@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 from cocon.errors import CoConError
 from cocon.files import write_text
+from cocon.files.ownership import TIMESTAMP
 from cocon.workflow.records.damage import is_cut_short, is_editable
 from cocon.workflow.records.outputs import (
     Content,
@@ -32,8 +33,6 @@ from cocon.workflow.records.store import read
 from cocon.workflow.records.undated import was_written_after_its_job
 
 _FILE = "result_times.json"
-#: Snakemake puts this into a folder that a job has made.
-_TIMESTAMP = ".snakemake_timestamp"
 
 
 class State(StrEnum):
@@ -178,7 +177,7 @@ class ResultTimes:
             may_be_equal = (output.is_copy or output.name.startswith("shards/")) and os.path.exists(path)
             if note.ended == output.ended or (may_be_equal and self._hash(path, note) == note.digest):
                 return Content(note.time, {"": note.digest} if note.digest else {}, {})
-        marker = os.path.join(path, _TIMESTAMP) if os.path.isdir(path) else path
+        marker = os.path.join(path, TIMESTAMP) if os.path.isdir(path) else path
         if os.path.exists(marker) and was_written_after_its_job(marker, output.record, output.ended):
             return Content(os.path.getmtime(marker), {}, {})
         return Content(output.ended, {}, {}, [note.digest] if note else [])
@@ -353,4 +352,4 @@ class ResultTimes:
 
 def _is_saved_anew(path: str) -> bool:
     """Return whether a user has replaced a whole folder, in which any file may then differ."""
-    return os.path.isdir(path) and not os.path.exists(os.path.join(path, _TIMESTAMP))
+    return os.path.isdir(path) and not os.path.exists(os.path.join(path, TIMESTAMP))

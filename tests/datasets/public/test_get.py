@@ -1,6 +1,7 @@
 """From archives of the official structure to videos under official names, with a server that fails."""
 
 import hashlib
+import os
 import shutil
 import sys
 from collections.abc import Iterator
@@ -97,8 +98,8 @@ def test_hmdb51_is_a_rar_of_rars(hmdb: Hmdb51Dataset, server: FileServer) -> Non
     receipt = get(hmdb)
     assert (receipt["videos"], receipt["listed"]) == (6, 6)
     assert contents(hmdb.videos) == HMDB_VIDEOS
-    left = sorted(path.name for path in (hmdb.videos.parent / "archives").iterdir())
-    assert left == ["hmdb51_org.rar.json", "test_train_splits.rar.json"], "inner archives leave nothing"
+    left = {path.name for path in (hmdb.videos.parent / "archives").iterdir()} - {".placed"}
+    assert left == {"hmdb51_org.rar.json", "test_train_splits.rar.json"}, "inner archives leave nothing"
     assert any(wanted for _, wanted in server.asked), "the connection broke and was resumed"
     asked = len(server.asked)
     assert get(hmdb) == receipt
@@ -145,6 +146,20 @@ def test_a_damaged_archive_is_downloaded_once_it_is_removed(hmdb: Hmdb51Dataset)
         get(hmdb)
     archive.unlink()
     assert get(hmdb)["videos"] == 6
+
+
+def test_a_users_video_and_archive_outlast_the_unpacking(hmdb: Hmdb51Dataset) -> None:
+    get(hmdb, keep=True)
+    archive = hmdb.videos.parent / "archives" / "hmdb51_org.rar"
+    os.utime(archive, (1, 1))  # as a copy that was put in the place of the download
+    shutil.rmtree(hmdb.videos)
+    get(hmdb)
+    assert archive.exists()
+    name = next(iter(HMDB_VIDEOS))
+    put(hmdb.videos / name, b"encoded again")
+    for _ in range(2):
+        get(hmdb, own=[archive])
+        assert contents(hmdb.videos) == HMDB_VIDEOS | {name.replace(".avi", ".old.avi"): b"encoded again"}
 
 
 def test_another_archive_of_that_name_is_refused_but_can_be_forced(hmdb: Hmdb51Dataset) -> None:
