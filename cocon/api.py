@@ -24,6 +24,7 @@ from cocon.datasets.manifest import Video
 from cocon.errors import CheckpointError, ConfigError, DatasetError
 from cocon.inference.adaptation.adapt import adapt_model
 from cocon.inference.adaptation.labels import with_folder_labels
+from cocon.inference.class_names import class_named
 from cocon.inference.embedding import space_of_model
 from cocon.inference.in_memory import AnyVideos, InMemory, as_files, is_in_memory
 from cocon.inference.labeller import Labeller, zero_shot_labeller
@@ -68,6 +69,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
     """Learns classes from videos, and labels new ones.
 
     Wherever videos are asked for, give one path or several, of files, folders or tables; or a ``DataFrame``.
+    A file's name may end in a range of seconds, as ``clip.mp4@12-15.5`` does.
     Except for :meth:`fit` and :meth:`search`, a video may also be the bytes of a file, a file object, or RGB
     frames, ``uint8`` (T, H, W, 3), whose frames per second are given as ``rate``.
     Results have a row per video, in the order of :meth:`list_videos`. Networks stay loaded between calls,
@@ -239,7 +241,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             tempfile.TemporaryDirectory(prefix="cocon-adapted-") as temporary,
         ):
             if y is None:
-                listed = with_folder_labels(listed, model.config.classes)
+                listed = with_folder_labels(listed, model.config.classes, quiet=model.untrimmed)
             else:
                 names = {label: name for name, label in self._labels.items()}
                 pairs = zip(listed, per_video(y, "labels", len(listed)), strict=True)
@@ -315,7 +317,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         with self._given(X, None, None) as (model, listed):
             predicted = self._likeliest(self._probabilities(_results(model, listed, self._labels))).tolist()
             is_learned = self._learned_among(listed)
-        pairs = zip(predicted, per_video(y, "labels", len(predicted)), strict=True)
+        pairs = zip(predicted, self._as_classes(per_video(y, "labels", len(predicted))), strict=True)
         correct_N = np.array([label is not None and label == true for label, true in pairs])
         weights_N = np.ones(len(predicted)) if sample_weight is None else np.asarray(sample_weight)
         accuracy = float(np.average(correct_N, weights=weights_N))
@@ -376,10 +378,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
                     timelines = _results(model, listed, dict(zip(names, names, strict=True)), timeline=True)
                     warn_if_unknown(model.learned)
                     return scored_timelines(annotated, timelines, names, model.learned).as_dict()
-            if y is None:
-                true = [self._labels.get(name or "", name) for name in true_labels(listed, self._labels)]
-            else:
-                true = per_video(y, "labels", len(listed))
+            labels = true_labels(listed, self._labels) if y is None else per_video(y, "labels", len(listed))
+            true = self._as_classes(labels)
             results = _results(model, listed, self._labels)
             _warn_if_unreadable({result.video: result.reason for result in results if not result.usable})
             predicted = [result.label for result in results]
@@ -619,6 +619,10 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             with self._copy.lock:  # only now, so that a slow upload keeps nobody waiting
                 model = self._model
                 yield model, with_signals(listed, model, GivenViews.of(views, rate))
+
+    def _as_classes(self, labels: Iterable[Any]) -> list[Any]:
+        """Return labels as they are in ``classes_``. One that names no class stays as it is."""
+        return [self._labels.get(class_named(_text(label), self._labels) or "", label) for label in labels]
 
     def _learned_among(self, videos: Sequence[Video]) -> list[bool] | None:
         """Return whether the model has learned each video; None, with a warning, if it cannot tell."""

@@ -12,6 +12,7 @@ from cocon.datasets.columns import known_names, usual_column
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.layout import LAYOUTS, other_files, read_layout
 from cocon.datasets.partners.offsets import Offsets
+from cocon.datasets.typed_ranges import with_typed_range, without_range
 from cocon.datasets.video_table import read_videos
 from cocon.errors import DatasetError
 from cocon.files.videos import (
@@ -49,21 +50,24 @@ def videos_from(
     ``layout.csv``.
 
     Args:
-        paths: videos, folders of videos or of numbered pictures, and tables with a column ``video``.
+        paths: videos, folders of videos or of numbered pictures, and tables with a column ``video``. A
+            video's name may end in a range, as ``a.mp4@12-15.5`` does.
         root: where relative paths of tables start; default: the working folder, the table's, or the one
             beside the table that has its name, whichever has the most of them.
         columns: the names of the tables' columns, where they are not the usual ones.
         signals: whether the recordings are files of a tracker or a sensor instead of videos.
 
     Raises:
-        DatasetError: there is no video, one is given twice, or a table has a fault, with its line.
+        CoConError: there is no video, one is given twice, or a range or a table has a fault.
     """
     by_id: dict[str, Video] = {}
     for given in paths:
         refuse_url(os.fspath(given))
         refuse_incomplete_address(os.fspath(given))
         path = Path(given)
-        if signals and not _names_recordings(path, columns):
+        if without_range(path) != path:
+            videos = [with_typed_range(Video(os.fspath(given), path, "", "", {}))]
+        elif signals and not _names_recordings(path, columns):
             videos = _signal_files(path)
         elif os.path.isdir(path) and not is_picture_folder(path):
             videos = _videos_in_folder(path)
@@ -99,7 +103,8 @@ def _signal_files(path: Path) -> list[Video]:
             f"{path} has no tracks or channels, and the model reads no videos",
             "give files like those that it was trained on",
         )
-    return [Video(str(file), file, "", "", {}) for file in files]
+    found_in = str(path) if path.is_dir() else ""
+    return [Video(str(file), file, "", "", {}, found_in=found_in) for file in files]
 
 
 def _names_recordings(path: Path, columns: Columns | None) -> bool:
@@ -121,7 +126,7 @@ def _videos_in_folder(folder: Path) -> list[Video]:
     files = other_files(videos_below(folder, left_out=left_out), videos)
     if videos or Offsets(folder):
         left_out = [path for path in left_out if path.name not in LAYOUTS]
-    videos += [Video(str(path), path, "", "", {}) for path in files]
+    videos += [Video(str(path), path, "", "", {}, found_in=str(folder)) for path in files]
     if not videos:
         raise DatasetError(f"{folder} has no videos", left_out_in_words(left_out) or "it is empty")
     if left_out:

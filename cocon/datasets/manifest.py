@@ -74,6 +74,7 @@ class Video:
         precomputed: its folder of pictures for each view that is not inferred; None where it lacks one.
         stretch: which files of its observed views are stretched to its length.
         copy_of: in a manifest, the id of the first video whose file has the same content; empty for that one.
+        found_in: for a video to predict, the folder that was given for it; empty for a file or a table.
 
     Equality compares only the id, path, label, group, splits and span.
     """
@@ -94,6 +95,7 @@ class Video:
     precomputed: Mapping[str, Path | None] = field(default_factory=dict)
     stretch: Stretch = "alike"
     copy_of: str = ""
+    found_in: str = ""
 
     @property
     def path(self) -> Path:

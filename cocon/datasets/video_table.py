@@ -17,6 +17,7 @@ from cocon.datasets.manifest import Video
 from cocon.datasets.own.folder import place_of
 from cocon.datasets.own.ranges import check_ends, with_ranges
 from cocon.datasets.time_columns import RangeColumns
+from cocon.datasets.typed_ranges import with_typed_range, without_range
 from cocon.errors import DatasetError
 from cocon.files.videos import refuse_url
 from cocon.text.tables import Table
@@ -58,7 +59,7 @@ def read_videos(path: Path, root: Path | None = None, columns: Columns | None = 
     names = {row["video"] for _, row in rows}
     folder = root or max(
         (Path(), path.parent, path.with_suffix("")),
-        key=lambda folder: sum(os.path.exists(place_of(folder, name)[1]) for name in names),
+        key=lambda folder: sum(os.path.exists(without_range(place_of(folder, name)[1])) for name in names),
     )
     part_column = next(iter(named(user_columns, _PART_COLUMNS).values()), "")
     rows_by_video = _rows_by_video(rows, part_column)
@@ -70,6 +71,7 @@ def read_videos(path: Path, root: Path | None = None, columns: Columns | None = 
     _check_regions(videos)
     if ranges:
         videos = _apply_ranges(videos, merged, ranges)
+    videos = list(map(with_typed_range, videos))
     return [replace(video, id=row.get("id") or video.id) for video, row in zip(videos, merged, strict=True)]
 
 

@@ -18,6 +18,7 @@ from cocon.config.schema import Clip
 from cocon.datasets.given_views import Folders, GivenViews, Rates
 from cocon.datasets.inputs import videos_from
 from cocon.datasets.manifest import Video
+from cocon.datasets.typed_ranges import with_typed_range
 from cocon.errors import CheckpointError, ConfigError
 from cocon.export.config import FOLDER, NAME, EncoderConfig, read_config
 from cocon.export.embedder import Embedder, metadata
@@ -341,7 +342,7 @@ def _as_video_list(videos: Videos, signals: bool) -> list[Video]:
     if isinstance(videos, str | os.PathLike):
         return videos_from([videos], signals=signals)
     if isinstance(videos, Mapping):
-        listed = [Video(video_id, path, "", "", {}) for video_id, path in videos.items()]
+        listed = [with_typed_range(Video(video_id, path, "", "", {})) for video_id, path in videos.items()]
     else:
         listed = []
         for video in videos:

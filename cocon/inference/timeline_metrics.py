@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from cocon.inference.class_names import class_named
 from cocon.inference.outputs.result import Result
 from cocon.inference.saved_model.learned import Learned
 from cocon.text.terminal import aligned, duration, printable
@@ -85,6 +86,12 @@ def scored_timelines(
     learned: Learned | None,
 ) -> ScoredTimelines:
     """Return the :func:`timeline_metrics`, and warn if the model has ``learned`` some of that time."""
+    labels = {row.label for rows in annotated.values() for row in rows} - {NONE}
+    spelled = {label: class_named(label, classes) for label in labels}
+    annotated = {
+        path: [row._replace(label=spelled.get(row.label) or row.label) for row in rows]
+        for path, rows in annotated.items()
+    }
     if unknown := _unknown_classes(annotated, classes):
         log.warning("the model has no class %s: counted as missed", printable(", ".join(map(repr, unknown))))
     whole = timeline_metrics(annotated, results, classes)

@@ -5,7 +5,7 @@ import numpy as np
 import pytest
 
 from cocon.inference.outputs.result import Result
-from cocon.inference.timeline_metrics import timeline_metrics
+from cocon.inference.timeline_metrics import scored_timelines, timeline_metrics
 from cocon.timelines.prediction.scores import Scores, Segment
 from cocon.timelines.recordings.events import NONE, Event
 
@@ -41,6 +41,12 @@ def test_unknown_time_is_left_out_and_an_unreadable_recording_is_missed() -> Non
     figures = timeline_metrics(annotated, results, "ab").model
     assert [(row.events, row.found) for row in figures.classes] == [(2, 1), (0, 0)]
     assert (figures.seconds, figures.frame_accuracy) == pytest.approx((8, 0.5))
+
+
+def test_events_name_their_classes_in_any_spelling() -> None:
+    annotated = {A: rows((0, 4, "A"), (4, 10, "b_"))}
+    scored = scored_timelines(annotated, [timeline(A, (0, 4, "a"), (4, 10, "b"))], "ab", None)
+    assert scored.whole.model.frame_accuracy == 1
 
 
 def test_a_point_event_may_be_half_a_second_off() -> None:

@@ -1,45 +1,46 @@
 """Finds the labels that folders or a table give to some of a new camera's videos."""
 
 import logging
-import os
 from collections.abc import Sequence
 from dataclasses import replace
-from pathlib import Path
 
 import numpy as np
 
 from cocon.classifiers.clips.adaptation import UNLABELLED
 from cocon.datasets.manifest import Video
-from cocon.files.folders import shared_parts
+from cocon.inference.class_names import class_folders, class_named, unmatched_name
 from cocon.text.terminal import printable
-from cocon.text.words import listed, look_alike
+from cocon.text.words import listed
 
 log = logging.getLogger(__name__)
 
 
-def with_folder_labels(videos: Sequence[Video], classes: Sequence[str]) -> list[Video]:
-    """Label each video that is not from a table with the nearest enclosing folder that names a class.
+def with_folder_labels(videos: Sequence[Video], classes: Sequence[str], quiet: bool = False) -> list[Video]:
+    """Label each video that is not from a table with the name of its class's folder, if it is in one.
 
-    Folders above the one that holds all videos do not count: ``fall/ward_b/`` is not full of falls.
+    Unless ``quiet``, a warning names the folders that may have been meant as those of classes.
     """
-    folders = {video.id: Path(os.path.abspath(video.path)).parent for video in videos if not video.origin}
-    top_level = max(len(shared_parts(folders.values())) - 1, 0)
-    spellings = set(map(look_alike, classes))
-
-    def label_of(video: Video) -> str:
-        names = reversed(folders[video.id].parts[top_level:])
-        return next((name for name in names if look_alike(name) in spellings), "")
-
-    return [video if video.origin else replace(video, label=label_of(video)) for video in videos]
+    folders = class_folders(videos, classes)
+    beside_classes = {folder.parent for folder in folders if folder}
+    labelled = []
+    unmatched = set()
+    for video, folder in zip(videos, folders, strict=True):
+        labelled.append(replace(video, label=folder.name) if folder else video)
+        if not (folder or video.origin) and (name := unmatched_name(video, beside_classes)):
+            unmatched.add(name)
+    if unmatched and not quiet:
+        log.warning(
+            "the videos in %s count as unlabelled, since the model's classes are %s",
+            printable(listed(sorted(unmatched))),
+            printable(listed(classes)),
+        )
+    return labelled
 
 
 def with_known_labels(videos: Sequence[Video], classes: Sequence[str]) -> list[Video]:
     """Spell the videos' labels as the classes are. A label that is no class is removed, with a warning."""
-    by_spelling = {look_alike(name): name for name in classes}
     labels = sorted({video.label for video in videos if video.label})
-    class_of = {
-        label: label if label in classes else by_spelling.get(look_alike(label), "") for label in labels
-    }
+    class_of = {label: class_named(label, classes) or "" for label in labels}
     if unknown := [label for label in labels if not class_of[label]]:
         log.warning(
             "the model has no class %s, so these videos count as unlabelled; its classes are %s",

@@ -74,7 +74,8 @@ def _adapt(args: argparse.Namespace) -> Outcome:
         check_adaptable(model)
         with reading_for(model.config, views_of(args)).applied():
             videos = with_signals(videos_of(args, model.config.reads_signals), model, views_of(args))
-            return adapt_model(model, with_folder_labels(videos, model.config.classes), args.output)
+            videos = with_folder_labels(videos, model.config.classes, quiet=model.untrimmed)
+            return adapt_model(model, videos, args.output)
 
 
 def _describe(outcome: Outcome, output: Path) -> None:

@@ -66,7 +66,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.formatter_class = argparse.RawDescriptionHelpFormatter
     parser.epilog = _EXAMPLES
     add = parser.add_argument
-    add("videos", nargs="*", metavar="VIDEO", help="video files, folders, tables; or an .npz of --output")
+    about = "video files, ranges such as a.mp4@12-15.5, folders, tables; or an .npz of --output"
+    add("videos", nargs="*", metavar="VIDEO", help=about)
     add("--model", "--in", type=Path, metavar="FOLDER", help="results/<name>/model, or results/<name>")
     add("--labels", nargs="+", metavar="TEXT", help="zero-shot: names of classes, for a pretrained model")
     add("--fast", action="store_true", help="use the model's second classifier, of cheaper views")

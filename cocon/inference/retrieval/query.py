@@ -1,18 +1,16 @@
 """Parses and embeds the query of a search, which is a video, a range of one, or a text."""
 
-import math
 import os
 from pathlib import Path
 
 from cocon.datasets.manifest import Video
-from cocon.errors import ConfigError, DatasetError
+from cocon.datasets.typed_ranges import parse_range
+from cocon.errors import DatasetError
 from cocon.export.embeddings import Embeddings
 from cocon.files import VIDEO_SUFFIXES
 from cocon.files.videos import refuse_url
 from cocon.inference.embedding import EmbeddingSpace
 from cocon.signals.read import readable_suffixes
-from cocon.text.times import parse_time
-from cocon.video import Span
 
 Query = Video | str
 
@@ -32,14 +30,7 @@ def parse_query(text: str) -> Query:
     name, _, times = text.rpartition("@")
     if not names_video(name):
         return text
-    try:
-        start, end = times.split("-")
-        span = Span(parse_time(start or "0"), parse_time(end) if end else math.inf)
-    except ValueError:
-        span = Span(0, 0)
-    if span.end <= span.start:
-        raise ConfigError(f"'{times}' is not a range of {name}", "write it as @12-15.5 or @1:02-1:05")
-    return Video(text, name, "", "", {}, span=span)
+    return Video(text, name, "", "", {}, span=parse_range(times, name))
 
 
 def names_video(text: str) -> bool:
