@@ -163,7 +163,9 @@ def measure(args: argparse.Namespace, gpus: int, folder: str) -> dict[str, float
     """Run the workflow in an empty folder, and return its figures. Times are hours of the real run."""
     os.chdir(folder)
     config = write_settings(args.light_backends, args.shards)
-    stages = list(stages_of_target(config, TARGET, gpus, {name: Measured() for name in DATASETS}, {}))
+    stages = list(
+        stages_of_target(config, TARGET, gpus, {name: Measured() for name in DATASETS}, {}, args.cores)
+    )
     estimate = total_hours(stages, args.cores, gpus)
     jobs = SleepingJobs(expected_seconds(config, gpus), args.seconds / (3600 * estimate))
     write_datasets()

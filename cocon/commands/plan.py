@@ -11,6 +11,7 @@ import json
 
 from cocon.commands.arguments import add_dataset, configuration
 from cocon.errors import ConfigError
+from cocon.machine.host import available_cores
 from cocon.text.terminal import say
 
 
@@ -53,7 +54,7 @@ def run(args: argparse.Namespace) -> None:
     measured = measure_extraction(config, args.dataset, videos)
     if section.observed and videos:
         add_observed_views(measured, config, args.dataset, listing_of(section))
-    threads = config.jobs.pretrain_stage1.threads_with(0)
+    threads = min(config.jobs.pretrain_stage1.threads_with(0), args.cpus, available_cores())
     on_cpu = not args.gpus or config.device == "cpu"
     with world("cpu" if on_cpu else "auto", threads) as process:
         recipe = config.recipe_of(args.dataset)

@@ -7,6 +7,7 @@ from cocon.commands.arguments import add_device
 from cocon.config.load import parse_settings
 from cocon.config.schema import Config
 from cocon.files import output_file, write_json
+from cocon.machine.host import available_cores
 from cocon.text.terminal import say
 
 
@@ -40,6 +41,8 @@ def run(args: argparse.Namespace) -> None:
 
 
 def _train(args: argparse.Namespace) -> None:
+    import torch
+
     from cocon.machine.gpu import describe_machine
     from cocon.planning.training_steps import StepSettings, measure_training, newest_shards
     from cocon.training.devices import world
@@ -49,7 +52,9 @@ def _train(args: argparse.Namespace) -> None:
         machine = describe_machine("training" if processes.device.type == "cuda" else "")
         seconds = measure_training(args.name, shards, settings, processes)
         if processes.leads:
-            write_json(args.output, {"machine": machine, "seconds_per_clip": seconds})
+            is_one_process_on_cpu = processes.device.type == "cpu" and processes.size == 1
+            threads = min(torch.get_num_threads(), available_cores()) if is_one_process_on_cpu else 0
+            write_json(args.output, {"machine": machine, "seconds_per_clip": seconds, "threads": threads})
 
 
 def _estimate(args: argparse.Namespace) -> None:

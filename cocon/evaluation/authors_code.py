@@ -1,10 +1,10 @@
 """What the paper's recipes do differently from the authors' code, on purpose.
 
-Their code is github.com/nishantrai18/cocon at the commit f8ffd8a. The notice before a run, the summary, the
-report and docs/method.md all show this table.
+Their code is github.com/nishantrai18/cocon at the commit f8ffd8a. The report and docs/method.md show this
+table, and the notice before a run and the summary point to it.
 """
 
-import textwrap
+from pathlib import Path
 from typing import NamedTuple
 
 
@@ -128,7 +128,10 @@ ON_PURPOSE = (
 
 
 def in_brief() -> list[str]:
-    """Return a few lines for a terminal that name the topics."""
-    topics = ", ".join(difference.topic for difference in ON_PURPOSE)
-    title = f"{len(ON_PURPOSE)} deliberate differences from the authors' code, which the report explains"
-    return textwrap.wrap(f"{title}: {topics}", width=100)
+    """Return the lines for a terminal that count the differences, and name a file that explains them."""
+    this_file = Path(__file__).resolve()
+    manual = this_file.parents[2] / "docs" / "method.md"
+    file = manual if manual.is_file() else this_file  # an installed package has no manual
+    if file.is_relative_to(Path.cwd()):
+        file = file.relative_to(Path.cwd())
+    return [f"{len(ON_PURPOSE)} deliberate differences from the authors' code: {file}"]

@@ -45,7 +45,9 @@ class Measured:
         per_frame: the cost of the extraction, by view.
         job_seconds: the seconds per clip of real jobs with all their processes, by their names in a plan.
         step_seconds: the seconds per clip of steps, for the jobs that were not measured themselves.
-        step_flops: their operations per clip, for a device that was not measured. A multiply-add is two.
+        job_threads: the threads that a job had when it was timed on a CPU, or 0.
+        step_threads: those of the timed steps, or 0.
+        step_flops: the steps' operations per clip, for a device that was not measured. A multiply-add is two.
         footprints: the memory of a training, by view.
         assumed: a line for each assumption of the measurements.
     """
@@ -54,6 +56,8 @@ class Measured:
     per_frame: dict[str, ViewCost] = field(default_factory=dict)
     job_seconds: dict[str, float] = field(default_factory=dict)
     step_seconds: dict[Step, float] = field(default_factory=dict)
+    job_threads: dict[str, int] = field(default_factory=dict)
+    step_threads: int = 0
     step_flops: dict[Step, float] = field(default_factory=dict)
     footprints: dict[str, Footprint] = field(default_factory=dict)
     assumed: list[str] = field(default_factory=list)
@@ -62,3 +66,5 @@ class Measured:
         """Take over the speeds that ``trial.json`` has for the data set."""
         self.per_frame |= {view: ViewCost.from_stages(cost) for view, cost in speeds["per_frame"].items()}
         self.job_seconds |= speeds["seconds_per_clip"]
+        for name in speeds["seconds_per_clip"]:
+            self.job_threads[name] = speeds.get("threads", {}).get(name, 0)

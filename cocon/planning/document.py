@@ -1,6 +1,7 @@
 """A plan as a document, and as tables for a terminal."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from itertools import chain
 from typing import Any
 
@@ -12,7 +13,7 @@ from cocon.text.terminal import aligned
 
 def document_of(plan: Plan, cores: int) -> dict[str, Any]:
     """Return the output of ``cocon plan`` as JSON-like values; times in hours."""
-    stages = plan.stages()
+    stages = replace(plan, cores=cores).stages()
     longest = [max(stage, key=lambda jobs: jobs.seconds) for stage in stages]
     return {
         "dataset": plan.dataset,
@@ -81,7 +82,8 @@ def _assumed(plan: Plan) -> Iterator[str]:
         yield f"NOT MEASURED: a GPU sustains {plan.gpu_tflops:g} x 10^12 operations a second (--gpu-tflops)"
     if plan.gpus and not any(cost.on_gpu for cost in measured.per_frame.values()):
         yield "no view was measured on a GPU: its backends run on CPUs, or this machine has no GPU"
-    yield "n processes train n times as fast as one; fine-tuning a clip costs what pretraining it alone costs"
+    yield "n processes or threads are n times as fast as one"
+    yield "fine-tuning a clip costs what pretraining it alone costs"
     yield "linear probe and retrieval have typical speeds, and the probe needs all of its max_iterations"
     yield "a stage begins when the one before is done; ensembles, audit, report and model take no time"
     if frozen := plan.config.frozen_views_of(plan.dataset):
@@ -95,10 +97,20 @@ def table_of(rows: Mapping[str, Mapping[str, float]]) -> str:
     lines = [["stage", "jobs", "longest job", "core hours", "GPU hours", "size"]]
     for name, row in rows.items():
         longest = format_hours(row["longest_job"]) if "longest_job" in row else ""
-        work = [f"{row[key]:,.1f}" if row[key] else "" for key in ("core_hours", "gpu_hours")]
-        size = f"{row['bytes'] / 1e9:,.2f} GB" if row["bytes"] else ""
+        work = [_amount(row[key]) for key in ("core_hours", "gpu_hours")]
+        size = f"{_amount(row['bytes'] / 1e9)} GB" if row["bytes"] else ""
         lines.append([name, f"{row['jobs']:,}", longest, *work, size])
-    return aligned(lines)
+    filled_columns = [column for column in zip(*lines, strict=True) if any(column[1:])]
+    return aligned(list(zip(*filled_columns, strict=True)))
+
+
+def _amount(number: float) -> str:
+    """Format hours or GB so that a small amount does not look like none, which is left empty."""
+    if number >= 1:
+        return f"{number:,.1f}"
+    if number >= 0.01:
+        return f"{number:.2f}"
+    return "<0.01" if number else ""
 
 
 def tables(document: dict[str, Any]) -> str:
@@ -128,4 +140,6 @@ def format_hours(time: float) -> str:
     """Format hours as minutes, hours or days, whichever reads best."""
     if time >= 48:
         return f"{time / 24:,.1f} days"
-    return f"{time:.1f} h" if time >= 1 else f"{60 * time:.1f} min"
+    if time >= 1:
+        return f"{time:.1f} h"
+    return f"{60 * time:.1f} min" if 60 * time >= 0.1 else "<0.1 min"

@@ -1,4 +1,4 @@
-"""The estimate that opens the first run of a public data set: downloads, disk, device, time and settings."""
+"""The estimate that opens the first run of a public data set: downloads, disk, time, stages and settings."""
 
 import math
 import shlex
@@ -27,7 +27,8 @@ from cocon.planning.stages import PARTIAL_TARGETS, PlannedJobs, stages_of_target
 from cocon.planning.typical import GPU_TFLOPS
 from cocon.registry.backends import backend_named
 from cocon.registry.published_models import published_model
-from cocon.text.terminal import roughly, size_in_words
+from cocon.text.terminal import aligned, roughly, size_in_words
+from cocon.text.words import counted
 from cocon.workflow.setup.backend_choice import conda_python, explain_choice
 from cocon.workflow.stages.downloads import is_awaited, new_to
 from cocon.workflow.stages.extraction import backend_of, weights_of
@@ -40,6 +41,16 @@ _LONG_RUN_HOURS = 36
 _NEXT_LINE = "\n" + " " * 12
 #: bytes of a backend's conda environment, most of them torch and CUDA; its packages are about half as large
 _ENVIRONMENT_BYTES = 6_000_000_000
+#: The titles of the stages in the order of a run, by the first word of their jobs' row in a plan.
+_STAGE_TITLES = {
+    "extract": "extract views",
+    "pretrain_stage1": "pretrain each view",
+    "pretrain_stage2": "pretrain all views",
+    "teach": "teach mobilenet",
+    "features": "evaluate features",
+    "evaluate_features": "evaluate features",
+    "finetune": "fine-tune",
+}
 
 
 @dataclass(frozen=True)
@@ -80,6 +91,7 @@ class Notice:
             "device": self._device(),
             "memory": self._memory(),
             "time": self._time(),
+            "stages": _NEXT_LINE.join(self._stage_lines()),
             "backends": _NEXT_LINE.join(self._backends()),
             "paper": _NEXT_LINE.join(self._differences_from_paper()),
             "warning": self._seen_test_videos(),
@@ -129,7 +141,7 @@ class Notice:
         unmeasured = {name: Measured() for name in self._new_datasets}
         target = f"{self.verb}_{self.dataset}"
         gpus = self.gpus or int(self._has_gpu)
-        return list(stages_of_target(self.config, target, gpus, unmeasured, self.listings))
+        return list(stages_of_target(self.config, target, gpus, unmeasured, self.listings, self.cores))
 
     @cached_property
     def _hours(self) -> float | None:
@@ -232,11 +244,37 @@ class Notice:
             return f"{self._time_on_cluster()}, at typical speeds{speed}"
         typical = f"roughly {roughly(3600 * self._hours)} at typical speeds{speed}"
         if self.config.jobs.extract.trial:
-            return f"{typical}; a smoke test of every stage measures yours first"
+            return f"{typical}; a smoke test measures yours"
         measure = f"cocon plan {self.dataset} --cpus {self.cores}"
         if self.gpus:
             measure += f" --gpus {self.gpus}"
         return f"{typical}; `{with_settings_files(measure)}` measures yours"
+
+    def _stage_lines(self) -> list[str]:
+        """Name the stages of the target, which Snakemake can only list after the download."""
+        if self.verb == "ablation":  # its trainings are not those of the plan
+            return []
+        table = [row for title in dict.fromkeys(_STAGE_TITLES.values()) if (row := self._stage_row(title))]
+        before = ["download and unpack"] if self._archives else []
+        if self.config.jobs.extract.trial:
+            before.append("smoke test of every stage")
+        lines = [", ".join(before), *aligned(table, left=2).splitlines()]
+        if self.verb == "eval" and self.config.datasets[self.dataset].published:
+            lines.append("summary and report")
+        return list(filter(None, lines))
+
+    def _stage_row(self, title: str) -> list[str]:
+        """Return the title, content, number of jobs and time of a stage; nothing if the target lacks it."""
+        stages = [[jobs for jobs in stage if _title_of(jobs) == title] for stage in self._stages]
+        stages = list(filter(None, stages))
+        planned = [jobs for stage in stages for jobs in stage]
+        if not planned:
+            return []
+        content = dict.fromkeys(word for jobs in planned for word in _content_of(jobs))
+        count = counted(sum(jobs.count for jobs in planned), "job")
+        is_timed = self._hours is not None or self.cores is None
+        time = roughly(3600 * total_hours(stages, self.cores, self.gpus)) if is_timed else ""
+        return [title, ", ".join(content), count, time]
 
     def _time_on_cluster(self) -> str:
         """Return the time of each stage's longest job in turn, and the work of all jobs."""
@@ -265,10 +303,10 @@ class Notice:
         differences = paper_differences(self.config, self.dataset, video_counts)
         if not differences:
             return ["all settings are the paper's", *authors_code.in_brief()]
-        count = f"{len(differences)} differences" if len(differences) > 1 else "1 difference"
         if "finetune" not in self.config.recipe_of(self.dataset).evaluation.protocols:
+            count = counted(len(differences), "difference")
             return [f"not comparable, because the paper fine-tunes; the report lists {count} in the settings"]
-        return [f"{count} from its setting", *differences, *authors_code.in_brief()]
+        return [*differences, *authors_code.in_brief()]
 
     def _seen_test_videos(self) -> str:
         splits = splits_seen_in_pretraining(self.config, self.dataset)
@@ -283,4 +321,16 @@ class Notice:
         if (self._hours or 0) >= _LONG_RUN_HOURS and twin in self.config.datasets:
             time = Notice(self.config, self.verb, twin, self.cores, self.gpus)._hours
             takes = f" takes roughly {roughly(3600 * time)}" if time else " is far smaller"
-            yield f"The target {self.verb}_{twin}{takes}: {self._title(twin)} alone, with small networks."
+            yield f"The target {self.verb}_{twin}{takes}, on {self._title(twin)} alone."
+
+
+def _title_of(jobs: PlannedJobs) -> str:
+    return _STAGE_TITLES.get(jobs.row.split()[0], "")
+
+
+def _content_of(jobs: PlannedJobs) -> list[str]:
+    """Return the words that tell some jobs from others of their stage: their protocol, views or loss."""
+    first, *others = jobs.name.split()
+    if jobs.row == "evaluate_features":
+        return [first]
+    return [] if jobs.row == "features" else others

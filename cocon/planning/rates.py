@@ -40,6 +40,8 @@ def measure_steps(
             measured.step_flops[step] = counter.get_total_flops() / clips
 
     measured.footprints = {view: footprint_of(view, recipe.clip, recipe.network) for view in views}
+    if is_timed and device.type == "cpu":
+        measured.step_threads = torch.get_num_threads()
     trainings = {tuple(views): "stage2"} | {(view,): STAGE1 for view in views}
     for trained, stage in trainings.items():
         batch = _batch_size(recipe, stage, [measured.footprints[view] for view in trained], device)

@@ -62,7 +62,7 @@ class Size:
             cores: those that jobs may use; None if they go to a cluster.
             gpus: those that jobs may use; on a cluster, any number but 0 if they get some.
         """
-        stages = stages_for(verb, self.plan(gpus))
+        stages = stages_for(verb, replace(self.plan(gpus), cores=cores))
         if cores is None:
             where = "if no job waits in the queue"
         else:

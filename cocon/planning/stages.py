@@ -12,6 +12,7 @@ from functools import cached_property
 from cocon.config.keys_read import running_settings
 from cocon.config.schema import Config, Finetune, Linear, Recipe, Stage
 from cocon.config.schema.datasets import Dataset
+from cocon.config.schema.jobs import GpuJob
 from cocon.data.windows import eval_windows
 from cocon.datasets.listing import Listing
 from cocon.datasets.registry import source
@@ -107,6 +108,7 @@ class Plan:
         gpus: GPUs of all machines together; 0: training runs on CPUs.
         measured: what has been measured; all other costs are typical ones.
         gpu_tflops: the speed that a GPU sustains in the steps that were not timed.
+        cores: those of the run, which limit the threads of a job; None: it gets all that it asks for.
     """
 
     config: Config
@@ -115,6 +117,7 @@ class Plan:
     gpus: int
     measured: Measured
     gpu_tflops: float = typical.GPU_TFLOPS
+    cores: int | None = None
 
     @property
     def recipe(self) -> Recipe:
@@ -211,7 +214,7 @@ class Plan:
                 name,
                 shards,
                 self.frames / shards * sum(cost.seconds for cost in view_costs),
-                self.config.jobs.extract.threads_with(gpus),
+                self._threads(self.config.jobs.extract, gpus),
                 gpus,
                 self.frames * sum(cost.bytes for cost in view_costs),
                 0 if views[0] in signals else memory.of_extraction(self.recipe, views[:1], on_gpu=gpus > 0),
@@ -232,8 +235,8 @@ class Plan:
         clips = self.length(preset)[0] * videos * ((1 - held_out) * training_cost + held_out / 3)
         gpus = self._gpu * job.nodes * job.gpus
         # Processes of a node without GPUs share its threads.
-        seconds = self._seconds(Step(tuple(views), trains=True), job.threads_with(0)) / (gpus or job.nodes)
-        if tried := self.measured.job_seconds.get(f"{stage} {name}"):
+        seconds = self._seconds(Step(tuple(views), trains=True), job) / (gpus or job.nodes)
+        if tried := self._tried_seconds(f"{stage} {name}", job):
             seconds = tried / training_cost
         kept = int(running_settings(job, settings).get("keep_checkpoints", job.keep_checkpoints))
         loaders = job.threads_with(job.gpus) - job.gpus if gpus else None
@@ -244,7 +247,7 @@ class Plan:
             f"pretrain_{stage}",
             trainings,
             clips * seconds,
-            job.nodes * job.threads_with(self._gpu * job.gpus),
+            job.nodes * self._threads(job, self._gpu * job.gpus),
             gpus,
             trainings * weights * (1 + _CHECKPOINT_FACTOR * kept),
             memory.of_pretraining(self.config, self.dataset, stage, views, self.roles.videos, loaders),
@@ -263,7 +266,7 @@ class Plan:
                 "features",
                 runs,
                 videos * self.windows * self._inference_seconds(view),
-                self.config.jobs.features.threads_with(self._gpu),
+                self._threads(self.config.jobs.features, self._gpu),
                 self._gpu,
                 runs * videos * len(ARRAYS) * self.recipe.network.features * _FLOAT_BYTES,
             )
@@ -307,8 +310,8 @@ class Plan:
         roles = self.roles
         evaluated = self._inference_seconds(view)
         job = getattr(self.config.jobs, PROTOCOLS[kind].job)
-        trained = self._seconds(Step((view,), trains=section.backbone_rate > 0), job.threads_with(0))
-        trained = self.measured.job_seconds.get(f"{protocol} {view}", trained)
+        trained = self._seconds(Step((view,), trains=section.backbone_rate > 0), job)
+        trained = self._tried_seconds(f"{protocol} {view}", job) or trained
         batch = section.model_copy(update={"batch_size": min(section.batch_size, max(1, roles.train))})
         clips = section.whole_epochs(_steps(roles.train, batch)) * roles.train
         loaders = job.threads_with(1) - 1 if self._gpu else None
@@ -321,7 +324,7 @@ class Plan:
             "finetune",
             count,
             clips * trained + passes * self.windows * evaluated,
-            job.threads_with(self._gpu),
+            self._threads(job, self._gpu),
             self._gpu,
             count * roles.test * roles.classes * _FLOAT_BYTES,
             memory.of_finetuning(self.config, self.dataset, protocol, view, roles.videos, loaders),
@@ -337,15 +340,29 @@ class Plan:
         return self.measured.per_frame.get(view) or typical.view_cost(self.recipe, view, device)
 
     def _inference_seconds(self, view: str) -> float:
-        tried = self.measured.job_seconds.get(f"features {view}")
-        return tried or self._seconds(Step((view,), trains=False), self.config.jobs.features.threads_with(0))
+        job = self.config.jobs.features
+        return self._tried_seconds(f"features {view}", job) or self._seconds(Step((view,), trains=False), job)
 
-    def _seconds(self, step: Step, threads: int) -> float:
-        """Return the seconds per clip of a step: as timed, or else from its operations."""
+    def _threads(self, job: GpuJob, gpus: int = 0) -> int:
+        """Return the threads that a job gets on a node where it has so many GPUs."""
+        asked = job.threads_with(gpus)
+        return min(asked, self.cores or asked)
+
+    def _tried_seconds(self, name: str, job: GpuJob) -> float:
+        """Return the seconds per clip of the job of this name by its smoke test, or 0 if it had none."""
+        seconds = self.measured.job_seconds.get(name, 0.0)
+        return self._with_threads_of(job, seconds, self.measured.job_threads.get(name, 0))
+
+    def _seconds(self, step: Step, job: GpuJob) -> float:
+        """Return the seconds per clip of a job's step: as timed, or else from its operations."""
         if step in self.measured.step_seconds:
-            return self.measured.step_seconds[step]
+            return self._with_threads_of(job, self.measured.step_seconds[step], self.measured.step_threads)
         flops = self.measured.step_flops.get(step)
-        return typical.step_seconds(self.recipe, step, flops, threads, self._gpu * self.gpu_tflops)
+        return typical.step_seconds(self.recipe, step, flops, self._threads(job), self._gpu * self.gpu_tflops)
+
+    def _with_threads_of(self, job: GpuJob, seconds: float, timed_threads: int) -> float:
+        """Convert seconds that were timed with some threads of a CPU to the threads of a job."""
+        return seconds * timed_threads / self._threads(job) if timed_threads else seconds
 
 
 def plan_class(settings: Dataset) -> type[Plan]:
@@ -361,7 +378,12 @@ def stages_for(verb: str, plan: Plan) -> list[list[PlannedJobs]]:
 
 
 def stages_of_target(
-    config: Config, target: str, gpus: int, new: Mapping[str, Measured], listings: Mapping[str, Listing]
+    config: Config,
+    target: str,
+    gpus: int,
+    new: Mapping[str, Measured],
+    listings: Mapping[str, Listing],
+    cores: int | None = None,
 ) -> Iterator[list[PlannedJobs]]:
     """Yield the stages that a target needs of public data sets, also of those that give shards or encoders.
 
@@ -371,6 +393,7 @@ def stages_of_target(
         gpus: the machine's number of GPUs; with 0, everything runs on its cores.
         new: the data sets that have yet to be extracted, with what is known of each.
         listings: the lists that have been read, by data set.
+        cores: those of the run; None if jobs go to a cluster.
     """
     verb, _, dataset = target.partition("_")
     verbs = {name: "extract" for name in new if name != dataset}
@@ -381,7 +404,8 @@ def stages_of_target(
     for name, its_verb in verbs.items():
         if config.datasets[name].published:
             roles, _ = roles_of(name, config.datasets[name], listings.get(name))
-            yield from stages_for(its_verb, Plan(config, name, roles, gpus, new.get(name, Measured())))
+            plan = Plan(config, name, roles, gpus, new.get(name, Measured()), cores=cores)
+            yield from stages_for(its_verb, plan)
 
 
 def _steps(videos: int, section: Stage | Finetune, processes: int = 1) -> int:

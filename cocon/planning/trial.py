@@ -35,7 +35,7 @@ def summarise(config: Config, target: str, files: Sequence[Path], cores: int | N
     if not files:
         raise ConfigError(f"no smoke test was run for {target}, since it needs no long extraction")
     machines: dict[str, Any] = {}
-    speeds: dict[str, Any] = defaultdict(lambda: {"per_frame": {}, "seconds_per_clip": {}})
+    speeds: dict[str, Any] = defaultdict(lambda: {"per_frame": {}, "seconds_per_clip": {}, "threads": {}})
     for file in files:
         tried = read_json(file)
         name = file.absolute().parents[2].name
@@ -43,12 +43,13 @@ def summarise(config: Config, target: str, files: Sequence[Path], cores: int | N
         machine["jobs"].append(f"{name} {file.parent.name} {file.stem}")
         speeds[name]["per_frame"] |= tried.get("per_frame", {})
         speeds[name]["seconds_per_clip"] |= tried.get("seconds_per_clip", {})
+        speeds[name]["threads"] |= dict.fromkeys(tried.get("seconds_per_clip", {}), tried.get("threads", 0))
         speeds[name]["settings"] = _settings_key(config, name, gpus)
 
     measured = {name: Measured() for name in speeds}
     for name in speeds:
         measured[name].add_trial(speeds[name])
-    stages = list(stages_of_target(config, target, gpus, measured, listings={}))
+    stages = list(stages_of_target(config, target, gpus, measured, listings={}, cores=cores))
     return {
         "target": target,
         "cores": cores,

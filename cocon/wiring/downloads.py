@@ -20,7 +20,7 @@ from cocon.errors import CoConError, ConfigError
 from cocon.text.terminal import printable
 from cocon.wiring import checked
 from cocon.wiring.machine import Machine
-from cocon.wiring.patches import MissingInternalError, options
+from cocon.wiring.patches import MissingInternalError, optional, options, planning
 from cocon.workflow.project import Project
 from cocon.workflow.records.lists import errors_named
 from cocon.workflow.setup.backend_choice import uses_conda
@@ -56,6 +56,8 @@ class Downloads:
         self._downloader_by_folder: dict[Path, str] = {}  # several data sets may share their videos
         self._postponed_files: dict[str, list[str]] = defaultdict(list)
         self._room_checks: list[Callable[[], object]] = []
+        self._can_hold_notices = False
+        self._held_notices: list[str] = []
         # The answer must stay the same when Snakemake plans again after the download.
         self._downloader = cache(self._find_downloader)
         self._announce_once = cache(self._announce)
@@ -155,6 +157,17 @@ class Downloads:
                 self.wait(*target)
         return self._postponed_files[dataset]
 
+    @optional()
+    def end_dry_run_with_notices(self) -> None:
+        """Let a dry run's notices follow Snakemake's list of jobs, which would push them off the screen."""
+
+        def show() -> None:
+            for notice in self._held_notices:
+                logger.warning(f"\n{notice}")
+
+        planning.after_execution(self._workflow, show)
+        self._can_hold_notices = True
+
     def before_planning(self) -> None:
         """Make the options that select jobs work before a download."""
         dag = self._workflow.dag
@@ -231,4 +244,8 @@ class Downloads:
             self._config, verb, dataset, cores, gpus, conda_prefix, listings, targets, self._machine.memory_mb
         )
         self._room_checks.append(notice.check_room)
-        logger.warning(printable("\n".join(notice.lines()), keep="\n"))
+        text = printable("\n".join(notice.lines()), keep="\n")
+        if self._can_hold_notices and workflow.dryrun:
+            self._held_notices.append(text)
+        else:
+            logger.warning(text)

@@ -124,6 +124,16 @@ class Machine:
             self._workflow.register_resource("mem_mb", allowed)
         self.memory_mb = allowed
 
+    def limit_timed_jobs(self) -> None:
+        """Keep the jobs of a smoke test from slowing each other if ``--cores`` exceeds the machine's."""
+        cores = self.cores()
+        if cores and cores < (self._workflow.resource_settings.cores or 0):
+            self._workflow.register_resource("timed_cores", cores)
+
+    def timed_cores(self, wildcards: Any, threads: int) -> int:
+        """Return how much of that resource a job of a smoke test takes; Snakemake passes the arguments."""
+        return min(threads, self.cores() or threads)
+
     def warn_of_large_jobs(self) -> None:
         """Name the rules of the planned jobs that need more memory than there is."""
         if not self.memory_mb:

@@ -117,6 +117,7 @@ class Session:
         rule_names.overwrite_trials(self.workflow, self.own_name)
         if self.workflow.is_main_process:
             planning.around_planning(self.workflow, self._before_planning, self._after_planning)
+            self.downloads.end_dry_run_with_notices()
 
     @checked
     def _before_planning(self) -> None:
@@ -128,6 +129,7 @@ class Session:
             handle_breakpoints(debug=debug)
         self.machine.count_gpus(ask_torch=is_real_run)
         self.machine.limit_memory()
+        self.machine.limit_timed_jobs()
         choose_backends(self.config, has_gpu=self.machine.gpus.of_job() > 0)
         self.request.report_settings()
         self.request.report_views()

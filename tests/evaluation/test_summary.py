@@ -8,6 +8,7 @@ from safetensors.numpy import save_file
 from cocon.datasets.manifest import Video, write_manifest
 from cocon.evaluation.intervals import wilson_interval
 from cocon.evaluation.metrics import Result, Task
+from cocon.evaluation.paper import figures_beside
 from cocon.evaluation.scores import ClassScores, write_result
 from cocon.evaluation.summary import format_tables, means_over_splits, read_summary, seen_sentence
 from cocon.files import read_json, write_text
@@ -249,6 +250,24 @@ def test_published_figures_stand_beside_ours(capsys: pytest.CaptureFixture[str])
     # Every figure once: DPC has none on HMDB51 from UCF101, and two are of the ablation.
     assert len(rows) == len(read_json(Path("paper.json"))["cells"]) == 12 + 11 + 2
     assert [row["published"] for row in rows if row["ours"]] == ["0.824"]
+
+
+def test_a_part_gets_no_published_figures_and_other_classes_a_note(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    tuned = [_result("cocon", "ensemble", "finetune", 0.7, "1")]
+    setting = (
+        "kind: ucf101, pretrained_on: ucf101, layers: [2, 2, 2, 2], pixels: 128, views: 4, other_classes: 10"
+    )
+    assert "82.4" not in printed(capsys, "--setting", f"{{{setting}, is_part: true}}", results=tuned)
+    assert read_json(SUMMARY)["published"] == []
+    assert figures_beside("ucf101", "retrieval", read_summary(SUMMARY).setting) == []
+
+    note = "Published figures are of the 101 classes of UCF101"
+    assert note in printed(capsys, "--setting", f"{{{setting}}}", results=tuned)
+    assert note in read_json(SUMMARY)["published"][0]["warning"]
+    figures = figures_beside("ucf101", "retrieval", read_summary(SUMMARY).setting)
+    assert {figure.note for figure in figures} == {"of 101 classes, not of these 10"}
 
 
 def test_the_papers_table_keeps_differences_and_seen_test_videos(capsys: pytest.CaptureFixture[str]) -> None:

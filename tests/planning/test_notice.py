@@ -45,7 +45,9 @@ def test_differences_from_the_paper_and_seen_test_videos_are_named(config: Confi
     assert "masks from selfie and poses from movenet, because there is no GPU" in hmdb51
     assert "eval_hmdb51 --sdm conda --configfile " in hmdb51
     assert "extraction.pose.backend: movenet (paper: detectron2)" in hmdb51
-    assert "deliberate differences from the authors' code, which the report explains: masks" in hmdb51
+    assert "deliberate differences from the authors' code: " in hmdb51
+    explanation = Path(re.search(r"authors' code: (.*)", hmdb51)[1])
+    assert "The learning rate of fine-tuning falls at each milestone." in explanation.read_text()
     assert "test videos" not in hmdb51
     assert "pretraining includes test videos of splits 2, 3" in said(config, "eval_ucf101")
     small = said(config, "eval_hmdb51_small")
@@ -128,3 +130,25 @@ def test_a_job_that_may_not_fit_is_named_before_the_download(config: Config) -> 
     )
     assert "of 64 GB" in server
     assert "runs alone" not in server
+
+
+def test_the_stages_are_those_of_the_target(config: Config) -> None:
+    stages = ["download", "smoke test of", "extract views", "pretrain each view", "pretrain all views"]
+    stages += ["evaluate features", "fine-tune", "summary and report"]
+    for target, count in (("extract_hmdb51", 3), ("pretrain_ucf101", 5), ("eval_hmdb51", 8)):
+        assert re.findall("|".join(stages), said(config, target).partition("stages:")[2]) == stages[:count]
+    assert re.search(r"fine-tune +rgb, flow, mask, pose +24 jobs +\d+ days", said(config, "eval_hmdb51"))
+
+
+def test_chosen_classes_shorten_everything_but_the_download(config: Config) -> None:
+    keys = {"datasets.hmdb51.classes": ["run", "walk"], "datasets.ucf101.classes": ["Lunges", "PullUps"]}
+    with pytest.raises(ValueError, match=r"by_kinetics\.shards_of: .* keeps only some classes"):
+        Config.model_validate(with_keys(shipped_with_few_shards(), keys))
+    keys["datasets.hmdb51_by_kinetics.classes"] = ["run"]
+    keys["datasets.ucf101_by_kinetics.classes"] = ["Lunges", "PullUps"]
+    part = said(Config.model_validate(with_keys(shipped_with_few_shards(), keys)), "eval_hmdb51", cores=2)
+    whole = said(config, "eval_hmdb51", cores=2)
+    assert "download: 9.0 GB" in part
+    assert "(paper:" not in part
+    days_of_part, days = (int(re.search(r"roughly (\d+) days", text)[1]) for text in (part, whole))
+    assert days * 2 / 101 < days_of_part < days * 2 / 51

@@ -241,3 +241,13 @@ def test_observed_views_are_extracted_trained_and_evaluated() -> None:
     assert (found["extract side.video"].count, found["extract imu.signal"].count) == (5, 1)
     for stage in ("stage1", "features", "finetune"):
         assert 0 < found[f"{stage} imu.signal"].seconds < found[f"{stage} side.video"].seconds
+
+
+def test_a_job_has_no_more_threads_than_the_run_has_cores() -> None:
+    """Stage 2 asks for four threads."""
+    typical = Plan(config_with(), "mine", ROLES, 0, Measured(frames=120_000))
+    timed = replace(typical, measured=replace(plan(config_with()).measured, step_threads=1))
+    for whole in (typical, timed):
+        one, two, many = (jobs(replace(whole, cores=cores))["stage2 cocon"] for cores in (1, 2, 64))
+        assert (one.threads, two.threads, many.threads) == (1, 2, 4)
+        assert one.seconds == pytest.approx(2 * two.seconds) == pytest.approx(4 * many.seconds)

@@ -9,7 +9,7 @@ from cocon.config.load import load_settings
 from cocon.config.schema import Config
 from cocon.files import write_json
 from cocon.planning.costs import Measured
-from cocon.planning.trial import add_stored_speeds, summarise
+from cocon.planning.trial import add_stored_speeds, summarise, summary_lines
 from cocon.workflow.checks.trial import settings_for_estimate
 
 FRAME = {"decode": 0.001, "inference": 0.036, "write": 0.002, "bytes": 100, "on_gpu": True}
@@ -47,3 +47,25 @@ def test_a_later_plan_takes_them_only_with_the_same_settings(summary: Any) -> No
         measured = Measured()
         add_stored_speeds(measured, config, "ucf101", gpus)
         assert measured.job_seconds == expected
+
+
+@pytest.mark.parametrize(("timed_threads", "cores", "threads"), [(1, 1, 1), (2, 2, 2), (4, 8, 4), (1, 8, 4)])
+def test_core_hours_count_the_threads_that_a_job_gets(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, timed_threads: int, cores: int, threads: int
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    file = Path("results/ucf101/trial/pretrain_stage2/cocon.json")
+    write_json(file, {"seconds_per_clip": {"stage2 cocon": 0.36}, "threads": timed_threads, "machine": {}})
+    config = Config.model_validate(settings_for_estimate(load_settings(), "ucf101"))
+    row = summarise(config, "pretrain_ucf101", [file], cores, gpus=0)["stages"]["pretrain_stage2"]
+    hours = 60 * 9537 * (0.9 + 0.1 / 4) * 0.36 / 3600
+    assert row["core_hours"] == pytest.approx(row["jobs"] * hours * timed_threads)
+    assert row["core_hours"] == pytest.approx(row["jobs"] * row["longest_job"] * threads)
+
+
+def test_small_amounts_are_not_shown_as_none() -> None:
+    row = {"jobs": 2, "longest_job": 0.0001, "core_hours": 0.037, "gpu_hours": 0.0, "bytes": 1000}
+    summary = {"target": "extract_mine", "hours": 0.037, "stages": {"extract": row}}
+    _, head, line, _ = summary_lines(summary, Path("trial.json"))
+    assert "GPU" not in head
+    assert line.split() == ["extract", "2", "<0.1", "min", "0.04", "<0.01", "GB"]

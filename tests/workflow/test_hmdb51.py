@@ -34,6 +34,14 @@ def test_a_dry_run_in_a_fresh_clone_says_what_it_takes(workflow) -> None:
     assert not (workflow.folder / "data").exists()
 
 
+def test_a_dry_run_ends_with_its_plan_and_refuses_an_unknown_class(workflow) -> None:
+    last_lines = workflow.run("-n", "eval_hmdb51", "--config", "device=cpu").splitlines()[-22:]
+    for text in ("HMDB51, pretrained on UCF101", "extract views", "fine-tune"):
+        assert any(text in line for line in last_lines)
+    output = workflow.fail("-n", "eval_hmdb51", "--config", "datasets={ucf101: {classes: [Pushups]}}")
+    assert "dataset 'ucf101': there is no class 'Pushups' in UCF101; the nearest are 'PushUps'" in output
+
+
 def test_kinetics_is_asked_for_before_anything_is_downloaded(workflow) -> None:
     output = workflow.fail("-n", "eval_hmdb51_by_kinetics")
     assert "error: dataset 'kinetics400'" in output

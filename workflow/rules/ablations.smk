@@ -110,7 +110,8 @@ rule compare:
         "Comparing the pretrainings of the ablation {wildcards.ablation}"
     shell:
         "cocon ablation {params.options:q} --manifest {input.manifest:q} --output {output.json:q}"
-        " --csv {output.table:q} > {log:q} 2>&1 && cat {log:q} && {params.record}"
+        " --csv {output.table:q} > {log:q} 2>&1"
+        f" && {SHOW} {{log:q}} && {{params.record}}"
 
 
 rule curves:

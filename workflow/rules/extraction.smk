@@ -163,7 +163,8 @@ rule check_backend:
     shell:
         "cocon index {params.listing:q} --output {params.table:q} > {log:q} 2>&1 && "
         "cocon lease --gpus {resources.gpu} -- view-extractors check {wildcards.view} --manifest {params.table:q}"
-        " --python {params.python} {params.options:q} > {log:q} 2>&1 && cat {log:q}"
+        " --python {params.python} {params.options:q} > {log:q} 2>&1"
+        f" && {SHOW} {{log:q}}"
 
 
 rule extract_in_one_pass:

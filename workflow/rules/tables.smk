@@ -79,7 +79,7 @@ rule paper_cells:
     message:
         "Collecting the results of {wildcards.dataset} for the paper's table"
     shell:
-        "cocon summary --metrics {input.metrics:q} {params.options:q} --output {output.json:q}"
+        "cocon summary {params.options:q} --output {output.json:q}"
         " --csv {output.table:q} > {log:q} 2>&1 && {params.record}"
 
 
@@ -104,7 +104,7 @@ rule reproduce_paper:
         "Writing the paper's table, with our results beside the published ones"
     shell:
         "cocon summary --paper {input.cells:q} --output {output.json:q} --csv {output.table:q} > {log:q} 2>&1"
-        " && cat {log:q} && {params.record}"
+        f" && {SHOW} {{log:q}} && {{params.record}}"
 
 
 rule page:

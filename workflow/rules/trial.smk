@@ -28,6 +28,7 @@ rule try_extract:
         **growing(mem_mb=bind_view(NEEDS.extraction_mb)),
         runtime=JOBS.extract.runtime_minutes,
         gpu=bind_view(GPUS.of_extraction),
+        timed_cores=SESSION.machine.timed_cores,
     params:
         options=options_of(trial.try_extract),
         listing=bind_wildcards(trial.listing),
@@ -62,6 +63,7 @@ for stage in ("pretrain_stage1", "pretrain_stage2"):
         threads: bind_wildcards(GPUS.threads, job=section, count=section.gpus)
         resources:
             **(resources_of_training(stage.removeprefix("pretrain_")) | growing(runtime=TRIAL_MINUTES)),
+            timed_cores=SESSION.machine.timed_cores,
         params:
             options=options_of(trial.try_pretraining),
             patterns=bind_wildcards(trial.shard_patterns),
@@ -89,6 +91,7 @@ rule try_finetune:
         **growing(mem_mb=bind_wildcards(NEEDS.tried_finetuning_mb), runtime=TRIAL_MINUTES),
         gpu=bind_wildcards(GPUS.of_job),
         mpi=CALLS_SRUN,
+        timed_cores=SESSION.machine.timed_cores,
     params:
         options=options_of(trial.try_finetune),
         patterns=bind_wildcards(trial.shard_patterns),
@@ -120,4 +123,4 @@ rule trial:
         "Estimating the time for {wildcards.dataset} from the speeds of the smoke test"
     shell:
         "cocon trial estimate {input.speeds:q} {params.options:q} --output {output:q} > {log:q} 2>&1"
-        " && cat {log:q}"
+        f" && {SHOW} {{log:q}}"

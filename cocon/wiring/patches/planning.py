@@ -49,6 +49,19 @@ def around_planning(workflow: Any, before: Callable[[], None], after: Callable[[
     replace(workflow, "_build_dag", build_with_hooks)
 
 
+def after_execution(workflow: Any, after: Callable[[], None]) -> None:
+    """Call ``after`` when a run or a dry run has ended, in whatever way. A dry run has no hooks."""
+    execute = internal(workflow, "execute")
+
+    def execute_with_hook(*arguments: Any, **named: Any) -> Any:
+        try:
+            return execute(*arguments, **named)
+        finally:
+            after()
+
+    replace(workflow, "execute", execute_with_hook)
+
+
 def after_replanning(dag: Any, prepare: Callable[[], None]) -> None:
     """Call ``prepare`` when a download has added jobs, for which Snakemake does not repeat ``onstart``."""
     update = internal(dag, "update_checkpoint_dependencies")

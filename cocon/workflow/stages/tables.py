@@ -117,7 +117,10 @@ def paper_cells(project: Project, dataset: str) -> Job:
     project.lists.check_labels(dataset)
     cells = cells_of_paper(project.paths, dataset, project.lists.splits(dataset))
     path = f"{project.paths.dataset(dataset)}/paper.json"
-    return _summary(project, path, dataset, cells, seen=project.lists.seen(dataset))
+    if not cells:
+        return _summary(project, path, dataset, cells, no_accuracy="No published figure has this setting.")
+    metrics = [project.paths.metrics(dataset, *cell) for cell in cells]
+    return _summary(project, path, dataset, cells, metrics=metrics, seen=project.lists.seen(dataset))
 
 
 def _summary(project: Project, path: str, dataset: str, cells: Sequence[Cell], **options: Any) -> Job:
