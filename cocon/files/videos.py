@@ -22,9 +22,12 @@ _NO_VIDEO = (
     *(".jpg", ".jpeg", ".png", ".bmp", ".tif", ".tiff", ".webp", ".wav", ".mp3"),
     *(".npy", ".npz", ".h5", ".zip", ".tar", ".part", ".crdownload", ".bak"),
 )
-_STREAM = re.compile(r"(rtsps?|https?|rtmps?|srt|rtp|udp|tcp)://")
-#: Matches the address of a file to download. With parameters, such a name may be that of a live stream.
-_DOWNLOAD = re.compile(r"https?://[^?]+/[^?]*\.(mp4|m4v|mov|avi|mkv|wmv|csv|zip)", re.IGNORECASE)
+#: Matches the protocols of live streams, also those that cannot be read.
+_STREAM = re.compile(r"(rtsp[a-z]?|https?|rtmp[a-z]*|srt|rtp|udp|tcp|rist|wss?|webrtc|whep|mms[ht]?|ndi)://")
+#: Matches the address of a file to download. With parameters, or as ``live.mp4``, it may be that of a stream.
+_DOWNLOAD = re.compile(
+    r"https?://[^?]+/[^?]*(?<!live)(?<!stream)\.(mp4|m4v|mov|avi|mkv|wmv|csv|zip)", re.IGNORECASE
+)
 #: Matches USER:PASSWORD@HOST/PATH, which is an address without its scheme.
 _WITHOUT_SCHEME = re.compile(r"[^/\\:]+:[^/\\]+@(?P<location>[\w.-]+(:\d+)?)/.*")
 
@@ -118,6 +121,8 @@ def refuse_url(name: str, where: str = "") -> None:
         hint = "download the video, and name its file"
         if is_stream(name):
             hint += "; a live stream is labelled by `cocon predict ADDRESS`, or by a model's watch()"
+        elif _DOWNLOAD.fullmatch(name):
+            hint += "; to watch an endless stream with such a name, end its address with ?"
         raise DatasetError(f"{where}{without_secrets(name)} is a URL, not a file", hint)
 
 

@@ -3,6 +3,7 @@
 import logging
 import math
 import re
+import time
 from collections.abc import Callable, Generator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
@@ -24,7 +25,7 @@ from cocon.inference.persons.live import LivePersons
 from cocon.inference.persons.person import Person
 from cocon.inference.predict import predictor, without_remarks
 from cocon.inference.saved_model.load import Model
-from cocon.inference.streams.stream import Source, Stream, Window, WindowSettings
+from cocon.inference.streams.stream import PATIENCE, Source, Stream, Window, WindowSettings
 from cocon.inference.views.given_frames import FrameCache, GivenFrames
 from cocon.text.terminal import printable
 from cocon.text.words import joined_clauses, listed
@@ -200,9 +201,16 @@ def answers(
         DatasetError: the first connection fails.
     """
     logged_remarks = {NO_PERSON}  # which is an answer, and no warning
+    is_known_as_slow = False
     with Stream(source, settings) as windows:
         for window in windows:
-            for result in label_window(window):
+            began = time.monotonic()
+            results = label_window(window)
+            seconds = time.monotonic() - began
+            if seconds > PATIENCE and not is_known_as_slow:
+                is_known_as_slow = True
+                log.warning("the model has needed %.0f s for an answer; --fast may take less", seconds)
+            for result in results:
                 result = replace(result, video=source.name)
                 _log_new_remarks(result, window.end, logged_remarks)
                 if result.usable:

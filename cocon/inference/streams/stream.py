@@ -4,8 +4,9 @@ import logging
 import math
 import os
 import threading
+import time
 from collections import deque
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
 from datetime import UTC, datetime
 from functools import partial
@@ -17,7 +18,10 @@ import numpy as np
 from cocon.errors import ConfigError, DatasetError
 from cocon.files.addresses import Address
 from cocon.files.videos import is_camera, is_stream, refuse_url
-from cocon.inference.streams.cameras import Connect, Received, camera_frames, network_frames, played_frames
+from cocon.inference.streams.cameras import LocalCamera, played_frames
+from cocon.inference.streams.clock import MAX_RATE, FrameClock, Timed
+from cocon.inference.streams.connection import BACKLOG, Connect, NoStreamError
+from cocon.inference.streams.network import network_frames
 from cocon.text.terminal import duration
 from cocon.video.decoder import Instant, period_of
 from cocon.video.opening import VideoError
@@ -25,17 +29,16 @@ from cocon.video.whole import USUAL_FPS
 
 log = logging.getLogger(__name__)
 
-#: A pause between frames is a gap if it exceeds both these seconds and so many of the usual intervals.
-_GAP_SECONDS = 1.0
-_GAP_INTERVALS = 3
-#: The weight of the latest interval in the moving average of the intervals.
-_SMOOTHING = 0.1
-#: A stream whose frames come this many seconds late is joined again, which drops the backlog.
-_MAX_LAG = 3.0
-#: A camera's clock may be slower than ours by this share.
-_CLOCK_DRIFT = 0.01
-#: No more frames than these are kept of a second.
-_MAX_RATE = 120
+#: A stream whose frames wait so many seconds for our decoder is joined again, which drops the backlog.
+#: Until the connection has filled a window, the second value applies.
+_MAX_BACKLOG = 3.0
+_MAX_FIRST_BACKLOG = 30.0
+#: After so many seconds without a window, the reason is logged.
+PATIENCE = 30.0
+_LESS_DATA = "choose a lower resolution or frame rate in the camera, such as its substream"
+_NO_FRAMES = VideoError(
+    "it sends no frames that can be decoded", "shorten the camera's interval of keyframes"
+)
 #: Seconds before the first attempt to join again; they double up to the second value.
 _FIRST_RETRY = 0.5
 _LONGEST_RETRY = 5.0
@@ -44,26 +47,31 @@ _LONGEST_WAIT = 1.0
 
 
 class Source(NamedTuple):
-    """A live source: its name without any secrets, how it is opened, and whether its end is final."""
+    """A live source.
+
+    Attributes:
+        name: without any secrets.
+        connect: opens it, in the thread that reads it.
+        is_file: whether its end is final.
+        prepare: what the caller's thread has to do before the first connection.
+    """
 
     name: str
     connect: Connect
     is_file: bool = False
+    prepare: Callable[[], None] | None = None
 
     @classmethod
     def of(cls, source: int | str | os.PathLike[str]) -> Self:
         """Return the source of a camera's number, an address or a path. Nothing is opened yet."""
-        if isinstance(source, int):
-            return cls(f"camera {source}", partial(camera_frames, source))
-        if not isinstance(source, str | os.PathLike):
+        if not isinstance(source, int | str | os.PathLike):
             raise ConfigError(
                 f"a source cannot be given as {type(source).__name__}",
                 "give one address, or the number of a camera",
             )
-        if isinstance(source, str) and is_camera(source):
-            return cls(
-                f"camera {source}", partial(camera_frames, int(source) if source.isdecimal() else source)
-            )
+        if isinstance(source, int) or (isinstance(source, str) and is_camera(source)):
+            camera = LocalCamera(int(source) if str(source).isdecimal() else source)
+            return cls(f"camera {source}", camera.frames, prepare=camera.open)
         if isinstance(source, str) and is_stream(source):
             address = Address(source)
             return cls(str(address), partial(network_frames, address))
@@ -101,51 +109,11 @@ class Window(NamedTuple):
     unbroken_since: float = 0.0
 
 
-class FrameClock:
-    """Gives frames their times: by their stamps, and by their arrival where those are missing or jump.
-
-    Attributes:
-        time: that of the latest frame, in seconds since the first. It never decreases, and includes gaps.
-        lag: by how many seconds the frames have come later than their stamps say, since the last gap.
-    """
-
-    def __init__(self) -> None:
-        self.time = 0.0
-        self.lag = 0.0
-        self._first_arrival = 0.0
-        self._previous: Received | None = None
-        self._usual_interval = 0.0
-
-    def advance(self, received: Received, is_new_connection: bool = False) -> float | None:
-        """Move on to the next frame. Return the seconds of the gap before it, or None if there is none."""
-        previous = self._previous
-        self._previous = received
-        if previous is None:
-            self._first_arrival = received.arrival
-            return None
-        waited = received.arrival - previous.arrival
-        longest_interval = max(_GAP_SECONDS, _GAP_INTERVALS * self._usual_interval)
-        interval = waited
-        has_jumped = False
-        if received.stamp is not None and previous.stamp is not None:
-            stamped = received.stamp - previous.stamp
-            has_jumped = abs(stamped) > longest_interval
-            if stamped > 0 and not has_jumped:
-                interval = stamped
-        self._usual_interval += _SMOOTHING * (min(interval, longest_interval) - self._usual_interval)
-        if is_new_connection or has_jumped or waited > longest_interval:
-            self.time = max(self.time + 1 / _MAX_RATE, received.arrival - self._first_arrival)
-            self.lag = 0.0
-            return waited
-        self.time += interval
-        self.lag = max(0.0, self.lag + (1 - _CLOCK_DRIFT) * waited - interval)
-        return None
-
-
 class Stream:
     """Reads a source within a ``with`` block. Iterating gives the newest window whenever there is a new one.
 
-    The windows that pass while the caller is busy are dropped. Only a file ends.
+    The windows that pass while the caller is busy are dropped. Only a file ends. If none comes for half a
+    minute, the reason is logged.
 
     Raises:
         DatasetError: while iterating, if the first connection fails.
@@ -159,7 +127,9 @@ class Stream:
         self._frame_count = 0
         self._source_size = (0, 0)
         self._unbroken_since = 0.0
-        self._has_offered = False
+        self._offer_count = 0
+        self._has_reported_drift = False
+        self._reported_obstacles: set[str] = set()
         self._stop = threading.Event()
         self._reader = threading.Thread(target=self._read, name="cocon-stream", daemon=True)
         # Both threads use what follows.
@@ -167,8 +137,14 @@ class Stream:
         self._newest: tuple[list[Instant], datetime, tuple[int, int], float] | None = None
         self._error: Exception | None = None
         self._has_ended = False
+        self._offered_at = time.monotonic()
+        #: what has last kept a window from filling
+        self._obstacle = _NO_FRAMES
 
     def __enter__(self) -> Self:
+        if self._source.prepare:
+            self._source.prepare()
+        self._offered_at = time.monotonic()
         self._reader.start()
         return self
 
@@ -180,6 +156,7 @@ class Stream:
         while True:
             with self._changed:
                 while not (self._newest or self._has_ended):
+                    self._report_obstacle()
                     self._changed.wait(_LONGEST_WAIT)
                 newest = self._newest
                 self._newest = None
@@ -188,6 +165,17 @@ class Stream:
             yield _resampled(*newest, self._settings)
         if self._error:
             raise self._error
+
+    def _report_obstacle(self) -> None:
+        """Say why no window has come for long: once in such a time, and never twice for one reason."""
+        if time.monotonic() - self._offered_at < PATIENCE:
+            return
+        self._offered_at = math.inf
+        obstacle = self._obstacle
+        if obstacle.message not in self._reported_obstacles:
+            self._reported_obstacles.add(obstacle.message)
+            needed = f"each needs {self._settings.seconds:.1f} s without a gap"
+            log.warning("no answer for %s in %.0f s (%s): %s", self._source.name, PATIENCE, needed, obstacle)
 
     def _read(self) -> None:
         try:
@@ -208,13 +196,18 @@ class Stream:
             if self._stop.is_set():
                 return
             if self._source.is_file and not failure:
-                if not self._has_offered:  # it is shorter than a window
+                if not self._offer_count:  # it is shorter than a window
                     self._offer()
                 return
-            if self._source.is_file or self._frame_count < 2:
-                failure = failure or VideoError("it sends a single image at most, and no video")
+            is_no_stream = count_before == 0 and isinstance(failure, NoStreamError)
+            if self._source.is_file or self._frame_count < 2 or is_no_stream:
+                failure = failure or VideoError(
+                    "it sends a single image at most, and no video",
+                    "give the address of the camera's stream, by RTSP or as Motion JPEG, not of a snapshot",
+                )
                 raise DatasetError(f"{name} cannot be watched: {failure.message}", failure.hint)
-            reason = failure.message if failure else "it sends no more frames"
+            self._obstacle = failure or VideoError("it ends the connection", "close its other viewers")
+            reason = self._obstacle.message
             if self._frame_count > count_before:
                 log.warning("%s is lost at %.1f s (%s); connecting again", name, self._clock.time, reason)
                 pause = _FIRST_RETRY
@@ -224,29 +217,50 @@ class Stream:
 
     def _read_connection(self) -> VideoError | None:
         """Read until a connection ends, and return its failure if it had one."""
+        offers_before = self._offer_count
         try:
             with closing(self._source.connect(self._settings.short_side, self._stop)) as frames:
                 for number, received in enumerate(frames):
-                    self._add(received, is_new_connection=number == 0)
-                    if self._clock.lag > _MAX_LAG:
-                        return VideoError("the network or the decoding is too slow for it")
+                    self._frame_count += 1
+                    timed_frames = self._clock.advance(received, is_new_connection=number == 0)
+                    self._report_drift()
+                    for timed in timed_frames:
+                        self._add(timed, is_new_connection=number == 0)
+                    has_offered = self._offer_count > offers_before
+                    if received.backlog > (_MAX_BACKLOG if has_offered else _MAX_FIRST_BACKLOG):
+                        return VideoError(BACKLOG, _LESS_DATA)
         except VideoError as error:
             return error
         return None
 
-    def _add(self, received: Received, is_new_connection: bool) -> None:
+    def _report_drift(self) -> None:
+        """Say once that the source's timestamps are not used, and forget the frames that they have timed."""
+        if self._clock.has_drift and not self._has_reported_drift:
+            self._has_reported_drift = True
+            self._recent.clear()
+            log.warning(
+                "the timestamps of %s disagree with this computer's clock, so frames are timed by their "
+                "arrival; if answers come later and later, the network is too slow for it",
+                self._source.name,
+            )
+
+    def _add(self, timed: Timed, is_new_connection: bool) -> None:
         """Keep a frame, forget those that are too old, and offer the window if it is full."""
-        self._frame_count += 1
+        received, now, gap = timed
         recent = self._recent
-        gap = self._clock.advance(received, is_new_connection)
-        now = self._clock.time
         if gap is not None:
-            log.warning("%s goes on at %.1f s, after a gap of %s", self._source.name, now, duration(gap))
+            cause = f" ({received.left_out})" if received.left_out else ""
+            name = self._source.name
+            log.warning("%s goes on at %.1f s, after a gap of %s%s", name, now, duration(gap), cause)
+            if not is_new_connection:
+                reason = received.left_out or "the camera or the network leaves out frames"
+                self._obstacle = VideoError(reason, _LESS_DATA)
             recent.clear()
         elif recent and recent[-1].frame.shape != received.frame.shape:
             log.info("%s changes its frame size at %.1f s", self._source.name, now)
+            self._obstacle = VideoError("its frame size keeps changing", "set the camera to one resolution")
             recent.clear()
-        elif recent and period_of(recent[-1].time, _MAX_RATE) == period_of(now, _MAX_RATE):
+        elif recent and period_of(recent[-1].time, MAX_RATE) == period_of(now, MAX_RATE):
             return
         if not recent:
             self._unbroken_since = now
@@ -260,8 +274,10 @@ class Stream:
             self._offer()
 
     def _offer(self) -> None:
-        self._has_offered = True
+        self._offer_count += 1
         with self._changed:
+            self._offered_at = time.monotonic()
+            self._obstacle = _NO_FRAMES
             self._newest = (list(self._recent), datetime.now(UTC), self._source_size, self._unbroken_since)
             self._changed.notify()
 

@@ -13,12 +13,13 @@ import cv2
 import numpy as np
 import pytest
 
+from cocon import system
 from cocon.errors import DatasetError
 from cocon.files.addresses import Address
-from cocon.inference.streams import cameras, stream
-from cocon.inference.streams.cameras import Received
-from cocon.inference.streams.stream import FrameClock, Source, Stream, Window, WindowSettings
-from tests.http_server import serving
+from cocon.inference.streams import cameras, network, stream
+from cocon.inference.streams.connection import BACKLOG, DAMAGED, Received
+from cocon.inference.streams.stream import Source, Stream, Window, WindowSettings
+from cocon.video import VideoError
 from tests.inference.project import write_video
 from tests.inference.streams.camera_server import SECRET, coloured, running_camera
 
@@ -61,26 +62,6 @@ def first_window(source: int | str) -> Window:
         return next(iter(windows))
 
 
-@pytest.mark.parametrize(
-    ("stamps", "arrivals", "times", "gaps"),
-    [
-        pytest.param([7, 7.1, 7.2], [50, 50, 50.4], [0, 0.1, 0.2], 0, id="jitter"),
-        pytest.param([None] * 3, [50, 50.1, 50.3], [0, 0.1, 0.3], 0, id="no stamps"),
-        pytest.param([7, 7, 7], [50, 50.1, 50.3], [0, 0.1, 0.3], 0, id="constant stamps"),
-        pytest.param([7, 900, 900.1], [50, 50.2, 50.2], [0, 0.2, 0.3], 1, id="jump ahead"),
-        pytest.param([7, 0, 0.1], [50, 50.2, 50.2], [0, 0.2, 0.3], 1, id="jump back"),
-        pytest.param([7, 7.1, 7.2], [50, 53, 53], [0, 3, 3.1], 1, id="stall"),
-    ],
-)
-def test_times(stamps: list[float | None], arrivals: list[float], times: list[float], gaps: int) -> None:
-    clock = FrameClock()
-    gap_count = 0
-    for stamp, arrival, expected in zip(stamps, arrivals, times, strict=True):
-        gap_count += clock.advance(numbered(0, arrival, stamp)) is not None
-        assert clock.time == pytest.approx(expected)
-    assert gap_count == gaps
-
-
 def test_a_busy_caller_gets_the_newest_frames_at_the_wanted_rate() -> None:
     window = window_after((numbered(n, n / 30) for n in range(301)), WindowSettings(1.0, max_rate=10))
     assert numbers_in(window) == list(range(273, 301, 3))
@@ -115,15 +96,74 @@ def test_old_frames_are_freed() -> None:
     assert max(counts) <= 13
 
 
-def test_a_backlog_ends_the_connection_and_a_drifting_clock_does_not() -> None:
-    assert window_after(numbered(n, 0.501 * n, 0.5 * n) for n in range(5001)).end == 2500
-    with pytest.raises(DatasetError, match="too slow"):
-        window_after(numbered(n, 0.2 * n, 0.1 * n) for n in range(50))
+def test_a_backlog_ends_the_connection_once_it_has_given_a_window() -> None:
+    numbers = []
+
+    def frames() -> Iterator[Received]:
+        for number in range(100):
+            numbers.append(number)
+            yield numbered(number, number / 8)._replace(backlog=number / 2)
+
+    with pytest.raises(DatasetError, match="this computer decodes it too slowly"):
+        window_after(frames(), WindowSettings(2.0))
+    assert numbers[-1] == 16
+
+
+@pytest.mark.parametrize("speed", [0.4, 2.5])
+def test_a_wrong_clock_is_named_once_and_windows_last_real_seconds(
+    speed: float, caplog: pytest.LogCaptureFixture
+) -> None:
+    window = window_after(numbered(n, n / 10, speed * n / 10) for n in range(200))
+    assert numbers_in(window) == list(range(190, 200))
+    (message,) = caplog.messages
+    assert "disagree with this computer's clock" in message
+
+
+@pytest.mark.parametrize(
+    ("left_out", "failure", "reason"),
+    [
+        ("", "", "the camera or the network leaves out frames"),
+        (DAMAGED, "", DAMAGED),
+        (BACKLOG, "", BACKLOG),
+        ("", "it does not answer", "it does not answer"),
+    ],
+)
+def test_the_reason_for_half_a_minute_without_a_window_is_said_once(
+    left_out: str,
+    failure: str,
+    reason: str,
+    caplog: pytest.LogCaptureFixture,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    seconds = 0
+    has_passed = threading.Event()
+
+    def connect(*_: object) -> Iterator[Received]:
+        nonlocal seconds
+        while seconds < 100:
+            if seconds > 40:
+                has_passed.wait(60)
+            for number in range(8):
+                yield numbered(0, seconds + number / 10, seconds + number / 10)._replace(left_out=left_out)
+            seconds += 2 if not failure else 25
+            if failure:
+                raise VideoError(failure)
+        yield from (numbered(1, seconds + n / 10, seconds + n / 10) for n in range(20))
+
+    monkeypatch.setattr(stream, "time", Mock(monotonic=lambda: seconds))
+    monkeypatch.setattr(stream, "_LONGEST_WAIT", 0.01)
+    monkeypatch.setattr(
+        caplog.handler, "filters", [lambda record: "no answer" not in record.msg or not has_passed.set()]
+    )
+    with Stream(Source("door", connect), ONE_SECOND) as windows:
+        next(iter(windows))
+    (message,) = [message for message in caplog.messages if "no answer" in message]
+    assert message.startswith(f"no answer for door in 30 s (each needs 1.0 s without a gap): {reason}")
 
 
 def test_motion_jpeg_has_no_stamps_and_is_scaled() -> None:
     with running_camera() as camera:
-        received = next(cameras.network_frames(Address(camera.address), 16, threading.Event()))
+        received = next(network.network_frames(Address(camera.address), 16, threading.Event()))
     assert (received.stamp, received.frame.shape) == (None, (16, 20, 3))
 
 
@@ -131,7 +171,7 @@ def test_motion_jpeg_has_no_stamps_and_is_scaled() -> None:
 def test_a_lost_camera_is_reported_and_joined_again(
     hangs_up: bool, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(cameras, "_READ_TIMEOUT", 1.0)
+    monkeypatch.setattr(network, "_READ_TIMEOUT", 1.0)
     with running_camera() as camera:
         with Stream(Source.of(camera.address), SHORT) as windows:
             red = next(iter(windows))
@@ -162,19 +202,6 @@ def test_a_refused_password_is_in_no_error_and_no_log_of_ffmpeg(caplog: pytest.L
     assert SECRET not in "".join(shown)
 
 
-def test_addresses_of_other_things_than_streams(tmp_path: Path) -> None:
-    contents = {
-        "something else than video": b"<html>Log in</html>",
-        "a single image": cv2.imencode(".jpg", coloured(0))[1].tobytes(),
-        "it is a file": write_video(tmp_path / "a.webm", [0] * 5).read_bytes(),
-    }
-    with serving() as server:
-        for message, content in contents.items():
-            server.files["/video"] = content
-            with pytest.raises(DatasetError, match=message):
-                first_window(f"http://127.0.0.1:{server.server_port}/video")
-
-
 def test_a_number_is_a_camera_unless_it_names_a_path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def read() -> tuple[bool, np.ndarray]:
         time.sleep(0.03)
@@ -189,4 +216,29 @@ def test_a_number_is_a_camera_unless_it_names_a_path(tmp_path: Path, monkeypatch
     open_camera.assert_called_once_with(0)
     open_camera.return_value.isOpened.return_value = False
     with pytest.raises(DatasetError, match="camera 0 cannot be watched: there is no such camera"):
+        first_window(0)
+
+
+def test_on_macos_the_main_thread_asks_for_the_camera_and_waits_for_the_answer(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    questions = []
+
+    def read() -> tuple[bool, np.ndarray]:
+        time.sleep(0.03)
+        return True, coloured(0)
+
+    def open_camera(number: int) -> Mock:
+        """As AVFoundation's: it fails until the user has answered, whom only the main thread can ask."""
+        is_allowed = len(questions) == 3
+        if not is_allowed and threading.current_thread() is threading.main_thread():
+            questions.append(number)
+        return Mock(read=read, isOpened=lambda: is_allowed)
+
+    monkeypatch.setattr(cv2, "VideoCapture", open_camera)
+    monkeypatch.setattr(system, "ASKS_FOR_CAMERA", True)
+    monkeypatch.setattr(cameras, "_PAUSE", 0)
+    assert first_window(0).frames
+    questions.append(0)  # it is refused
+    with pytest.raises(DatasetError, match="Privacy & Security"):
         first_window(0)
