@@ -180,6 +180,37 @@ def test_frames_and_sound_keep_their_times(
         assert (container.streams.audio[0].name, container.streams.audio[0].rate) == written
 
 
+def test_ambisonics_are_heard(tmp_path: Path) -> None:
+    with av.open(str(tmp_path / "a.mkv"), "w") as container:
+        stream: Any = container.add_stream("mpeg4", rate=1, width=320, height=240)
+        track: Any = container.add_stream("libopus", 48000, {"mapping_family": "2"}, layout="ambisonic 1")
+        seconds_N = np.arange(48000) / 48000
+        samples_N4 = np.outer(np.sin(3000 * seconds_N) * (seconds_N > BEEP) / 2, [1, 0, 0, 0])
+        samples = av.AudioFrame("flt", "ambisonic 1", 48000)
+        samples.planes[0].update(samples_N4.astype(np.float32).tobytes())
+        samples.sample_rate, samples.pts = 48000, 0
+        container.mux([*track.encode(samples), *track.encode()])
+        container.mux([*stream.encode(av.VideoFrame.from_ndarray(np.zeros((240, 320, 3), np.uint8)))])
+    assert beeps(saved(clip(tmp_path / "a.mkv"))) == pytest.approx([BEEP], abs=0.02)
+
+
+def test_a_camcorders_file_gets_a_low_level_and_no_combs(tmp_path: Path) -> None:
+    with av.open(str(tmp_path / "a.dv"), "w") as container:  # FFmpeg gives 60,000 as its rate
+        stream: Any = container.add_stream("dvvideo", 25, width=720, height=576)
+        for number in range(5):
+            picture_HW3 = np.zeros((576, 720, 3), np.uint8)
+            for field in (0, 1):  # a bar moves between the fields too
+                left = 40 * (2 * number + 1 - field)
+                picture_HW3[field::2, left : left + 40] = 200
+            container.mux(stream.encode(av.VideoFrame.from_ndarray(picture_HW3)))
+    output = saved(clip(tmp_path / "a.dv"))
+    with av.open(str(output)) as container:
+        assert container.streams.video[0].codec_context.extradata[3] <= 31
+    assert frame_times(output) == pytest.approx(np.arange(6) / 25, abs=0.002)
+    before_HW3, after_HW3 = (frames_of(file)[2][200:400].astype(int) for file in (tmp_path / "a.dv", output))
+    assert np.abs(np.diff(after_HW3, axis=0)).mean() < np.abs(np.diff(before_HW3, axis=0)).mean() / 10
+
+
 def test_joined_files_share_a_clock_even_if_one_is_silent(video: Path) -> None:
     loud = dark_video(video.with_name("b.mp4"), sound="aac")
     output = saved(timeline(Footage((loud, video, loud)).path, Segment(1.9, 2.1, "walk", 0.9)))

@@ -25,6 +25,7 @@ _RATE = 48_000
 _MAX_DRIFT = _RATE // 40
 #: MP4 allows no MP3 with fewer samples per second.
 _MIN_MP3_RATE = 16_000
+_LEFT_OUT = "the sound of %s cannot be decoded, and is left out"
 
 Packets = Generator[Any, None, None]
 
@@ -76,7 +77,7 @@ def _has_sound(file: Path) -> bool:
     with opened(file, counted=False) as source:
         has_sound = _main_track(source) is not None
         if source.container.streams.audio and not has_sound:
-            log.warning("the sound of %s cannot be decoded, and is left out", printable(file))
+            log.warning(_LEFT_OUT, printable(file))
         return has_sound
 
 
@@ -129,9 +130,13 @@ def _timed_samples(video: Path, files_with_sound: list[Path]) -> Iterator[tuple[
             length = starts[number + 1] - starts[number]
             if number == len(files) - 1:  # only here may the sound outlast the picture
                 length = max(length, (source.container.duration or 0) / av.time_base)
+            is_decoded = False
             for seconds, samples_2N in _decoded(source):
+                is_decoded = True
                 if seconds < length:
                     yield starts[number] + seconds, samples_2N[:, : round((length - seconds) * _RATE)]
+            if not is_decoded:
+                log.warning(_LEFT_OUT, printable(file))
 
 
 def _decoded(source: WholeFrames) -> Iterator[tuple[float, np.ndarray]]:
@@ -141,7 +146,7 @@ def _decoded(source: WholeFrames) -> Iterator[tuple[float, np.ndarray]]:
     seconds = 0.0
     for packet, origin in _demuxed(source):
         with contextlib.suppress(av.FFmpegError):
-            for frame in packet.decode():
+            for frame in map(_mixable, packet.decode()):
                 if frame.pts is not None:
                     seconds = float(frame.pts * packet.time_base) - origin
                 form = (frame.format.name, frame.layout.name, frame.sample_rate)
@@ -150,6 +155,20 @@ def _decoded(source: WholeFrames) -> Iterator[tuple[float, np.ndarray]]:
                 for resampled in resamplers[form].resample(frame):
                     yield seconds, resampled.to_ndarray()
                     seconds += resampled.samples / _RATE
+
+
+def _mixable(frame: Any) -> Any:
+    """Return a frame that FFmpeg can mix to stereo: of ambisonics the first, omnidirectional channel."""
+    if not frame.layout.name.startswith("ambisonic"):
+        return frame
+    size = frame.format.bytes
+    stride = size if frame.format.is_planar else size * frame.layout.nb_channels
+    bytes_NB = np.ndarray((frame.samples, size), np.uint8, frame.planes[0], strides=(stride, 1))
+    mono: Any = av.AudioFrame(frame.format.name, "mono", frame.samples)
+    np.ndarray(bytes_NB.shape, np.uint8, mono.planes[0])[:] = bytes_NB
+    mono.sample_rate = frame.sample_rate
+    mono.pts = frame.pts
+    return mono
 
 
 def _continuous(pieces: Iterator[tuple[float, np.ndarray]]) -> Iterator[np.ndarray]:

@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import logging
 import math
+import statistics
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from fractions import Fraction
@@ -20,6 +21,7 @@ from cocon.files import atomic_path
 from cocon.inference.in_memory import IN_MEMORY
 from cocon.inference.outputs.labelled_video.canvas import CanvasMaker
 from cocon.inference.outputs.labelled_video.captions import Captions
+from cocon.inference.outputs.labelled_video.interlace import deinterlaced
 from cocon.inference.outputs.labelled_video.sound import Sound
 from cocon.inference.outputs.result import Result
 from cocon.installation import how_to_install, is_installed
@@ -38,6 +40,9 @@ CODEC = "libx264"
 CODEC_OPTIONS = {"preset": "veryfast", "crf": "21", "bf": "0"}
 #: Timestamps per second. The periods of the usual frame rates are whole numbers of them.
 _TICKS = 120_000
+#: A higher declared rate may be that of the timestamps' unit, so it is measured on so many frames.
+_MAX_BELIEVED_RATE = 60
+_MEASURED_FRAMES = 9
 #: A frame is repeated if a change of the labels would wait longer for the next one, in seconds.
 _MAX_WAIT = 0.25
 #: Progress is shown for more frames than this.
@@ -108,10 +113,10 @@ def _encode(video: Path, source: Frames, captions: Captions, output: Any) -> Non
     from cocon.inference.outputs.labelled_video.overlay import Overlay  # only this format needs Pillow
 
     frames = _shown_frames(source, captions)
-    first = next(frames)
-    make_canvas = CanvasMaker(video, first[0], source.aspect)
+    first_frames = list(itertools.islice(frames, _MEASURED_FRAMES))
+    make_canvas = CanvasMaker(video, first_frames[0][0], source.aspect)
     overlay = Overlay(captions, make_canvas.width, make_canvas.height, make_canvas.zoom)
-    stream = _add_stream(output, make_canvas, source.rate or USUAL_FPS)
+    stream = _add_stream(output, make_canvas, _rate(source, [span for _, span in first_frames]))
     durations: dict[int, int] = {}
 
     with contextlib.closing(Sound(video, output)) as sound:
@@ -123,7 +128,7 @@ def _encode(video: Path, source: Frames, captions: Captions, output: Any) -> Non
                 output.mux(packet)
 
         stamp = -1
-        for frame, span in itertools.chain([first], frames):
+        for frame, span in itertools.chain(first_frames, frames):
             canvas = make_canvas(frame)
             overlay.draw(canvas, span.start)
             stamp = max(stamp + 1, round(span.start * _TICKS))  # MP4 refuses two frames at one time
@@ -132,6 +137,17 @@ def _encode(video: Path, source: Frames, captions: Captions, output: Any) -> Non
             write(stream.encode(canvas.frame))
         write(stream.encode())
         sound.write_until(math.inf)
+
+
+def _rate(source: Frames, spans: Sequence[Span]) -> float:
+    """Return the frames per second from which the encoder chooses its level, which a player must support."""
+    declared = source.rate or USUAL_FPS
+    interval = statistics.median(span.end - span.start for span in spans)
+    if declared <= _MAX_BELIEVED_RATE:
+        return declared
+    if len(spans) < 3 or interval <= 0:  # the last frame lasts as long as the declared rate says
+        return USUAL_FPS
+    return min(declared, max(1 / interval, USUAL_FPS))
 
 
 def _add_stream(output: Any, canvases: CanvasMaker, rate: float) -> Any:
@@ -158,7 +174,7 @@ def _shown_frames(source: Frames, captions: Captions) -> Iterator[tuple[Any, Spa
         times = [start, *captions.changes_between(start, end - _MAX_WAIT), end]
         return ((frame, Span(*span)) for span in itertools.pairwise(times))
 
-    frames = iter(source)
+    frames = deinterlaced(source)
     if source.expected > _MANY_FRAMES:
         words = ("writing", "wrote", "frames")
         frames = progress_of(frames, source.expected, source.expected, words, _MANY_FRAMES)
