@@ -53,6 +53,7 @@ from cocon.inference.saved_model.onnx_files import needed_to_predict
 from cocon.inference.views.extraction import Machine
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.views import SECOND_VIDEO, by_origin
+from cocon.shards.borders import cuts_by_camera
 from cocon.shards.ranges import range_of
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
 from cocon.timelines.evaluation.result import Evaluation, read_evaluation
@@ -254,6 +255,7 @@ def write_model(
             onnx_fault,
             settings.training_views,
             list(teachers or ()),
+            list(cuts_by_camera({view: stored.shards for view, stored in ingredients.stored.items()})),
         )
         write_text(folder / CARD, card)
     return config
