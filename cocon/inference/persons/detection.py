@@ -1,6 +1,9 @@
 """Detects the persons in frames, and describes the colours of each for the tracker.
 
-Axes: T frames, P candidates in a frame, B bins of a colour histogram.
+MoveNet misses small persons in a coarse input. In a fine one, it loses large persons or finds parts of them.
+So it sees every frame coarsely, and also finely while somebody is far away.
+
+Axes: T frames, P and Q candidates in a frame, B bins of a colour histogram.
 """
 
 import math
@@ -27,9 +30,13 @@ CONFIDENT = 0.2
 #: shrink. The fine input takes four times as long.
 _COARSE_PIXELS = 320 * 180
 _FINE_PIXELS = 640 * 360
-#: It is used if somebody would be smaller than so many px in the coarse one, as one in so many frames tells.
+#: It is added if somebody would be smaller than so many px in the coarse one, as one in so many frames tells.
 _SMALL_PX = 48
 _FRAMES_PER_CHOICE = 16
+#: From so many px in the coarse input, a person's box there is better than that in the fine one.
+_LARGE_PX = 96
+#: Boxes of the two inputs show the same person if they share this much of the smaller one.
+_SAME_PERSON = 0.5
 #: Frames are decoded to this shorter side, px.
 _DECODED_SIDE = 480
 #: The network pads its input to a multiple of so many px.
@@ -51,9 +58,13 @@ class Detections(NamedTuple):
     scores_P: np.ndarray
     colours_PB: np.ndarray
 
+    def where(self, is_kept_P: np.ndarray) -> "Detections":
+        """Return some of the candidates."""
+        return Detections(*(field[is_kept_P] for field in self))
+
 
 class Detector:
-    """Detects the persons in the successive frames of one video, at the resolution that they need.
+    """Detects the persons in the successive frames of one video, at the resolutions that they need.
 
     Args:
         features: runs the network.
@@ -61,7 +72,7 @@ class Detector:
 
     def __init__(self, features: FeatureExtractor) -> None:
         self._features = features
-        self._input_pixels = _COARSE_PIXELS
+        self._needs_detail = False
         self._frames_until_choice = 0
 
     def __call__(self, frames: Sequence[np.ndarray], scene: Region) -> list[Detections]:
@@ -72,19 +83,21 @@ class Detector:
             scene: the part of the whole frame that they show. Boxes are in px of the whole frame.
         """
         if self._frames_until_choice <= 0:
-            needs_detail = self._shows_small_person(frames[len(frames) // 2], scene)
-            self._input_pixels = _FINE_PIXELS if needs_detail else _COARSE_PIXELS
+            self._needs_detail = self._shows_small_person(frames[len(frames) // 2], scene)
             self._frames_until_choice = _FRAMES_PER_CHOICE
         self._frames_until_choice -= len(frames)
-        return self._detect(frames, scene, self._input_pixels)
+        coarse = self._detect(frames, scene, _COARSE_PIXELS)
+        if not self._needs_detail:
+            return coarse
+        fine = self._detect(frames, scene, _FINE_PIXELS)
+        return [_merged(*of_frame, scene) for of_frame in zip(coarse, fine, strict=True)]
 
     def _shows_small_person(self, frame: np.ndarray, scene: Region) -> bool:
-        area = scene.width * scene.height
-        if area < _FINE_PIXELS:
+        if scene.width * scene.height < _FINE_PIXELS:
             return False
-        ((boxes_P4, scores_P, _),) = self._detect([frame], scene, _FINE_PIXELS)
-        coarse_sizes_P = (boxes_P4[:, 2:] - boxes_P4[:, :2]).max(1) * math.sqrt(_COARSE_PIXELS / area)
-        return bool((coarse_sizes_P[scores_P >= CONFIDENT] < _SMALL_PX).any())
+        (fine,) = self._detect([frame], scene, _FINE_PIXELS)
+        is_small_P = _coarse_sizes(fine, scene) < _SMALL_PX
+        return bool(is_small_P[fine.scores_P >= CONFIDENT].any())
 
     def _detect(self, frames: Sequence[np.ndarray], scene: Region, input_pixels: int) -> list[Detections]:
         size = _input_size(scene, input_pixels)
@@ -98,6 +111,35 @@ class Detector:
             colours_PB = np.array([_colours(input_HWC, region_of(box_4)) for box_4 in boxes_P4])
             detections.append(Detections(corner_4 + scale_4 * boxes_P4, candidates_P5[:, 4], colours_PB))
         return detections
+
+
+def _merged(coarse: Detections, fine: Detections, scene: Region) -> Detections:
+    """Join the candidates of one frame's two inputs, so that each person comes from only one of them."""
+    is_near_P = (coarse.scores_P >= CONFIDENT) & (_coarse_sizes(coarse, scene) >= _LARGE_PX)
+    # A small box within a near person's is somebody behind them, and a larger one is a part of them.
+    is_small_Q = _coarse_sizes(fine, scene) < _SMALL_PX
+    fine = fine.where(is_small_Q | ~_is_among(fine, coarse.where(is_near_P)))
+    is_found_finely_P = _is_among(coarse, fine.where(fine.scores_P >= CONFIDENT))
+    coarse = coarse.where(is_near_P | ~is_found_finely_P)
+    return Detections(*map(np.concatenate, zip(coarse, fine, strict=True)))
+
+
+def _coarse_sizes(detections: Detections, scene: Region) -> np.ndarray:
+    """Return the longer side that each box has in the coarse input, px (P,)."""
+    sides_P2 = detections.boxes_P4[:, 2:] - detections.boxes_P4[:, :2]
+    return np.asarray(sides_P2.max(1) * math.sqrt(_COARSE_PIXELS / (scene.width * scene.height)))
+
+
+def _is_among(candidates: Detections, persons: Detections) -> np.ndarray:
+    """Return which candidates show one of these persons, or a part of one, (P,)."""
+    boxes_P14 = candidates.boxes_P4[:, None]
+    boxes_Q4 = persons.boxes_P4
+    starts_PQ2 = np.maximum(boxes_P14[..., :2], boxes_Q4[:, :2])
+    ends_PQ2 = np.minimum(boxes_P14[..., 2:], boxes_Q4[:, 2:])
+    shared_PQ = (ends_PQ2 - starts_PQ2).clip(0).prod(-1)
+    areas_P1 = (boxes_P14[..., 2:] - boxes_P14[..., :2]).prod(-1)
+    areas_Q = (boxes_Q4[:, 2:] - boxes_Q4[:, :2]).prod(-1)
+    return np.asarray((shared_PQ > _SAME_PERSON * np.minimum(areas_P1, areas_Q)).any(1))
 
 
 def detect_in_chunks(features: FeatureExtractor, chunks: Sequence[Video]) -> Iterator[EncodedChunk]:
@@ -132,8 +174,17 @@ def _detect_in_chunk(features: FeatureExtractor, chunk: Video) -> EncodedChunk:
             detections += detect([instant.frame for instant in batch], scene)
     arrays = {"times": np.array(times), "end": np.array(video.end), "scene": np.array(scene)}
     for name in Detections._fields:
-        arrays[name] = np.stack([getattr(in_frame, name) for in_frame in detections])
+        arrays[name] = _stacked([getattr(in_frame, name) for in_frame in detections])
     return EncodedChunk(arrays, video.reason)
+
+
+def _stacked(fields: Sequence[np.ndarray]) -> np.ndarray:
+    """Stack a field of each frame's candidates. Frames with fewer are filled with zeros, which are nobody."""
+    longest = max(fields, key=len)
+    stacked = np.zeros((len(fields), *longest.shape), longest.dtype)
+    for row, field in zip(stacked, fields, strict=True):
+        row[: len(field)] = field
+    return stacked
 
 
 def _input_size(scene: Region, input_pixels: int) -> tuple[int, int]:
