@@ -14,7 +14,7 @@ from torch import Tensor
 
 from cocon.losses.clip_vectors import ClipQueue, ClipVectors, clip_features
 from cocon.losses.cpc import location_rows
-from cocon.losses.instances import instance_features
+from cocon.losses.instances import centred, instance_features
 from cocon.losses.negatives import same_recording_candidates
 from cocon.machine.distributed import gather_together
 from cocon.machine.host_to_device import sent
@@ -53,6 +53,11 @@ class LossInputs:
     def shared_instances(self, views: Sequence[str]) -> list[Tensor]:
         """Return the instances (M, D) in each of some views, of the clips that have all of these."""
         return [self._where_present(self.instances[view], views) for view in views]
+
+    def shared_centred_instances(self, views: Sequence[str]) -> list[Tensor]:
+        """Return :meth:`shared_instances`, with each view centred on all clips of the batch that have it."""
+        by_view = [centred(self.instances[view], self.present.get(view)) for view in views]
+        return [self._where_present(h_MD, views) for h_MD in by_view]
 
     def candidates(self, views: Sequence[str] = ()) -> Tensor | None:
         """Return which instances with all these views are contrasted, ``bool`` (M, M); None means all."""

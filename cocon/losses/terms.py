@@ -83,7 +83,10 @@ class _PairTerm(_BuiltInTerm):
     needs = ("instances",)
 
     def _compute(self, inputs: LossInputs, views: Sequence[str], loss: Loss) -> tuple[Tensor, None]:
-        ha_MD, hb_MD = inputs.shared_instances(views)
+        if loss.centred:
+            ha_MD, hb_MD = inputs.shared_centred_instances(views)
+        else:
+            ha_MD, hb_MD = inputs.shared_instances(views)
         if not len(ha_MD):
             return _empty_sum(ha_MD, hb_MD), None
         if TERMS[self.name].within_recordings and inputs.recording_M is not None:

@@ -91,7 +91,7 @@ TERMS: dict[str, Term] = {
         "distance of similarity matrices, per pair of views",
         PAIRS,
         weight=("cooperation",),
-        reads=("earned",),
+        reads=("centred", "earned"),
         kinds={"l1": (), "squared": ()},
     ),
     "sim": Term(
@@ -100,6 +100,7 @@ TERMS: dict[str, Term] = {
         "how far an instance is from itself in another view, and how near to others, per pair of views",
         PAIRS,
         weight=("cooperation", "similarity"),
+        reads=("centred",),
         kinds={"hinge": ("margin",), "infonce": ("contrast_temperature",)},
     ),
     "cmc": Term(
@@ -107,7 +108,7 @@ TERMS: dict[str, Term] = {
         "L_cmc",
         "cross-entropy of an instance in another view, per pair of views",
         PAIRS,
-        reads=("contrast_temperature", "recordings_per_batch"),
+        reads=("centred", "contrast_temperature", "recordings_per_batch"),
     ),
     "measures": Term(
         "cocon.losses.measures:measures_loss",
@@ -225,6 +226,13 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
         "the method of the paper",
         _COCON,
         terms=("cpc", "sync", "sim"),
+    ),
+    "cocon_centred": PretrainingMethod(
+        "CoCon, centred",
+        "CoCon with the batch's mean subtracted from each view's instances",
+        f"a variant of {_COCON}",
+        terms=("cpc", "sync", "sim"),
+        fixed={"centred": True},
     ),
     "cmc": PretrainingMethod(
         "CMC",

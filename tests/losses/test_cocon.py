@@ -31,12 +31,22 @@ def rows(x_BPDSS: Tensor) -> list[list[float]]:
     return [x_BPDSS[b, k, :, i, j].tolist() for b, k, i, j in product(batch, blocks, height, width)]
 
 
+def less_their_mean(vectors: list[list[float]]) -> list[list[float]]:
+    mean = [math.fsum(column) / len(vectors) for column in zip(*vectors, strict=True)]
+    differences = [[x - m for x, m in zip(vector, mean, strict=True)] for vector in vectors]
+    return [[x / math.hypot(*difference) for x in difference] for difference in differences]
+
+
 def reference(batch: dict[str, tuple[Tensor, Tensor]], settings: Loss, preset: str) -> float:
     """The loss of the paper in plain Python: one number at a time."""
     total = 0.0
+    if preset == "cocon_centred":
+        return reference(batch, settings.model_copy(update={"centred": True}), "cocon")
     if preset in ("cpc", "cpc_sync", "cpc_sim", "cocon", "cocon_nce"):
         total += sum(nce(rows(p), rows(z[:, 3:]), settings.temperature) for z, p in batch.values())
     h = {view: instances(z.flatten(0, 1)) for view, (z, _) in batch.items()}
+    if settings.centred:
+        h = {view: less_their_mean(vectors) for view, vectors in h.items()}
     for a, b in combinations(h.values(), 2):
         every = [(i, j) for i in range(len(a)) for j in range(len(a))]
         contrast = 0.5 * sum(nce(*pair, settings.contrast_temperature) for pair in ((a, b), (b, a)))
@@ -62,7 +72,13 @@ def reference(batch: dict[str, tuple[Tensor, Tensor]], settings: Loss, preset: s
 
 #: see test_nce.py and test_coclr.py
 OF_CLIPS = ("nce", "coclr")
-KINDS = [{}, {"sync": "squared"}, {"sim": "infonce", "contrast_temperature": 0.3}, {"margin": 0.6}]
+KINDS = [
+    {},
+    {"sync": "squared"},
+    {"sim": "infonce", "contrast_temperature": 0.3},
+    {"margin": 0.6},
+    {"centred": True},
+]
 
 
 @pytest.mark.parametrize("kind", KINDS)
@@ -192,7 +208,8 @@ def test_unknown_preset_names_the_known_ones() -> None:
 def test_no_key_has_an_effect_that_a_training_would_not_get(preset: str) -> None:
     """A training gets the keys that its terms list. So published losses are the same with ``earned``."""
     batch, usual = outputs("rgb", "flow"), Loss().model_dump()
-    others = {key: 2 * value or 20 for key, value in usual.items()} | {"sync": "squared", "sim": "infonce"}
+    others = {key: 2 * value or 20 for key, value in usual.items()}
+    others |= {"sync": "squared", "sim": "infonce", "centred": True}
     read = keys_read(preset, usual)
     changed = Loss(**{key: value for key, value in others.items() if key not in read})
     assert CoConLoss(changed, preset)(batch, VIDEOS).total == CoConLoss(Loss(), preset)(batch, VIDEOS).total

@@ -16,7 +16,8 @@ LOSS = Loss(earned=20, measures=3)
 VIEWS = ["rgb", "flow"]
 
 
-@pytest.mark.parametrize("name", sorted(PRESETS.keys() - {"cocon_nce"}))  # which is cocon with sim: infonce
+# Those two are cocon with another setting of the loss.
+@pytest.mark.parametrize("name", sorted(PRESETS.keys() - {"cocon_nce", "cocon_centred"}))
 def test_the_same_terms_are_the_same_loss(name: str) -> None:
     plugins.pretraining("mine", terms=PRESETS[name].terms)
     torch.manual_seed(0)

@@ -52,8 +52,9 @@ def test_presets_are_whole(name: str) -> None:
     assert start_of(name) == ("stage1" if preset.predicts else RANDOM), "stage 1 is L_cpc"
 
 
-def test_the_schema_accepts_every_pretraining_and_an_ablation_has_all_presets() -> None:
-    assert Ablation(dataset="x").pretrainings == (RANDOM, *PRESETS)
+def test_the_schema_accepts_every_pretraining_and_finished_ablations_get_no_further_one() -> None:
+    released = "random cpc cpc_sync cpc_sim cocon cmc nce cmc_sync cocon_nce coclr"
+    assert list(Ablation(dataset="x").pretrainings) == released.split()
     assert Evaluation(pretrainings=tuple(PRETRAININGS)).pretrainings == tuple(PRETRAININGS)
 
 
@@ -73,7 +74,7 @@ from cocon.config.schema import Ablation, Loss
 assert Ablation(dataset="d").pretrainings[-1] == "mine"
 loss = Loss(temperature=1, cooperation=2, contrast_temperature=3, margin=0.5)
 read = {"temperature": 1, "contrast_temperature": 3, "recordings_per_batch": 0, "sync": "l1", "earned": 0}
-assert loss_settings(loss, "mine", ["rgb", "flow"]) == read | {"measures": 0}
+assert loss_settings(loss, "mine", ["rgb", "flow"]) == read | {"measures": 0, "centred": False}
 main(["pretrain", "--help"])
 """
     result = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True)

@@ -24,6 +24,7 @@ LOSS = {"temperature": 0.1, "queue": 12, "nearest": 2}
 #: the preset and further settings; all have dropout and colour jitter
 CASES: dict[str, tuple[str, dict[str, Any]]] = {
     "cocon": ("cocon", {}),
+    "centred": ("cocon_centred", {}),
     "queue, accumulated": ("coclr", {"stage2": STAGE | {"accumulate": 2}}),
     "mixed precision": ("cocon", {"amp": "fp16"}),
 }

@@ -72,8 +72,10 @@ class Ablation(Section):
     """What each loss term contributes: several pretrainings with the same budget, over several seeds."""
 
     dataset: str = Field(examples=["demo"], description="name of the dataset, under datasets")
+    # A further method in this default would be trained unasked in every finished ablation.
     pretrainings: tuple[PretrainingName, ...] = Field(
-        (RANDOM, *PRESETS), description="encoders that are compared"
+        (RANDOM, *(name for name in PRESETS if name != "cocon_centred")),
+        description="encoders that are compared",
     )
     seeds: PositiveInt = Field(3, description="number of repetitions, with the seeds seed, seed + 1, ...")
     protocols: tuple[Protocol, ...] = Field(("linear", "retrieval"), description="ways to evaluate them")
@@ -504,7 +506,7 @@ def _faults_of_published_models(config: Config, name: str) -> Iterator[str]:
 def _trained(config: Config, *, unnamed: bool) -> Iterator[tuple[str, str, list[str]]]:
     """Yield each evaluated pretraining as (recipe, name, keys of the sections that evaluate it).
 
-    ``unnamed`` includes the ablations that compare all pretrainings because they name none.
+    ``unnamed`` includes the ablations that name no pretrainings, and so compare the default ones.
     """
     for key, ablation in config.ablations.items():
         if unnamed or "pretrainings" in ablation.model_fields_set:
@@ -518,7 +520,7 @@ def _trained(config: Config, *, unnamed: bool) -> Iterator[tuple[str, str, list[
 
 def _faults_of_trainings(config: Config) -> Iterator[_Fault]:
     """Yield faults for batches that do not hold whole videos, and for stages with mixed units of length."""
-    # A pretraining that a later release adds to the default of ablations must not cause a fault.
+    # An ablation that names no pretrainings may never be run, so its default causes no fault here.
     for recipe, name, users in _trained(config, unnamed=False):
         batch = config.recipes[recipe].pretraining.stage2.batch_size
         clips = PRETRAININGS[name].clips
