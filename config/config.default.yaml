@@ -40,10 +40,13 @@ jobs:  # How the stages run: threads, memory and time. Only the number of GPUs c
     check_backends: true
     trial: true  # run a smoke test of every stage on a few videos, before the long extraction of a public dataset
   pretrain_stage1:  # Resources for pretraining; threads and memory are those of a node, for all its processes.
-    # epochs between two measurements for the training curves, which are a linear probe, k-NN and neighbours on training
-    # videos; the first comes before the training, and 0 turns them off [integer ≥ 0]
-    probe_every: 0
-    probe_videos: 400  # number of training videos in such a measurement, of which a quarter is tested [integer ≥ 8]
+    # epochs between two measurements of the encoders on labelled training videos, by a linear probe, k-NN and
+    # neighbours; 0: none; auto: as often as 3 % of the time allow, in long trainings whose length is given in epochs
+    # [integer ≥ 0 or auto]
+    probe_every: auto
+    # number of training videos in such a measurement; null: 400, and with auto half of them, up to 2,000 [integer ≥ 8
+    # or null]
+    probe_videos: null
     checkpoint_every: 1  # epochs between two checkpoints, which are always at least a minute apart [integer ≥ 1]
     # a long epoch also gets a checkpoint every so many minutes; 0 turns that off [number ≥ 0]
     checkpoint_minutes: 30.0

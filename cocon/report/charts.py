@@ -56,9 +56,10 @@ class Series:
         name: of the line; empty: it has none.
         x, y: its points.
         styles: classes that set the colour; a second one is dashed over the first.
-        dashed: whether it is one of validation videos.
+        dashed: whether it is drawn only for comparison.
         around: half of the width of a band around it, at each point; empty: there is none.
         marker: path of the marks on some of its points; empty: there are none.
+        compares: what a dashed line shows, for its tooltip.
     """
 
     name: str
@@ -68,6 +69,7 @@ class Series:
     dashed: bool = False
     around: Sequence[float] = ()
     marker: str = ""
+    compares: str = "validation"
 
     @property
     def edges(self) -> list[tuple[float, float]]:
@@ -190,7 +192,7 @@ def _finite(line: Series, scale: Scale) -> Series:
 
 def _tip(line: Series, scale: Scale) -> dict[str, object]:
     """Return what ``report.js`` shows of a line under the pointer."""
-    name = f"{line.name}, validation" if line.dashed else line.name
+    name = f"{line.name}, {line.compares}" if line.dashed else line.name
     return {"name": name, "style": line.styles[0], "x": line.x, "text": [show(y, scale) for y in line.y]}
 
 

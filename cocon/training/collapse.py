@@ -1,29 +1,73 @@
-"""Finds trainings that have learned little: losses near chance, or videos that all look alike.
+"""Finds trainings that learn little: losses near chance, or features that have collapsed.
 
-The last row of a training's log has the value of each contrastive term for networks to which all clips are
-the same (``chance/cmc/rgb-flow``), and by view the mean cosine of different videos (``alike/rgb``).
+A mean cosine near 1 is no collapse by itself. The paper's loss gives all instances one direction, but their
+small differences still tell the videos apart, and a classifier standardises them. So the verdict rests on
+centred instances. Each row of a training's log has:
+
+- ``chance/cmc/rgb-flow``: the value of a contrastive term for networks to which all clips are the same.
+- ``alike/rgb``: the mean cosine of instances of different clips.
+- ``consistency/rgb``: the mean cosine of centred instances of the same clip; 0 if they ignore the clip.
+- ``agreement/rgb-flow``: the correlation of two views' cosines between centred instances of different clips.
 """
 
 from collections.abc import Mapping, Sequence
 from copy import deepcopy
+from itertools import combinations
 from statistics import mean
 
 import torch
 import torch.nn.functional as F
+from torch import Tensor
 
 from cocon.data.clips import ClipDataset, crop_size
 from cocon.data.order import recording_names
-from cocon.data.training_videos import sorted_by_hash
-from cocon.losses.cocon import CoConLoss
+from cocon.losses.cocon import CoConLoss, canonical_order
+from cocon.losses.instances import centred, instance_features
 from cocon.models.network import ViewNetwork
 from cocon.models.plugin import PluginEncoder
 from cocon.registry.pretrainings import PRESETS, TERMS
 from cocon.training.log import Row
-from cocon.training.probe import encoded
 
-_VIDEOS = 64  # the largest number of videos that are compared
+_FEWEST_CLIPS = 4  # the mean of fewer clips takes away most of their differences
 _NEAR_CHANCE = 0.9  # share of a term's value at chance
-_ALIKE = 0.95  # mean cosine
+_ALIKE = 0.95
+_CONSISTENT = 0.05
+_AGREEING = 0.5
+_ROUNDING = 1e-4  # cosines that vary less than this have no correlation
+
+
+@torch.no_grad()
+def batch_statistics(features: Mapping[str, Tensor]) -> dict[str, Tensor]:
+    """Return the scalars ``alike``, ``consistency`` and ``agreement`` of a batch, on its device.
+
+    Args:
+        features: the maps z (B, N, D, S, S) by view. Very few clips, or a single block, give no statistics.
+    """
+    first_BNDSS = next(iter(features.values()))
+    clips, blocks = first_BNDSS.shape[:2]
+    if clips < _FEWEST_CLIPS or blocks < 2:
+        return {}
+    instances = clips * blocks
+    clip_M = torch.arange(clips, device=first_BNDSS.device)[:, None].expand(-1, blocks).flatten()
+    other_clip_MM = (clip_M[:, None] != clip_M).float()
+    other_block_MM = 1 - other_clip_MM - torch.eye(instances, device=first_BNDSS.device)
+    other_clips = instances * (instances - blocks)
+    other_blocks = instances * (blocks - 1)
+
+    statistics = {}
+    patterns = {}
+    for view in canonical_order(features):
+        h_MD = instance_features(features[view].float())
+        statistics[f"alike/{view}"] = (h_MD @ h_MD.t() * other_clip_MM).sum() / other_clips
+        centred_MD = centred(h_MD)
+        cosines_MM = centred_MD @ centred_MD.t()
+        statistics[f"consistency/{view}"] = (cosines_MM * other_block_MM).sum() / other_blocks
+        mean_cosine = (cosines_MM * other_clip_MM).sum() / other_clips
+        deviations_MM = (cosines_MM - mean_cosine) * other_clip_MM
+        patterns[view] = F.normalize(deviations_MM.flatten(), dim=0, eps=_ROUNDING * instances)
+    for a, b in combinations(patterns, 2):
+        statistics[f"agreement/{a}-{b}"] = patterns[a] @ patterns[b]
+    return statistics
 
 
 @torch.no_grad()
@@ -72,48 +116,87 @@ def terms_at_chance(
     return {f"chance/{name}": value for name, value in values.items() if value > 1e-3}
 
 
-def likeness(networks: Mapping[str, ViewNetwork], clips: ClipDataset, batch_size: int, amp: str) -> Row:
-    """Return, for each view, the mean cosine between clips of different videos."""
-    videos = sorted_by_hash(clips.video_ids, "alike")[:_VIDEOS]
-    places = {video: place * clips.per_video for place, video in enumerate(clips.video_ids)}
-    numbers = [places[video] for video in videos]
-    row: Row = {}
-    for view, (_, h_ND) in encoded(networks, clips, batch_size, amp, numbers).items():
-        count = len(videos)
-        unit_ND = F.normalize(h_ND.double(), dim=1)
-        pairs = count * (count - 1)
-        row[f"alike/{view}"] = (unit_ND.sum(0).square().sum().item() - count) / pairs if pairs else 0.0
-    return row
+def collapsed_views(row: Row) -> list[str]:
+    """Return the views whose features were useless in an epoch.
+
+    Such a view matches neither another view nor its handcrafted features. Besides, its centred instances
+    ignore the clip, as on blank frames; or all are alike and solve no task of their own, as after L_sync
+    alone. An own task does not excuse the first, since L_cpc can fall by telling only the locations apart.
+    """
+    collapsed = []
+    for view in _measured_views(row):
+        if _matches_another_view(view, row) or _predicts_its_measures(view, row):
+            continue
+        ignores_the_clip = row[f"consistency/{view}"] < _CONSISTENT
+        is_alike = row[f"alike/{view}"] > _ALIKE
+        if ignores_the_clip or (is_alike and not _solves_its_own_task(view, row)):
+            collapsed.append(view)
+    return collapsed
 
 
-def without_collapse_figures(row: Row) -> Row:
-    """Return a row of the log without the results of :func:`terms_at_chance` and :func:`likeness`."""
-    return {name: value for name, value in row.items() if not name.startswith(("chance/", "alike/"))}
+def collapse_warning(views: Sequence[str]) -> str:
+    """Return the sentence about some of the :func:`collapsed_views`."""
+    return f"the features of {', '.join(views)} have collapsed: they hardly tell one video from another"
+
+
+def advice(preset: str) -> str:
+    """Return what may help a pretraining that learns little."""
+    weighted = any("cooperation" in TERMS[term].weight for term in PRESETS[preset].terms)
+    first = "a lower pretraining.loss.cooperation, " if weighted else ""
+    return f"try {first}more steps, or drop uninformative views"
 
 
 def findings(preset: str, row: Row) -> list[str]:
     """Return warnings about the encoders from the last row of a log, with advice; none if all is well."""
-    warnings = []
-    for term in PRESETS[preset].terms:
-        names = [key.removeprefix("chance/") for key in row if key.startswith(f"chance/{term}/")]
-        if names and not _all_predict_their_measures(row):
-            value, chance = (mean(row[f"{prefix}{name}"] for name in names) for prefix in ("", "chance/"))
-            if value > _NEAR_CHANCE * chance:
-                warnings.append(f"{TERMS[term].title} ends at {value:.2f}, where chance is {chance:.2f}")
-    alike = {key.removeprefix("alike/"): value for key, value in row.items() if key.startswith("alike/")}
-    if same := [f"{view} {cosine:.2f}" for view, cosine in alike.items() if cosine > _ALIKE]:
-        warnings.append(f"different videos look alike (mean cosine: {', '.join(same)})")
+    warnings = _terms_near_chance(preset, row)
+    if views := collapsed_views(row):
+        warnings.append(collapse_warning(views))
     if warnings:
-        weighted = any("cooperation" in TERMS[term].weight for term in PRESETS[preset].terms)
-        first = "a lower pretraining.loss.cooperation, " if weighted else ""
-        warnings.append(f"try {first}more steps, or drop uninformative views")
+        warnings.append(advice(preset))
     return warnings
 
 
-def _all_predict_their_measures(row: Row) -> bool:
-    """Return whether L_measures, which is 1 at chance, shows that the encoder of every view has learned.
+def _terms_near_chance(preset: str, row: Row) -> list[str]:
+    """Return a warning for each contrastive term if all are near chance. One that has fallen is enough."""
+    views = _measured_views(row)
+    # Within a recording of one steady activity all moments are alike, so the contrast stays near chance.
+    if views and all(_predicts_its_measures(view, row) for view in views):
+        return []
+    warnings = []
+    for term in PRESETS[preset].terms:
+        names = [key.removeprefix("chance/") for key in row if key.startswith(f"chance/{term}/")]
+        if not names:
+            continue
+        value = mean(row[name] for name in names)
+        chance = mean(row[f"chance/{name}"] for name in names)
+        if value <= _NEAR_CHANCE * chance:
+            return []
+        warnings.append(f"{TERMS[term].title} ends at {value:.2f}, where chance is {chance:.2f}")
+    return warnings
 
-    A contrast near chance is then no fault: within a recording of one steady activity, all moments are alike.
-    """
-    views = [key.removeprefix("alike/") for key in row if key.startswith("alike/")]
-    return bool(views) and all(row.get(f"measures/{view}", 1) < _NEAR_CHANCE for view in views)
+
+def _measured_views(row: Row) -> list[str]:
+    return [key.removeprefix("consistency/") for key in row if key.startswith("consistency/")]
+
+
+def _matches_another_view(view: str, row: Row) -> bool:
+    """Return whether a view agrees with another one, or a term between them is clearly below chance."""
+    others = _measured_views(row)
+    pairs = [f"{view}-{other}" for other in others] + [f"{other}-{view}" for other in others]
+    if any(row.get(f"agreement/{pair}", 0) > _AGREEING for pair in pairs):
+        return True
+    return any(_is_below_chance(f"{term}/{pair}", row) for term in TERMS for pair in pairs)
+
+
+def _predicts_its_measures(view: str, row: Row) -> bool:
+    """Return whether L_measures, which is 1 at chance, shows that the encoder has learned."""
+    return bool(row.get(f"measures/{view}", 1) < _NEAR_CHANCE)
+
+
+def _solves_its_own_task(view: str, row: Row) -> bool:
+    """Return whether a contrastive term within the view, such as L_cpc, is clearly below chance."""
+    return any(_is_below_chance(f"{term}/{view}", row) for term in TERMS)
+
+
+def _is_below_chance(name: str, row: Row) -> bool:
+    return f"chance/{name}" in row and row[name] <= _NEAR_CHANCE * row[f"chance/{name}"]

@@ -13,12 +13,16 @@ from tqdm import tqdm
 from cocon import system
 from cocon.files import write_text
 from cocon.text.messages import has_bars
+from cocon.training.news import as_news
 
 log = logging.getLogger(__name__)
 Row = dict[str, Any]
 ItemT = TypeVar("ItemT")
 #: names of the figure that selects the best epoch, by view and as their mean
 GROUP_KNN = "group_knn"
+#: names of the time that the probe took after an epoch, and of its accuracy on untrained encoders
+PROBE_SECONDS = "probe_seconds"
+UNTRAINED = "untrained"
 
 
 def timing_row(seconds: dict[str, float], clips: int, device: torch.device) -> Row:
@@ -87,13 +91,26 @@ class Reporter:
         for title, key in (("loss", "loss"), ("validation", "validation/loss")):
             if key in row:
                 parts.append(f"{title} {row[key]:.3f}")
-        for metric, title in (("linear", "linear"), ("knn", "knn"), (GROUP_KNN, "knn of other groups")):
+        for metric, title in (("knn", "knn"), (GROUP_KNN, "knn of other groups")):
             if accuracies := _percent_by_view(row, metric):
                 parts.append(f"{title} {' '.join(accuracies)}")
         parts += _percent_by_view(row, "accuracy")
         if "data_seconds" in row:
             parts.append(f"data {row['data_seconds']:.1f} s, compute {row['compute_seconds']:.1f} s")
         self.say(", ".join(parts))
+        if row["epoch"] and (accuracies := _beside_untrained(row)):
+            self.say(as_news(row["epoch"], epochs, f"a linear probe reaches {', '.join(accuracies)}"))
+
+
+def _beside_untrained(row: Row) -> list[str]:
+    """Return a text such as ``rgb 42% (untrained 20%)`` for each view that the linear probe has measured."""
+    texts = []
+    for view in (key.removeprefix("linear/") for key in row if key.startswith("linear/")):
+        text = f"{view} {row[f'linear/{view}']:.0%}"
+        if f"{UNTRAINED}/{view}" in row:
+            text += f" (untrained {row[f'{UNTRAINED}/{view}']:.0%})"
+        texts.append(text)
+    return texts
 
 
 def _percent_by_view(row: Row, metric: str) -> list[str]:

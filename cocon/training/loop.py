@@ -169,6 +169,9 @@ class Loop(Optimisation[BatchT]):
         """Return measurements after an epoch; the plateau schedule uses ``validation/loss``."""
         return {}
 
+    def after_epoch(self, row: Row) -> None:
+        """React to the finished row of an epoch, which is the last of ``rows``."""
+
     def selection_metric(self, row: Row) -> float | None:
         """Return the value that the best epoch minimises, or None if this epoch has not measured it."""
         return row.get("validation/loss")
@@ -304,6 +307,7 @@ class Loop(Optimisation[BatchT]):
         if (metric := self.selection_metric(row)) is not None:
             self._note_if_best(metric)
         self._report_epoch(row)
+        self.after_epoch(row)
         if timing["data_share"] > _STARVED and not self._starved:
             self._starved = True
             self.reporter.warn(

@@ -1,7 +1,7 @@
 """Runs one pretraining: from a manifest and shards to encoders and a log."""
 
 import contextlib
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import asdict, dataclass, replace
 from functools import partial
 from itertools import groupby
@@ -18,13 +18,13 @@ from cocon.config.keys_read import (
     pretraining_settings,
     process_settings,
 )
-from cocon.config.schema import Pretraining, Stage
+from cocon.config.schema import Clip, Pretraining, Stage
 from cocon.data.clips import ClipDataset, check_crop
 from cocon.data.loader import steps_per_epoch
 from cocon.data.observed import ObservedClips
 from cocon.data.signal_clips import SignalClips
 from cocon.data.training_videos import BestEpochVideos, Selection, choosing_videos, select_videos
-from cocon.datasets.manifest import read_manifest
+from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import ConfigError
 from cocon.files import check_output, fingerprint, sha256_of
 from cocon.losses.clip_vectors import ClipQueue
@@ -50,7 +50,7 @@ from cocon.training.network_file import (
     load_network,
     save_encoder,
 )
-from cocon.training.probe import probe_videos
+from cocon.training.probe_plan import ProbePlan, plan_probe
 from cocon.training.schedule import depends_on_length
 from cocon.training.source_code import training_code
 from cocon.training.state import RunState
@@ -200,11 +200,10 @@ def pretrain(job: PretrainJob, world: World) -> None:
     reporter.say(f"{epochs} epochs of {steps} steps")
     if (contrasted := stage.contrasted_clips(world.size)) > stage.batch_size:
         reporter.say(f"{contrasted} clips are contrasted together, in batches of {stage.batch_size}")
-    probed = choosing = None
-    if settings.probe_every:
-        probed = probe_videos(videos, selection, settings.probe_videos, job.seed)
-        if probed is None:
-            reporter.warn("the probe is off: it needs labelled training videos of two classes and two groups")
+    probed = _probe_plan(job, epochs, videos, selection, shards)
+    if settings.probes_on_request and probed is None:
+        reporter.warn("the probe is off: it needs labelled training videos of two classes and two groups")
+    choosing = None
     if settings.reads_labels:
         choosing = choosing_videos(videos, selection, settings.best_videos, job.seed)
     networks, start = _networks(job)
@@ -251,6 +250,32 @@ def pretrain(job: PretrainJob, world: World) -> None:
             _write(job, trainer, start, extraction)
             state.finish()
         world.wait()
+
+
+def _probe_plan(
+    job: PretrainJob, epochs: int, videos: Sequence[Video], selection: Selection, shards: dict[str, ShardSet]
+) -> ProbePlan | None:
+    """Return what the probe measures, if there is one."""
+    settings = job.settings
+    plan = plan_probe(
+        settings.pretraining, job.stage_settings, epochs, settings.clip, videos, selection, job.seed
+    )
+    if plan is None:
+        return None
+    try:
+        for view, shard_set in shards.items():
+            _check_crops(shard_set, view, plan.videos.labels, settings.clip)
+    except ConfigError:  # resized crops can train on frames that are too small for the probe's plain ones
+        return None
+    has_published_weights = settings.network.weights != "random"
+    if job.stage == STAGE1 and not has_published_weights:
+        return plan
+    network = settings.network.model_copy(update={"weights": "random"})
+
+    def untrained() -> dict[str, ViewNetwork]:
+        return {view: initial_network(view, network, job.seed) for view in job.views}
+
+    return replace(plan, untrained=untrained)
 
 
 def _extendable_sections(job: PretrainJob) -> list[str]:
@@ -340,12 +365,17 @@ def _check_sizes(job: PretrainJob, shards: dict[str, ShardSet], selection: Selec
     settings = job.settings.pretraining
     for view, shard_set in shards.items():
         # Random resized crops of training clips are scaled; all others are cut out unscaled.
-        probed = settings.probe_every or settings.reads_labels
+        probed = settings.probes_on_request or settings.reads_labels
         scaled = view_named(view).like in settings.augmentation.resized_crop and not probed
-        infos = shard_set.videos
-        for video in (*selection.validation, *(() if scaled else selection.train)):
-            if shard_set.has(video):
-                check_crop(infos[video].height, infos[video].width, job.settings.clip, view)
+        unscaled = [*selection.validation, *(() if scaled else selection.train)]
+        _check_crops(shard_set, view, unscaled, job.settings.clip)
+
+
+def _check_crops(shard_set: ShardSet, view: str, video_ids: Iterable[str], clip: Clip) -> None:
+    """Raise a ConfigError if the frames of one of these videos are smaller than the view's crop."""
+    infos = shard_set.videos
+    for video in filter(shard_set.has, video_ids):
+        check_crop(infos[video].height, infos[video].width, clip, view)
 
 
 def _description(

@@ -1,8 +1,8 @@
 """Online probes: evaluate the features during pretraining, on training videos only.
 
-Test videos are never used. A probe is tested on videos of other groups than those it is fitted to. If videos
-are held out for validation, it is tested on those, so the networks have not seen them either. :func:`curves`
-measures for the log, :func:`choice` for the best epoch. Neither uses random numbers or affects the training.
+Test videos are never used. A probe is tested on videos of other groups than those it is fitted to.
+:func:`curves` measures for the log, :func:`choice` for the best epoch. Neither uses random numbers or affects
+the training.
 """
 
 import math
@@ -25,7 +25,7 @@ from cocon.training.class_similarity import NEAREST, Pairs, mean_products, neare
 from cocon.training.devices import autocast
 from cocon.training.log import GROUP_KNN, Row
 
-_TEST_SHARE = 4
+_FOLDS = 4
 _RIDGE = 1.0
 #: of N clips by view, on the CPU: features averaged over blocks and locations (N, D), mean instance (N, D)
 Features = Mapping[str, tuple[Tensor, Tensor]]
@@ -33,19 +33,18 @@ Features = Mapping[str, tuple[Tensor, Tensor]]
 
 @dataclass(frozen=True)
 class ProbeVideos:
-    """The class number and the group of each video of a probe, which learns from the first ``train``."""
+    """The class number of each video of a probe, and the group numbers in the same order, from 0 on."""
 
     labels: dict[str, int]
-    groups: list[str]
-    train: int
+    groups: list[int]
 
 
 def probe_videos(videos: Sequence[Video], selection: Selection, count: int, seed: int) -> ProbeVideos | None:
-    """Choose labelled training videos by a hash of their names; one in four is for the probe's test.
+    """Choose labelled training videos by a hash of their names.
 
     Args:
         videos: the manifest.
-        selection: what is trained on and what is held out.
+        selection: what is trained on and what is held out for validation; both can be chosen.
         count: the largest number of videos.
         seed: decides which videos are chosen.
 
@@ -53,51 +52,42 @@ def probe_videos(videos: Sequence[Video], selection: Selection, count: int, seed
         None when fewer than two classes or groups are left.
     """
     usable = {*selection.train, *selection.validation}
-    labelled = [video for video in videos if video.id in usable and video.label]
-    group = {video.id: group_of(video) for video in labelled}
-    groups = sorted_by_hash(set(group.values()), f"probe {seed}")
-    held_out = {group[name] for name in selection.validation if name in group}
-    testing = held_out or set(groups[: len(groups) // _TEST_SHARE or 1])
-    classes = {label: number for number, label in enumerate(sorted({video.label for video in labelled}))}
-    label_of = {video.id: classes[video.label] for video in labelled}
-    ids = sorted_by_hash(label_of, f"probe {seed}")
-    test = [name for name in ids if group[name] in testing][: max(1, count // _TEST_SHARE)]
-    train = [name for name in ids if group[name] not in testing][: count - len(test)]
-    if len(classes) < 2 or not train or not test:
+    labelled = {video.id: video for video in videos if video.id in usable and video.label}
+    chosen = [labelled[name] for name in sorted_by_hash(labelled, f"probe {seed}")[:count]]
+    classes = {label: number for number, label in enumerate(sorted({video.label for video in chosen}))}
+    groups = {group: number for number, group in enumerate(dict.fromkeys(map(group_of, chosen)))}
+    if len(classes) < 2 or len(groups) < 2:
         return None
-    chosen = train + test
-    return ProbeVideos(
-        {name: label_of[name] for name in chosen}, [group[name] for name in chosen], len(train)
-    )
+    labels = {video.id: classes[video.label] for video in chosen}
+    return ProbeVideos(labels, [groups[group_of(video)] for video in chosen])
 
 
 def curves(videos: ProbeVideos, features: Features) -> Row:
     """Measure the features of each view, of one clip per video.
 
     Returns:
-        Per view ``linear/<view>`` and ``knn/<view>``, accuracies, and ``neighbours/<view>``, the mean
-        share of videos of the same class among the 5 nearest ones of other groups. Its expectation in a
-        random order is ``neighbours/chance``. These read the features that encoders are evaluated by.
+        Per view ``linear/<view>`` and ``knn/<view>``, cross-validated accuracies, and
+        ``neighbours/<view>``, the mean share of videos of the same class among the 5 nearest ones of other
+        groups. Its expectation in a random order is ``neighbours/chance``. These read the features that
+        encoders are evaluated by.
 
         ``cosine_same/<view>`` and ``cosine_other/<view>``: mean cosine of two instances, the pooled
         blocks that the loss compares (:mod:`cocon.losses.instances`), of videos of one class and of
         different classes, in different groups. ``cosine_same/<view>-<view>`` and
         ``cosine_other/<view>-<view>``: the second instance is one of another view; these are negatives
         of L_sim and L_cmc. L_nce and L_coclr compare means of a clip's instances, scaled to length 1,
-        so their cosines are larger in size. When all cosines of a view approach 1, its features have
-        collapsed.
+        so their cosines are larger in size.
 
         Figures without a pair of videos are left out.
     """
     labels = list(videos.labels.values())
-    train = videos.train
     labels_N = torch.tensor(labels)
-    pairs = Pairs.of(labels, videos.groups)
+    groups_N = torch.tensor(videos.groups)
+    pairs = Pairs(labels_N.numpy(), groups_N.numpy())
     row: dict[str, float | None] = {}
     for view, (x_ND, _) in features.items():
-        arguments = x_ND[:train], labels_N[:train], x_ND[train:], labels_N[train:]
-        row[f"linear/{view}"] = ridge_accuracy(*arguments)
-        row[f"knn/{view}"] = knn_accuracy(*arguments)
+        row[f"linear/{view}"] = ridge_accuracy(x_ND, labels_N, groups_N)
+        row[f"knn/{view}"] = group_knn(x_ND, labels_N, groups_N, torch.arange(len(labels))) / len(labels)
         unit_ND = F.normalize(x_ND.double(), dim=1).numpy()
         row[f"neighbours/{view}"], row["neighbours/chance"], _ = nearest_share(unit_ND, pairs)
     means = {view: h_ND.double().numpy() for view, (_, h_ND) in features.items()}
@@ -123,13 +113,7 @@ def choice(videos: BestEpochVideos, features: Features) -> Row:
 
 
 @torch.no_grad()
-def encoded(
-    networks: Mapping[str, ViewNetwork],
-    clips: ClipDataset,
-    batch_size: int,
-    amp: str,
-    numbers: Sequence[int] = (),
-) -> Features:
+def encoded(networks: Mapping[str, ViewNetwork], clips: ClipDataset, batch_size: int, amp: str) -> Features:
     """Encode N clips by networks, which are put into evaluation mode.
 
     Args:
@@ -137,9 +121,8 @@ def encoded(
         clips: a data set.
         batch_size: clips at once.
         amp: precision.
-        numbers: the indices of the clips to encode; by default all.
     """
-    numbers = numbers or range(len(clips))
+    numbers = range(len(clips))
     parts: dict[str, list[tuple[Tensor, Tensor]]] = {view: [] for view in networks}
     for network in networks.values():
         network.eval()
@@ -159,24 +142,32 @@ def encoded(
     }
 
 
-def ridge_accuracy(x_ND: Tensor, labels_N: Tensor, x_MD: Tensor, labels_M: Tensor) -> float:
-    """Fit a ridge regression to the one-hot labels of N rows, and return its accuracy on M others.
+def ridge_accuracy(x_ND: Tensor, labels_N: Tensor, groups_N: Tensor) -> float:
+    """Return the accuracy of a ridge regression on one-hot labels, over four folds of the groups.
 
-    Each dimension is standardised on the N rows; the penalty is 1 per row and dimension.
+    Args:
+        x_ND: features.
+        labels_N: class numbers.
+        groups_N: group numbers from 0 on, at least two different ones.
     """
+    fold_N = groups_N % _FOLDS
+    right = 0
+    for fold in fold_N.unique():
+        tested_N = fold_N == fold
+        predicted_M = _ridge_classes(x_ND[~tested_N], labels_N[~tested_N], x_ND[tested_N])
+        right += int((predicted_M == labels_N[tested_N]).sum())
+    return right / len(labels_N)
+
+
+def _ridge_classes(x_ND: Tensor, labels_N: Tensor, x_MD: Tensor) -> Tensor:
+    """Fit to N standardised rows, with a penalty of 1 per row, and return the classes (M,) of M others."""
     std_D, mean_D = torch.std_mean(x_ND.double(), 0, correction=0)
     a_ND, b_MD = ((x.double() - mean_D) / (std_D + 1e-12) for x in (x_ND, x_MD))
     y_NC = F.one_hot(labels_N).double()
     gram = a_ND.t() @ a_ND + _RIDGE * len(a_ND) * torch.eye(a_ND.shape[1], dtype=torch.float64)
     weights_DC = torch.linalg.solve(gram, a_ND.t() @ (y_NC - y_NC.mean(0)))
-    predicted_M = (b_MD @ weights_DC + y_NC.mean(0)).argmax(1)
-    return float((predicted_M == labels_M).double().mean())
-
-
-def knn_accuracy(x_ND: Tensor, labels_N: Tensor, x_MD: Tensor, labels_M: Tensor) -> float:
-    """Return the accuracy on M rows of a vote of the 5 nearest of N rows, weighted by cosine plus one."""
-    similarity_MN = F.normalize(x_MD, dim=1) @ F.normalize(x_ND, dim=1).t()
-    return (_voted(similarity_MN, labels_N) == labels_M).double().mean().item()
+    classes_M: Tensor = (b_MD @ weights_DC + y_NC.mean(0)).argmax(1)
+    return classes_M
 
 
 def group_knn(x_ND: Tensor, labels_N: Tensor, groups_N: Tensor, queries_Q: Tensor) -> int:

@@ -2,16 +2,17 @@
 
 import contextlib
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial, reduce
 from itertools import chain, islice
+from time import perf_counter
 from typing import Literal, cast
 
 import torch
 from torch import Tensor, nn
 
-from cocon.config.schema import Pretraining, Stage
+from cocon.config.schema import Clip, Pretraining, Stage
 from cocon.data.augmentation import Augmenter, to_network_input
 from cocon.data.clips import ClipDataset, Clips, Key, crop_size
 from cocon.data.loader import Loader, clip_bytes, fixed_batches, number_of_workers, steps_per_epoch
@@ -28,13 +29,21 @@ from cocon.models.network import ViewNetwork
 from cocon.models.plugin import has_plugins
 from cocon.registry.pretrainings import TERMS
 from cocon.registry.views import view_named
-from cocon.training.collapse import likeness, terms_at_chance, without_collapse_figures
+from cocon.training.collapse import (
+    advice,
+    batch_statistics,
+    collapse_warning,
+    collapsed_views,
+    terms_at_chance,
+)
 from cocon.training.gradient_cache import GradientCache, Outputs, concatenate_outputs, refusal_of_caching
-from cocon.training.log import GROUP_KNN, Row
+from cocon.training.log import GROUP_KNN, PROBE_SECONDS, UNTRAINED, Row
 from cocon.training.loop import Loop, RunContext
 from cocon.training.muon import Muon, put_taps_before_channels
+from cocon.training.news import as_news
 from cocon.training.parameter_groups import parameter_groups
-from cocon.training.probe import Features, ProbeVideos, choice, curves, encoded
+from cocon.training.probe import Features, choice, curves, encoded
+from cocon.training.probe_plan import ProbePlan
 from cocon.training.schedule import Schedule
 from cocon.training.seeds import derived_seed
 from cocon.training.step import in_groups
@@ -115,7 +124,7 @@ class Trainer(Loop[Clips]):
         epochs: the number of epochs.
         settings: the section ``pretraining``.
         loss: what is minimised; both sets of clips must have as many per video as it needs.
-        probed: videos that are measured on before the first epoch and every ``probe_every`` epochs.
+        probed: what is measured before the first epoch and after some epochs; None: nothing.
         choosing: videos that choose the best epoch; None: the validation loss does.
         stage_name: the key of ``stage``, for hints.
     """
@@ -131,7 +140,7 @@ class Trainer(Loop[Clips]):
         epochs: int,
         settings: Pretraining,
         loss: CoConLoss,
-        probed: ProbeVideos | None = None,
+        probed: ProbePlan | None = None,
         choosing: BestEpochVideos | None = None,
         stage_name: str = "stage2",
     ) -> None:
@@ -209,6 +218,7 @@ class Trainer(Loop[Clips]):
         self.augment = Augmenter(settings.augmentation, self.clip)
         self.probed = probed
         self.choosing = choosing
+        self._chance: Row | None = None
         # CoCLR trains for the epochs of both stages, and mines positives only in those of the second.
         self.mines_from = settings.stage1.whole_epochs(self.steps)
         self.chooses_every = settings.best_every or math.ceil(epochs / _CHOICES)
@@ -315,7 +325,7 @@ class Trainer(Loop[Clips]):
             self.seed_globally("terms", self.epoch, self._loss_number)
         mining = self.epoch >= self.mines_from
         measures = {view: targets[targets_key(view)] for view in outputs if targets_key(view) in targets}
-        return self.loss(
+        result = self.loss(
             outputs,
             videos,
             mining=mining,
@@ -324,27 +334,40 @@ class Trainer(Loop[Clips]):
             measures=measures,
             recordings=recording_names(videos),
         )
+        if not self.model.training:
+            return result
+        statistics = batch_statistics({view: z_BNDSS for view, (z_BNDSS, _) in outputs.items()})
+        return LossTerms(result.total, result.terms | statistics)
 
     def evaluate(self) -> Row:
         """Return the validation loss, if videos are held out, and the probes that are due in this epoch."""
         row: Row = {}
         if self.validation:
             row |= {f"validation/{name}": value for name, value in self.validate(self.validation).items()}
-        every = self.pretraining.probe_every
-        if every and (self.epoch + 1) % every == 0:
+        row |= self._terms_at_chance()
+        epoch = self.epoch + 1
+        if self.probed and self.probed.is_due(self.rows, epoch, self.epochs, sum(self.seconds.values())):
             row |= self.probe()
-        last = self.epoch + 1 == self.epochs
-        if last:
-            # A training that got more epochs has these figures in its former last row.
-            self.rows = [without_collapse_figures(earlier) for earlier in self.rows]
-            row |= terms_at_chance(
-                self.loss, self.networks, self.train, self.order.batch_size, self._sample_videos()
-            )
-            if self.world.leads:
-                row |= likeness(self.networks, self.train, self.batch_size, self.switches.amp)
-        if self.choosing and self.world.leads and (last or (self.epoch + 1) % self.chooses_every == 0):
-            row |= choice(self.choosing, self._features(self.choosing.labels))
+        if self.choosing and self.world.leads and (epoch == self.epochs or epoch % self.chooses_every == 0):
+            row |= choice(self.choosing, self._features(self.networks, self.choosing.labels, self.clip))
         return row
+
+    def after_epoch(self, row: Row) -> None:
+        """Warn of the views that have collapsed in this epoch. After the last one, the findings do."""
+        before = collapsed_views(self.rows[-2]) if len(self.rows) > 1 else []
+        views = [view for view in collapsed_views(row) if view not in before]
+        if views and row["epoch"] < self.epochs:
+            warning = f"{collapse_warning(views)}; if they stay so, {advice(self.loss.preset)}"
+            self.reporter.warn(as_news(row["epoch"], self.epochs, warning))
+
+    def _terms_at_chance(self) -> Row:
+        """Return the terms at chance. They change only as a queue fills."""
+        if self._chance is None or self.loss.queue is not None:
+            videos = self._sample_videos()
+            self._chance = terms_at_chance(
+                self.loss, self.networks, self.train, self.order.batch_size, videos
+            )
+        return self._chance
 
     def _sample_videos(self) -> list[list[str]]:
         """Return the videos of the first batches, if the number of negatives depends on their recordings."""
@@ -366,12 +389,32 @@ class Trainer(Loop[Clips]):
         """Return the measurements of the online probe, if there is one; only the leading process does."""
         if self.probed is None or not self.world.leads:
             return {}
-        return curves(self.probed, self._features(self.probed.labels))
+        began = perf_counter()
+        row = self._curves(self.networks, self.probed)
+        row |= self._untrained_accuracies(self.probed, row)
+        row[PROBE_SECONDS] = perf_counter() - began
+        return row
 
-    def _features(self, video_ids: Iterable[str]) -> Features:
+    def _untrained_accuracies(self, plan: ProbePlan, current: Row) -> Row:
+        """Return the linear probe of the untrained networks. It is measured once, before the first step."""
+        if self._global_step():
+            first = self.rows[0] if self.rows else {}
+            return {name: value for name, value in first.items() if name.startswith(f"{UNTRAINED}/")}
+        measured = current
+        if plan.untrained:
+            networks = {view: network.to(self.world.device) for view, network in plan.untrained().items()}
+            measured = self._curves(networks, plan)
+        return {f"{UNTRAINED}/{view}": measured[f"linear/{view}"] for view in self.networks}
+
+    def _curves(self, networks: Mapping[str, ViewNetwork], plan: ProbePlan) -> Row:
+        return curves(plan.videos, self._features(networks, plan.videos.labels, plan.clip))
+
+    def _features(
+        self, networks: Mapping[str, ViewNetwork], video_ids: Iterable[str], clip: Clip
+    ) -> Features:
         """Return the features of the middle clip of each video."""
-        clips = ClipDataset(self.train.shards, list(video_ids), self.clip, None, observed=self.train.observed)
-        return encoded(self.networks, clips, self.batch_size, self.switches.amp)
+        clips = ClipDataset(self.train.shards, list(video_ids), clip, None, observed=self.train.observed)
+        return encoded(networks, clips, self.batch_size, self.switches.amp)
 
     @torch.no_grad()
     def validate(self, clips: ClipDataset) -> dict[str, float]:

@@ -42,6 +42,7 @@ from cocon.wiring.request import Request
 from cocon.wiring.reruns import Reruns
 from cocon.wiring.settings import read_settings
 from cocon.wiring.sizes import announce_sizes
+from cocon.wiring.training_news import TrainingNews
 from cocon.workflow.checks.locks import SHARED, RunLocks
 from cocon.workflow.plain_errors import PlainErrors
 from cocon.workflow.project import Project
@@ -223,7 +224,8 @@ class Session:
             has_succeeded = False
             try:
                 self._prepare_results()
-                has_succeeded = schedule()
+                with TrainingNews(self.own_name):
+                    has_succeeded = schedule()
             finally:
                 # The guard has stopped the local jobs. If others cannot be stopped, the next run settles.
                 if self.machine.is_cluster():

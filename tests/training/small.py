@@ -43,7 +43,14 @@ AS_ONE = {
     "sync_batch_norm": True,
 }
 #: what differs between equal runs
-MEASURED = {"data_seconds", "compute_seconds", "data_share", "clips_per_second", "peak_memory_mb"}
+MEASURED = {
+    "data_seconds",
+    "compute_seconds",
+    "data_share",
+    "clips_per_second",
+    "peak_memory_mb",
+    "probe_seconds",
+}
 
 
 def settings(clip: Any = CLIP, network: Any = NETWORK, **changes: Any) -> PretrainSettings:

@@ -30,7 +30,7 @@ CLIP = Clip(blocks=4, frames_per_block=2, predicted_blocks=2, crop=dict.fromkeys
 NETWORK = Network(layers=(1, 1, 1, 1), width=8, features=16)
 TRAINED = ("rgb", "flow", "pose")
 #: most kernels of a step of the preset cocon, by views, in float32: the casts of mixed precision are more
-KERNELS = {("rgb",): 510, ("rgb", "flow", "mask", "pose"): 2160}
+KERNELS = {("rgb",): 545, ("rgb", "flow", "mask", "pose"): 2290}
 FLIPS = {f"{view}_flip": 0.5 for view in VIEWS}
 
 

@@ -31,7 +31,8 @@ def test_the_loss_of_every_preset_falls(together: Job, preset: str) -> None:
     assert isinstance(rows[-1].pop("findings"), list)
     assert all(math.isfinite(value) for row in rows for value in row.values())
     terms = {name.partition("/")[0] for name in rows[0] if "/" in name}
-    assert terms - {"accuracy"} == set(PRESETS[preset].terms) <= TERMS.keys()
+    statistics = {"accuracy", "chance", "alike", "consistency", "agreement"}
+    assert terms - statistics == set(PRESETS[preset].terms) <= TERMS.keys()
     for view in this.views:
         (before, _), (after, info) = (
             load_network(at / f"{view}.safetensors") for at in (this.init, this.output)

@@ -46,7 +46,8 @@ def test_stage1_learns_and_writes_encoder_and_log(job: Job) -> None:
     assert [row["epoch"] for row in rows] == list(range(1, 13))
     assert rows[-1]["step"] == 12 * 2
     assert rows[-1]["loss"] < 0.6 * rows[0]["loss"]
-    assert {"loss", "cpc/rgb", "accuracy/rgb", "learning_rate", "gradient_norm"} | MEASURED <= rows[0].keys()
+    assert {"loss", "cpc/rgb", "accuracy/rgb", "learning_rate", "gradient_norm"} <= rows[0].keys()
+    assert MEASURED - rows[0].keys() == {"probe_seconds"}
     assert all(0 <= row["data_share"] <= 1 and row["clips_per_second"] > 0 for row in rows)
     info = info_of(this)
     assert (info.view, info.pretraining, info.extra["epoch"]) == ("rgb", "stage1", 12)
@@ -178,9 +179,9 @@ def test_the_probe_changes_nothing_else(job: Job, labelled: Job) -> None:
     plain = run(job("plain"))
     this = labelled(probe_every=2, probe_videos=12)
     start, *rows = run(this)
-    shares = {"linear/rgb", "knn/rgb", "neighbours/rgb", "neighbours/chance"}
+    shares = {"linear/rgb", "untrained/rgb", "knn/rgb", "neighbours/rgb", "neighbours/chance"}
     probed = {*shares, "cosine_same/rgb", "cosine_other/rgb"}
-    assert start.keys() == {"epoch", "step", *probed}
+    assert start.keys() == {"epoch", "step", "probe_seconds", *probed}
     assert (start["epoch"], start["step"]) == (0, 0)
     assert [probed <= row.keys() for row in rows] == [False, True, False]
     for row in (start, rows[1]):
@@ -203,6 +204,7 @@ def test_stage_2_starts_where_stage_1_has_ended(labelled: Job, tmp_path: Path) -
     for view, end in ends.items():
         for name in ("linear", "knn", "neighbours", "cosine_same", "cosine_other"):
             assert start[f"{name}/{view}"] == pytest.approx(end[f"{name}/{view}"], abs=1e-6)
+        assert start[f"untrained/{view}"] == end[f"untrained/{view}"]
     assert {"cosine_same/rgb-mask", "cosine_other/rgb-mask"} <= start.keys()
 
 

@@ -11,6 +11,7 @@ import torch.nn.functional as F
 from sklearn.linear_model import RidgeClassifier
 from sklearn.model_selection import LeaveOneGroupOut, cross_val_predict
 from sklearn.neighbors import KNeighborsClassifier
+from sklearn.pipeline import make_pipeline
 from sklearn.preprocessing import StandardScaler
 
 from cocon.data.clips import ClipDataset
@@ -24,7 +25,6 @@ from cocon.training.probe import (
     curves,
     encoded,
     group_knn,
-    knn_accuracy,
     probe_videos,
     ridge_accuracy,
 )
@@ -48,22 +48,20 @@ def blobs(noise: float) -> tuple[torch.Tensor, torch.Tensor]:
     return centres[labels] + noise * torch.randn(120, 8, generator=generator), labels
 
 
-def test_groups_are_not_torn_apart() -> None:
+def test_videos_keep_their_class_and_their_group() -> None:
     table = videos(20)
     chosen = probe_videos(table, Selection([v.id for v in table], [], {}), 24, 0)
-    assert (len(chosen.labels), chosen.train) == (24, 18)
-    assert not set(chosen.groups[:18]) & set(chosen.groups[18:])
+    assert len(chosen.labels) == 24
     assert all(number == (name[0] == "w") for name, number in chosen.labels.items())
-    assert chosen.groups == [{video.id: video.group for video in table}[name] for name in chosen.labels]
+    names = [{video.id: video.group for video in table}[name] for name in chosen.labels]
+    assert len(set(zip(names, chosen.groups, strict=True))) == len(set(names)) == max(chosen.groups) + 1
 
 
-def test_held_out_videos_test_the_probe() -> None:
+def test_only_training_and_validation_videos_are_chosen() -> None:
     table = videos(8)
-    held_out = [v.id for v in table if v.group in ("g2", "g5")]
-    rest = [v.id for v in table if v.id not in held_out]
-    chosen = probe_videos(table, Selection(rest, held_out, {}), 100, 0)
-    ids = list(chosen.labels)
-    assert (set(ids[: chosen.train]), set(ids[chosen.train :])) == (set(rest), set(held_out))
+    ids = [video.id for video in table]
+    chosen = probe_videos(table, Selection(ids[:8], ids[8:12], {}), 100, 0)
+    assert chosen.labels.keys() == set(ids[:12])
 
 
 def test_names_that_are_no_utf8_can_be_chosen() -> None:
@@ -78,14 +76,12 @@ def test_without_labels_or_groups_there_is_no_probe(table: list[Video]) -> None:
 
 
 @pytest.mark.parametrize("noise", [0.3, 2.0])
-def test_ridge_and_knn_are_those_of_scikit_learn(noise: float) -> None:
+def test_ridge_is_that_of_scikit_learn_on_four_folds_of_groups(noise: float) -> None:
     x, labels = blobs(noise)
-    scaler = StandardScaler().fit(x[:80])
-    theirs = RidgeClassifier(alpha=80).fit(scaler.transform(x[:80]), labels[:80])
-    expected = theirs.score(scaler.transform(x[80:]), labels[80:])
-    assert ridge_accuracy(x[:80], labels[:80], x[80:], labels[80:]) == pytest.approx(expected)
-    expected = KNN.fit(x[:80], labels[:80]).score(x[80:], labels[80:])
-    assert knn_accuracy(x[:80], labels[:80], x[80:], labels[80:]) == pytest.approx(expected)
+    groups = torch.arange(len(x)) // 10
+    theirs = make_pipeline(StandardScaler(), RidgeClassifier(alpha=90))
+    predicted = cross_val_predict(theirs, x.double(), labels, groups=groups % 4, cv=LeaveOneGroupOut())
+    assert ridge_accuracy(x, labels, groups) == pytest.approx(np.mean(predicted == labels.numpy()))
 
 
 @pytest.mark.parametrize("noise", [0.3, 2.0])
@@ -98,7 +94,7 @@ def test_group_knn_is_that_of_scikit_learn(noise: float) -> None:
         assert group_knn(x, labels, groups, queries) == expected
 
 
-CHOSEN = ProbeVideos({f"p{n // 2}_{n % 2}": n % 2 for n in range(16)}, [f"p{n // 2}" for n in range(16)], 12)
+CHOSEN = ProbeVideos({f"p{n // 2}_{n % 2}": n % 2 for n in range(16)}, [n // 2 for n in range(16)])
 """The 16 training videos of the blobs: one of each of two classes by each person."""
 
 
@@ -166,11 +162,11 @@ def test_neighbours_are_those_of_the_features_that_are_evaluated(measure: Callab
     assert measure(rgb=z)["neighbours/rgb"] == pytest.approx(np.mean(shares))
 
 
-def test_a_collapse_shows(measure: Callable[..., Row]) -> None:
+def test_equal_features_have_neighbours_by_chance(measure: Callable[..., Row]) -> None:
     row = measure(rgb=maps(torch.ones(16, 4) / 2))
     assert (row["neighbours/rgb"], row["cosine_same/rgb"], row["cosine_other/rgb"]) == (0.5, 1, 1)
 
 
 def test_what_no_pair_says_is_left_out() -> None:
-    row = curves(ProbeVideos({"p0_0": 0, "p1_1": 1}, ["p0", "p1"], 1), {"rgb": (torch.eye(2), torch.eye(2))})
+    row = curves(ProbeVideos({"p0_0": 0, "p1_1": 1}, [0, 1]), {"rgb": (torch.eye(2), torch.eye(2))})
     assert row == {"linear/rgb": 0, "knn/rgb": 0, "cosine_other/rgb": 0}

@@ -54,16 +54,22 @@ class Running(Section):
 class Probing(Section):
     """Measurements during pretraining, for the curves. Belongs under ``jobs``."""
 
-    probe_every: int = Field(
-        0,
-        ge=0,
-        description="epochs between two measurements for the training curves, which are a linear probe, "
-        "k-NN and neighbours on training videos; the first comes before the training, and 0 "
-        "turns them off",
+    probe_every: Annotated[int, Field(ge=0)] | Literal["auto"] = Field(
+        "auto",
+        description="epochs between two measurements of the encoders on labelled training videos, by a "
+        "linear probe, k-NN and neighbours; 0: none; auto: as often as 3 % of the time allow, in long "
+        "trainings whose length is given in epochs",
     )
-    probe_videos: int = Field(
-        400, ge=8, description="number of training videos in such a measurement, of which a quarter is tested"
+    probe_videos: Annotated[int, Field(ge=8)] | None = Field(
+        None,
+        description="number of training videos in such a measurement; null: 400, and with auto half of them, "
+        "up to 2,000",
     )
+
+    @property
+    def probes_on_request(self) -> bool:
+        """Whether ``probe_every`` is a number of epochs."""
+        return self.probe_every not in (0, "auto")
 
 
 #: Keys of several sections, which have defaults of their own.

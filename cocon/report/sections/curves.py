@@ -11,32 +11,50 @@ from cocon.report.inputs import Inputs, Missing, Values
 
 #: The title, the scale and the note of a chart.
 _Chart = tuple[str, Scale, str]
+_PROBE = "linear"
+_UNTRAINED = "untrained"
+_VALIDATION = "validation"
 _OTHER_CHARTS: dict[str, _Chart] = {
     "loss": ("Total loss", "number", "weighted sum of all terms"),
     "learning_rate": ("Learning rate", "log", "after each epoch, logarithmic"),
-    "linear": ("Probe: linear", "percent", "ridge classifier, on held-out training videos"),
-    "knn": ("Probe: nearest neighbours", "percent", "5-NN, on held-out training videos"),
+    "alike": (
+        "Mean cosine of different clips",
+        "number",
+        "near 1, all share one direction; by itself no fault",
+    ),
+    "consistency": (
+        "Consistency within a clip",
+        "number",
+        "mean cosine of a clip's centred instances; near 0, the features ignore the clip",
+    ),
+    "agreement": (
+        "Agreement of the views",
+        "number",
+        "correlation of the cosines between centred instances, per pair of views",
+    ),
+    "knn": ("Probe: nearest neighbours", "percent", "5-NN among the training videos of other groups"),
     "group_knn": (
         "Probe: nearest neighbours of other groups",
         "percent",
         "5-NN on labelled training videos; the mean over the views selects the epoch",
     ),
     "neighbours": ("Probe: same class among the 5 nearest", "percent", "share of the videos of other groups"),
-    "cosine_same": (
-        "Probe: cosines, same class",
-        "number",
-        "mean over pairs; values near 1 mean representation collapse",
-    ),
+    "cosine_same": ("Probe: cosines, same class", "number", "mean over pairs of the same class"),
     "cosine_other": ("Probe: cosines, other classes", "number", "mean over pairs of different classes"),
 }
 
-Lines = dict[tuple[str, bool], list[tuple[float, float]]]
-"""Points (epoch, value) of one term, by the name of the line and whether it is of validation videos."""
+Lines = dict[tuple[str, str], list[tuple[float, float]]]
+"""Points (epoch, value) of one term, by the name of the line and what it compares: see ``Series``."""
 
 
 def _charts() -> dict[str, _Chart]:
     """Return the charts in their order, by the name of their values in a log."""
     return {
+        _PROBE: (
+            "Probe: linear",
+            "percent",
+            "accuracy on held-out training groups; dotted: untrained encoders",
+        ),
         **{name: (term.title, "number", term.note) for name, term in TERMS.items() if term.of != PAIRS},
         "accuracy": (
             "Accuracy",
@@ -54,10 +72,20 @@ def _read_log(path: Path, terms: dict[str, Lines], view: str = "") -> None:
     for number, line in enumerate(read_lines(path), start=1):
         epoch = line.get("epoch", number)
         for key, value in line.items():
-            validation = key.startswith("validation/")
-            term, _, name = key.removeprefix("validation/").partition("/")
+            term, name, compares = _line_of(key)
             if term in charts and _is_number(epoch) and _is_number(value):
-                terms.setdefault(term, {}).setdefault((name or view, validation), []).append((epoch, value))
+                terms.setdefault(term, {}).setdefault((name or view, compares), []).append((epoch, value))
+
+
+def _line_of(key: str) -> tuple[str, str, str]:
+    """Return the chart and the line of a log's key, and ``validation`` or ``untrained`` for a dotted line."""
+    term, _, name = key.partition("/")
+    if term == _UNTRAINED:
+        return _PROBE, name, _UNTRAINED
+    if term == _VALIDATION:
+        term, _, name = name.partition("/")
+        return term, name, _VALIDATION
+    return term, name, ""
 
 
 def _is_number(value: object) -> bool:
@@ -112,22 +140,24 @@ def _run(inputs: Inputs, name: str, log: dict[str, Lines], *, unfolded: bool) ->
         if chart := line_chart(lines, scale):
             panels.append((title, note, chart))
             drawn += lines
+    is_validated = any(line.compares == _VALIDATION for line in drawn)
     epochs = max((int(x) for line in drawn for x in line.x), default=0)
-    return {"name": name, "unfolded": unfolded, "epochs": epochs, "panels": panels, "lines": drawn}
+    return {"name": name, "unfolded": unfolded, "epochs": epochs, "panels": panels, "validated": is_validated}
 
 
 def _lines(term: Lines, views: tuple[str, ...]) -> list[Series]:
     """Return a line per view or pair of views; a single one if all are equal, as learning rates are."""
     if len(term) > 1 and all(points == next(iter(term.values())) for points in term.values()):
-        term = {("", False): next(iter(term.values()))}
+        term = {("", ""): next(iter(term.values()))}
 
     def places(label: str) -> list[int]:
         return [views.index(view) if view in views else len(views) for view in label.split("-")]
 
     series = []
-    for label, validation in sorted(term, key=lambda key: (places(key[0]), key)):
-        x, y = zip(*term[label, validation], strict=True)
+    for label, compares in sorted(term, key=lambda key: (places(key[0]), key)):
+        x, y = zip(*term[label, compares], strict=True)
         # The colour of its view, those of both views of a pair, or neutral ink.
         styles = tuple(f"view-{view}" for view in label.split("-") if view in views) or ("view-all",)
-        series.append(Series(label.replace("-", "\N{EN DASH}"), x, y, styles, validation))
+        name = label.replace("-", "\N{EN DASH}")
+        series.append(Series(name, x, y, styles, dashed=bool(compares), compares=compares))
     return series

@@ -244,7 +244,7 @@ def with_curves(config: Config) -> list[str]:
         for name, section in config.ablations.items()
         if set(section.pretrainings) - {RANDOM} and not section.sweep
     ]
-    return trained if config.jobs.pretrain_stage2.probe_every else []
+    return trained if config.jobs.pretrain_stage2.probes_on_request else []
 
 
 def target(project: Project, ablation: str) -> list[str]:

@@ -50,11 +50,11 @@ def test_lines_are_by_term_view_and_validation_and_probes_have_their_own(tmp_pat
     first = {"epoch": 1, "cpc/rgb": 2.0, "validation/cpc/rgb": 2.5, "linear/rgb": 0.2, "data_seconds": 1.0}
     chosen = {"group_knn/mean": 0.35, "group_knn/flow": 0.2, "group_knn/rgb": 0.5}
     page = drawn(tmp_path, [first, {"epoch": 2, **chosen}, {"epoch": 3, "linear/rgb": 0.6}])
-    assert page.texts("strong") == ["L_cpc", "Probe: linear", "Probe: nearest neighbours of other groups"]
+    assert page.texts("strong") == ["Probe: linear", "L_cpc", "Probe: nearest neighbours of other groups"]
     charts = [json.loads(chart.get("data-chart"))["series"] for chart in page.all(".chart")]
     assert [[(line["name"], line["x"], line["text"]) for line in chart] for chart in charts] == [
-        [("rgb", [1], ["2"]), ("rgb, validation", [1], ["2.5"])],
         [("rgb", [1, 3], ["20 %", "60 %"])],
+        [("rgb", [1], ["2"]), ("rgb, validation", [1], ["2.5"])],
         [("rgb", [2], ["50 %"]), ("flow", [2], ["20 %"]), ("mean", [2], ["35 %"])],
     ]
 
@@ -76,3 +76,12 @@ def test_hostile_lines_are_passed_over(tmp_path: Path) -> None:
     assert "has no epoch yet" in shown(curves, Inputs(tmp_path)).texts(".missing")[0]
     (tmp_path / "pretrain/cmc/log.jsonl").write_bytes("\n".join(lines).encode() + b'\n{"epoch": 4, "\xff')
     assert shown(curves, Inputs(tmp_path)).texts("strong") == ["Total loss"]
+
+
+def test_the_probe_comes_first_beside_the_untrained_encoders(tmp_path: Path) -> None:
+    rows = [{"epoch": n, "loss": 9 - n, "linear/rgb": 0.2 + n / 10, "untrained/rgb": 0.2} for n in (0, 1, 2)]
+    page = drawn(tmp_path, rows)
+    assert page.texts("strong") == ["Probe: linear", "Total loss"]
+    lines = json.loads(page.all(".chart")[0].get("data-chart"))["series"]
+    assert [line["name"] for line in lines] == ["rgb", "rgb, untrained"]
+    assert page.texts(".note") == []

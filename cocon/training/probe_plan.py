@@ -1,0 +1,98 @@
+"""Decides on which videos, and after which epochs, a pretraining is probed.
+
+With ``probe_every: auto``, the probe takes at most :data:`TIME_SHARE` of the training's time. Its cost beside
+an epoch differs widely between a CPU and a GPU, so the measured times decide how often it runs.
+"""
+
+import math
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+
+from cocon.config.schema import Clip, Probing, Stage
+from cocon.data.training_videos import Selection
+from cocon.datasets.manifest import Video
+from cocon.models.network import ViewNetwork
+from cocon.training.log import PROBE_SECONDS, Row
+from cocon.training.probe import ProbeVideos, probe_videos
+
+TIME_SHARE = 0.03
+_USUAL_VIDEOS = 400
+# The automatic probe sees the middle of many videos, which is less noisy than whole clips of a few.
+_AUTOMATIC_BLOCKS = 2
+_MOST_AUTOMATIC_VIDEOS = 2000
+_FEWEST_AUTOMATIC_VIDEOS = 100
+_FEWEST_AUTOMATIC_EPOCHS = 8  # a shorter training has no time for a measurement after the first
+
+
+@dataclass(frozen=True)
+class ProbePlan:
+    """What the probe of one training measures.
+
+    Attributes:
+        videos: the labelled training videos.
+        clip: what it sees of each.
+        every: epochs between two measurements; None: as many as the time allows.
+        untrained: returns the untrained networks by view; None: the training starts from them.
+    """
+
+    videos: ProbeVideos
+    clip: Clip
+    every: int | None
+    untrained: Callable[[], Mapping[str, ViewNetwork]] | None = None
+
+    def is_due(self, rows: Sequence[Row], epoch: int, epochs: int, epoch_seconds: float) -> bool:
+        """Return whether to measure after an epoch.
+
+        Args:
+            rows: the log of the earlier epochs.
+            epoch: the number of this epoch, from 1 on.
+            epochs: the length of the training.
+            epoch_seconds: how long the steps of this epoch took.
+        """
+        if self.every:
+            return epoch % self.every == 0
+        measured = [row for row in rows if PROBE_SECONDS in row]
+        if not measured:  # the training began without the probe
+            return epoch == epochs
+        # The first epochs are slower, so the fastest one estimates the rest.
+        earlier_seconds = [row["data_seconds"] + row["compute_seconds"] for row in rows if row["epoch"]]
+        training_seconds = min([epoch_seconds, *earlier_seconds]) * epochs
+        seconds_left = TIME_SHARE * training_seconds - sum(row[PROBE_SECONDS] for row in measured)
+        last = measured[-1]
+        measurements_left = math.floor(seconds_left / max(self._cost_of_one(last), 1e-9))
+        if measurements_left < 1:
+            return False
+        return bool(epoch - last["epoch"] >= (epochs - last["epoch"]) / measurements_left)
+
+    def _cost_of_one(self, row: Row) -> float:
+        """Return the seconds of one measurement; before the first epoch, there may have been two."""
+        measurements = 2 if self.untrained and row["epoch"] == 0 else 1
+        return float(row[PROBE_SECONDS] / measurements)
+
+
+def plan_probe(
+    settings: Probing,
+    stage: Stage,
+    epochs: int,
+    clip: Clip,
+    videos: Sequence[Video],
+    selection: Selection,
+    seed: int,
+) -> ProbePlan | None:
+    """Return the plan of a training's probe; None if it is off, or there are too few labelled videos.
+
+    ``auto`` probes the long trainings whose length is given in epochs, as in the paper's recipes.
+    """
+    if settings.probe_every == 0:
+        return None
+    if settings.probe_every != "auto":
+        chosen = probe_videos(videos, selection, settings.probe_videos or _USUAL_VIDEOS, seed)
+        return ProbePlan(chosen, clip, settings.probe_every) if chosen else None
+    if stage.epochs is None or epochs < _FEWEST_AUTOMATIC_EPOCHS:
+        return None
+    count = settings.probe_videos or min(len(selection.train) // 2, _MOST_AUTOMATIC_VIDEOS)
+    chosen = probe_videos(videos, selection, count, seed)
+    if chosen is None or len(chosen.labels) < _FEWEST_AUTOMATIC_VIDEOS:
+        return None
+    short_clip = clip.model_copy(update={"blocks": min(clip.blocks, _AUTOMATIC_BLOCKS)})
+    return ProbePlan(chosen, short_clip, every=None)
