@@ -103,9 +103,10 @@ def validator_of(path: Path) -> jsonschema.protocols.Validator:
 
 @pytest.mark.parametrize("path", SHIPPED, ids=lambda path: path.name)
 def test_each_file_is_a_configuration_for_editors_and_on_top_of_the_first(path: Path) -> None:
-    first = path.read_text().splitlines()[0]
-    schema = path.parent / first.removeprefix("# yaml-language-server: $schema=")
-    validator_of(schema.resolve()).validate(yaml.safe_load(path.read_text()))
+    if path.name != "miniature.yaml":  # it leaves the folders of its datasets to config.yaml, or to the user
+        first = path.read_text().splitlines()[0]
+        schema = path.parent / first.removeprefix("# yaml-language-server: $schema=")
+        validator_of(schema.resolve()).validate(yaml.safe_load(path.read_text()))
     if path.name != "config.default.yaml":
         assert load_config(REPOSITORY / "config.yaml", path).datasets
 

@@ -1,9 +1,11 @@
 """The list of differences between an experiment and the paper's."""
 
+from pathlib import Path
 from typing import Any
 
 import pytest
 
+from cocon.config.load import load_config
 from cocon.config.schema import Config
 from cocon.evaluation.paper_differences import paper_differences, splits_seen_in_pretraining
 from tests.workflow.conftest import shipped_with_few_shards, with_keys
@@ -77,3 +79,19 @@ def test_splits_whose_test_videos_are_pretrained_on(pretrain_split: str, seen: s
     config = changed({"datasets.ucf101.pretrain_split": pretrain_split})
     assert splits_seen_in_pretraining(config, "ucf101") == list(seen)
     assert splits_seen_in_pretraining(config, "hmdb51") == []
+
+
+def test_the_miniature_differs_from_the_paper_only_in_size(repository: Path) -> None:
+    config = load_config(repository / "config.yaml", repository / "config" / "miniature.yaml")
+    assert config.views_of("hmdb51") == config.views_of("ucf101") == ["rgb", "flow", "mask", "pose"]
+    keys = {line.partition(":")[0] for line in paper_differences(config, "hmdb51", {})}
+    assert {key for key in keys if key.startswith(("pretraining.", "evaluation."))} == {
+        "pretraining.stage1.epochs",
+        "pretraining.stage2.epochs",
+        "pretraining.stage1.global_batch_size",
+        "pretraining.stage2.global_batch_size",
+        "evaluation.finetune.epochs",
+    }
+    ucf101 = config.recipe_of("ucf101")
+    assert ucf101.clip.stride * 25 / ucf101.extraction.fps == pytest.approx(3, abs=1e-3)
+    assert (ucf101.clip.blocks, ucf101.clip.frames_per_block) == (8, 5)
