@@ -111,6 +111,13 @@ def test_the_delivered_model_learns_from_all_labels_and_its_card_has_the_held_ou
     assert "Mean accuracy per class" not in card
     assert "**Mean accuracy per class: 50.0 %" in model_card(read_config(folder), [], {}, unequal)
 
+    assert "## Borders" not in card
+    config = read_config(folder)
+    cut = config.extraction["rgb"] | {"cut_borders": True, "legacy_borders": False}
+    cutting = config.model_copy(update={"extraction": config.extraction | {"rgb": cut}})
+    card = model_card(cutting, [], {}, None, cuts=["Borders were cut off 1 video."])
+    assert "if they are empty in every frame.\n\nBorders were cut off 1 video.\n" in card
+
 
 def test_without_classes_it_embeds_and_refuses_to_predict(project: Project, tmp_path: Path) -> None:
     model = Model(project.model(tmp_path / "model", ["rgb", "flow"], without=(TRAIN, TEST)))
