@@ -65,7 +65,7 @@ def check_foreign_folders(output: Path) -> None:
         if os.path.ismount(path) or not os.access(path, os.W_OK):
             raise OutputError(
                 f"{output} cannot be replaced, since {path} in it is read-only or on another disk",
-                "give another --output, or keep that folder elsewhere",
+                "keep that folder elsewhere, or choose another output",
             )
 
 
