@@ -7,8 +7,9 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from datetime import UTC, datetime
-from itertools import islice
+from itertools import count, islice
 from pathlib import Path
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -145,6 +146,15 @@ def test_a_remark_is_in_every_row_and_logged_once(camera: Camera, caplog: pytest
     watching = answers(Source.of(camera.address), WindowSettings(0.2), lambda *_: [next(results)])
     assert [answer.rows()[0]["reason"] for answer in islice(watching, 2)] == remarks
     assert caplog.text.count("times as dark") == 1
+
+
+def test_a_slow_model_is_named_once(
+    camera: Camera, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("cocon.inference.live.time", Mock(monotonic=count(step=40).__next__))
+    result = Result("", Path(), "", {"a": 1.0})
+    list(islice(answers(Source.of(camera.address), WindowSettings(0.2), lambda _: [result]), 2))
+    assert caplog.text.count("the model has needed 40 s") == 1
 
 
 @pytest.mark.parametrize(
