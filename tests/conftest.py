@@ -51,6 +51,9 @@ def pytest_configure(config: pytest.Config) -> None:
     # Some containers set it. Every process would compile its modules again, longer than most tests take.
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     sys.dont_write_bytecode = False
+    # Tables follow the terminal's width, which readline exports behind the back of os.environ.
+    os.environ.pop("COLUMNS", None)
+    os.unsetenv("COLUMNS")
     os.environ["COCON_PRELOAD"] = "0"  # workflows use the server below, and start none of their own
     # Default weights come from their wheels: tests ask no other server.
     os.environ["COCON_PACKAGE_INDEX_ONLY"] = "1"

@@ -15,14 +15,16 @@ from typing import Any
 from cocon.datasets.manifest import in_order
 from cocon.errors import DatasetError
 from cocon.evaluation.accuracy_table import (
-    aligned,
     grouped,
     heading,
+    in_blocks,
     listed_splits,
     ordered,
     rank,
     span,
+    terminal_width,
     what_is_tested,
+    wrapped,
 )
 from cocon.evaluation.intervals import Hits, Sample, accuracy_interval, too_few_groups
 from cocon.evaluation.linear import FrameSize
@@ -336,6 +338,12 @@ def format_ablation(ablation: AblationResult) -> str:
     return "\n\n".join(tables)
 
 
+def _titled(titles: Sequence[str], table: list[list[str]]) -> str:
+    """Format a table below its titles, within the width of the terminal."""
+    width = terminal_width()
+    return f"{wrapped(titles, width)}\n{in_blocks(table, width)}"
+
+
 def _by_view(texts: Mapping[tuple[str, str], str], absent: str) -> list[list[str]]:
     """Lay out texts, given by row and view, as a heading and rows; ``absent`` fills the gaps."""
     views = ordered("view", (view for _, view in texts))
@@ -360,7 +368,7 @@ def _accuracies(
     expected = _number(next(iter(agreement.values())).chance) if agreement else ""
     chance = ["chance", *[_number(100 * cells[0].chance)] * views, "", expected]
     table = [row if agreement else row[:-1] for row in ([*head, "n", "classes agreeing"], *rows, chance)]
-    return f"{heading(measure)}, % ({_means(cells[0])})\n" + aligned(table)
+    return _titled([f"{heading(measure)}, % ({_means(cells[0])})"], table)
 
 
 def _differences(measure: str, cells: list[AblationCell]) -> Iterator[str]:
@@ -380,7 +388,7 @@ def _differences(measure: str, cells: list[AblationCell]) -> Iterator[str]:
             are_alone = all(paired.groups == paired.n for paired in differences.values())
             units = "videos" if are_alone else "group" if count == "1" else "groups"
             legend = f"intervals from {count} {units}; *: the interval excludes 0, and p < 0.05"
-            yield f"{title}, points [95 % interval]\n{legend}\n{aligned(table)}"
+            yield _titled([f"{title}, points [95 % interval]", legend], table)
 
 
 def _difference(paired: PairedDifference) -> str:
@@ -398,7 +406,7 @@ def _likeness(measure: str, cells: list[AblationCell]) -> str:
     else:
         table.append(["chance", *[_number(100 * cells[0].chance)] * (len(table[0]) - 1)])
         title = f"Test videos of the same class among the {NEAREST} nearest, % ({means})"
-    return f"{title}\n{aligned(table)}"
+    return _titled([title], table)
 
 
 def _means(cell: AblationCell) -> str:

@@ -3,7 +3,9 @@
 Views are grouped by their origin, so that the figure of a pretrained model is never taken for one of ours.
 """
 
-from collections.abc import Callable, Iterable, Sequence
+import shutil
+import textwrap
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from statistics import mean
 from typing import TypeVar
 
@@ -30,7 +32,7 @@ from cocon.text.words import counted
 T = TypeVar("T")
 KeyT = TypeVar("KeyT")
 
-COLUMNS = 100  # the width of a terminal
+COLUMNS = 100  # the width of text in a file, and the greatest width of prose
 #: What follows the pictures in a table. A view that is not listed takes the position of its kind of features.
 _AFTER_PICTURES = (
     "encoded",
@@ -167,57 +169,130 @@ class AccuracyTable:
         return {view: ensemble.weights.get(view, 0.0) for view in views}
 
 
-def format_tables(results: Sequence[Result]) -> str:
-    """Format a table per data set and protocol, with a row per view and a column per pretraining."""
+def format_tables(results: Sequence[Result], width: int = COLUMNS) -> str:
+    """Format a table per data set and protocol, with a row per view and a column per pretraining.
+
+    Args:
+        results: the rows.
+        width: the number of characters that a line may have.
+    """
     groups = grouped(sorted(results, key=position), lambda row: (row.task.dataset, row.task.protocol))
-    return "\n\n".join(_format_table(dataset, AccuracyTable(rows)) for (dataset, _), rows in groups.items())
+    tables = (_format_table(dataset, AccuracyTable(rows), width) for (dataset, _), rows in groups.items())
+    return "\n\n".join(tables)
 
 
-def _format_table(dataset: str, table: AccuracyTable) -> str:
-    """Format one table in per cent. If it is wider than a terminal, it continues in further blocks."""
+def _format_table(dataset: str, table: AccuracyTable, width: int) -> str:
+    """Format one table in per cent, in the widest of three layouts that fits, or else in several blocks."""
     tested = f"{span(table.tested)} {what_is_tested(table.protocol)}"
     if len(table.splits) > 1:
         about = f"mean of splits {listed_splits(table.splits)}; {tested}"
     else:
         about = f"split {table.splits[0]}; {tested}; 95 % intervals"
-    lines = [f"{dataset}: {heading(table.protocol)}, % ({about})"]
-    indent = "" if "" in table.groups else "  "
-    names = ["view", *(indent + view for view in table.cells), table.baseline]
-    blocks = [[names]]
-    for pretraining in table.pretrainings:
-        columns = _columns(table, pretraining)
-        if sum(2 + max(map(len, column)) for column in blocks[-1] + columns) > COLUMNS:
-            blocks.append([names])
-        blocks[-1] += columns
-    for block in blocks:
-        head, rule, *rows, baseline = aligned([list(row) for row in zip(*block, strict=True)]).split("\n")
-        by_view = dict(zip(table.cells, rows, strict=True))
-        lines += [head, rule]
-        for origin, views in table.groups.items():
-            if origin:
-                lines.append(origin)
-            lines += [by_view[view] for view in views]
-        lines.append(baseline)
+    title = f"{dataset}: {heading(table.protocol)}, % ({about})"
+    rows = _with_figures_beside(table)
+    notes = []
+    if _width_of(rows) > width:
+        rows = _with_figures_below(table, spread_beside=True)
+        notes += [_common_weights(table), f"{table.baseline}: {100 * table.chance:.1f}"]
+    if _width_of(rows) > width:
+        rows = _with_figures_below(table, spread_beside=False)
     if min(table.coverage) < 100:
-        lines.append(f"{span(table.coverage)} % of the listed test videos could be evaluated.")
-    return "\n".join(lines)
+        notes.append(f"{span(table.coverage)} % of the listed test videos could be evaluated.")
+    return "\n".join(filter(None, [wrapped([title], width), in_blocks(rows, width), wrapped(notes, width)]))
 
 
-def _columns(table: AccuracyTable, pretraining: str) -> list[list[str]]:
-    """Return a pretraining's columns of text: accuracy and, where they apply, mean per class and weight."""
-    cells = [row.get(pretraining) for row in table.cells.values()]
-    spreads = [_spread(cell) if cell else "" for cell in cells]
-    width = max(map(len, spreads))
-    figures = [*(f"{100 * cell.value:.1f}" if cell else "-" for cell in cells), f"{100 * table.chance:.1f}"]
-    texts = [f"{figure} {spread:<{width}}" for figure, spread in zip(figures, [*spreads, ""], strict=True)]
-    columns = [[column_title(pretraining), *texts]]
+def _with_figures_beside(table: AccuracyTable) -> list[list[str]]:
+    """Return rows in which each accuracy is followed by its mean per class and weight, where these apply."""
+    head = ["view"]
+    baseline = [table.baseline]
+    columns = []
+    for pretraining in table.pretrainings:
+        accuracies = _accuracies(table, pretraining)
+        further = _further_figures(table, pretraining)
+        head += [column_title(pretraining), *further]
+        baseline += [f"{100 * table.chance:.1f} {'':<{_spread_width(table, pretraining)}}"]
+        baseline += [""] * len(further)
+        columns += [accuracies, *further.values()]
+    return [head, *_by_origin(table, columns), baseline]
+
+
+def _with_figures_below(table: AccuracyTable, *, spread_beside: bool) -> list[list[str]]:
+    """Return rows with one column per pretraining, in which each further kind of figure has its own rows."""
+    accuracies = []
+    further: dict[str, dict[str, dict[str, str]]] = {}
+    for pretraining in table.pretrainings:
+        figures = _further_figures(table, pretraining)
+        if _common_weights(table):
+            figures.pop("weight", None)
+        if spread_beside:
+            accuracies.append(_accuracies(table, pretraining))
+            padding = " " * (1 + _spread_width(table, pretraining))
+        else:
+            cells = _cells_of(table, pretraining)
+            accuracies.append({view: f"{100 * cell.value:.1f}" for view, cell in cells.items()})
+            spreads = {view: _spread(cell).strip("()") for view, cell in cells.items()}
+            figures = {"95 % interval" if len(table.splits) == 1 else "spread": spreads} | figures
+            padding = ""
+        for kind, texts in figures.items():
+            further.setdefault(kind, {})[pretraining] = {view: texts[view] + padding for view in texts}
+    rows = [["view", *table.pretrainings], *_by_origin(table, accuracies)]
+    indent = "" if "" in table.groups else "  "
+    for kind, columns in further.items():
+        rows.append([f"{kind}:"])
+        for view in table.cells:
+            texts_of_view = [columns.get(name, {}).get(view, "") for name in table.pretrainings]
+            if any(text.strip(" -") for text in texts_of_view):
+                rows.append([indent + view, *texts_of_view])
+    return rows
+
+
+def _common_weights(table: AccuracyTable) -> str:
+    """Return a line with the views' weights if all pretrainings that have any have the same; otherwise ""."""
+    lines = {
+        ", ".join(f"{view} {weight:.2f}" for view, weight in weights.items())
+        for weights in map(table.weights, table.pretrainings)
+        if weights
+    }
+    return f"weights: {lines.pop()}" if len(lines) == 1 else ""
+
+
+def _by_origin(table: AccuracyTable, columns: Sequence[Mapping[str, str]]) -> list[list[str]]:
+    """Return a row per view from columns of text by view, below a heading for each origin."""
+    rows = []
+    for origin, views in table.groups.items():
+        indent = "  " if origin else ""
+        if origin:
+            rows.append([origin])
+        rows += [[indent + view, *(column.get(view, "") for column in columns)] for view in views]
+    return rows
+
+
+def _cells_of(table: AccuracyTable, pretraining: str) -> dict[str, Accuracy]:
+    return {view: row[pretraining] for view, row in table.cells.items() if pretraining in row}
+
+
+def _accuracies(table: AccuracyTable, pretraining: str) -> dict[str, str]:
+    """Return a pretraining's accuracy and its spread for every view, padded so that the figures align."""
+    width = _spread_width(table, pretraining)
+    texts = dict.fromkeys(table.cells, f"- {'':<{width}}")
+    for view, cell in _cells_of(table, pretraining).items():
+        texts[view] = f"{100 * cell.value:.1f} {_spread(cell):<{width}}"
+    return texts
+
+
+def _spread_width(table: AccuracyTable, pretraining: str) -> int:
+    return max(len(_spread(cell)) for cell in _cells_of(table, pretraining).values())
+
+
+def _further_figures(table: AccuracyTable, pretraining: str) -> dict[str, dict[str, str]]:
+    """Return a pretraining's mean per class and weight, where they apply, by their title and then by view."""
+    figures = {}
     if table.unequal:
-        columns.append(["mean per class", *map(_class_mean, cells), ""])
+        means = {view: _class_mean(row.get(pretraining)) for view, row in table.cells.items()}
+        figures["mean per class"] = means
     if weights := table.weights(pretraining):
-        columns.append(
-            ["weight", *(f"{weights[view]:.2f}" if view in weights else "" for view in table.cells), ""]
-        )
-    return columns
+        figures["weight"] = {view: f"{weight:.2f}" for view, weight in weights.items()}
+    return figures
 
 
 def _class_mean(cell: Accuracy | None) -> str:
@@ -286,6 +361,47 @@ def aligned(table: list[list[str]]) -> str:
     """Format rows of text as aligned columns, with a rule below the headings."""
     head, *lines = in_columns(table).split("\n")
     return "\n".join([head, "-" * max(map(len, [head, *lines])), *lines])
+
+
+def in_blocks(table: list[list[str]], width: int) -> str:
+    """Format rows like :func:`aligned`. Columns beyond ``width`` continue below, after the first one again.
+
+    A row of a single text is a heading within the table.
+    """
+    blocks = [[0]]
+    for column in range(1, len(table[0])):
+        if len(blocks[-1]) > 1 and _width_of(_selected(table, [*blocks[-1], column])) > width:
+            blocks.append([0])
+        blocks[-1].append(column)
+    lines = []
+    for block in blocks:
+        head, rule, *others = aligned(_selected(table, block)).split("\n")
+        formatted = iter(others)
+        lines += [head, rule]
+        lines += [next(formatted) if len(row) > 1 else row[0] for row in table[1:]]
+    return "\n".join(lines)
+
+
+def _selected(table: list[list[str]], columns: Sequence[int]) -> list[list[str]]:
+    """Return some columns of a table, without the headings within it."""
+    return [[row[column] for column in columns] for row in table if len(row) > 1]
+
+
+def _width_of(table: list[list[str]]) -> int:
+    """Return the length of the longest line of a table, without the headings within it."""
+    lines = in_columns([row for row in table if len(row) > 1]).split("\n")
+    return max(map(len, lines))
+
+
+def terminal_width() -> int:
+    """Return the number of characters in a line of the terminal, or :data:`COLUMNS` without one."""
+    return shutil.get_terminal_size((COLUMNS, 0)).columns
+
+
+def wrapped(sentences: Iterable[str], width: int) -> str:
+    """Begin a line for each sentence that is not empty, and indent what continues beyond ``width``."""
+    prose_width = min(width, COLUMNS)
+    return "\n".join(textwrap.fill(text, prose_width, subsequent_indent="  ") for text in sentences if text)
 
 
 def rank(kind: str, name: str) -> tuple[int, str]:

@@ -10,6 +10,9 @@ from cocon.files.checked import as_type, read_object, reading
 
 MOST_SCENES = 10_000
 """Scenes are compared among a random sample of this many videos: the time grows with the square."""
+#: The ends of the sentences on shortcuts. Stored audits and summaries are recognised by these very words.
+ADVICE_ON_PROPERTIES = "Take all classes from the same sources, and cut them alike."
+ADVICE_ON_SOURCES = "Add clips of every class from there, or take these out and use `cocon adapt`."
 
 
 @dataclass(frozen=True)
@@ -88,6 +91,11 @@ class Audit:
     held_out: dict[str, Answer] = field(default_factory=dict)
     more_labels_help: bool | None = None
     shortcuts: list[str] = field(default_factory=list)
+
+
+def without_advice(note: str) -> str:
+    """Return a sentence on a shortcut without the advice to change the data set; other notes stay whole."""
+    return note.removesuffix(f" {ADVICE_ON_PROPERTIES}").removesuffix(f" {ADVICE_ON_SOURCES}")
 
 
 def write_audit(audit: Audit, path: Path) -> None:

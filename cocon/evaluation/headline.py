@@ -128,8 +128,8 @@ class Headline:
         cost = f", and take about {ratio} times as long as the model" if ratio > 1 else ""
         return f"All views together give {100 * all_views.top1:.1f} %{split}{cost}."
 
-    def warnings(self) -> Iterator[str]:
-        """Yield sentences on why the result may mean less than it seems to."""
+    def duplicates(self) -> Iterator[str]:
+        """Yield sentences on test videos that resemble training videos, with the accuracy without them."""
         result = self.accuracy
         rows = self.accuracy.rows
         copies, without_copies = _without([(row.top1, row.copies, row.top1_without_copies) for row in rows])
@@ -144,6 +144,11 @@ class Headline:
             verb = "shows" if scenes == 1 else "show"
             what = f"probably {verb} the same scene as a training video"
             yield f"{scenes:,} of {result.n:,} test videos {what}. {_remainder(without_scenes)}"
+
+    def warnings(self) -> Iterator[str]:
+        """Yield sentences on why the result may mean less than it seems to."""
+        yield from self.duplicates()
+        result = self.accuracy
         if result.basis and (warning := too_few_groups(result.groups, what_is_tested(self.table.protocol))):
             yield warning
         if self.beside_all_views:

@@ -12,6 +12,7 @@ from cocon.classifiers.folds import held_out_rows
 from cocon.data.training_videos import sorted_by_hash
 from cocon.datasets.labelled_split import Split
 from cocon.datasets.manifest import Video
+from cocon.evaluation.audit import ADVICE_ON_PROPERTIES, ADVICE_ON_SOURCES
 from cocon.evaluation.duplicates import spaced_frames
 from cocon.evaluation.file_properties import FileProperties
 from cocon.evaluation.sources import background_of, cameras_of, sources_of_one_class
@@ -148,14 +149,12 @@ def _about_properties(telling: Mapping[str, Sequence[str]]) -> str:
     )
     return (
         f"The files have a shortcut: in held-out groups, {findings}. The model may have learned how the "
-        "clips were made, and the accuracy is then too high. Take all classes from the same sources, and cut "
-        "them alike."
+        f"clips were made, and the accuracy is then too high. {ADVICE_ON_PROPERTIES}"
     )
 
 
 def _about_source(source: str, clips: Sequence[str], label: str) -> str:
     return (
         f"{len(clips):,} clips of {source}, such as {clips[0]}, all have the class '{label}', so the model "
-        "may give it to whatever that camera shows. Add clips of every class from there, or take these out "
-        "and use `cocon adapt`."
+        f"may give it to whatever that camera shows. {ADVICE_ON_SOURCES}"
     )

@@ -10,6 +10,7 @@ import numpy as np
 
 from cocon.compat.names import in_module
 from cocon.datasets.manifest import in_order
+from cocon.datasets.registry import SOURCES, source
 from cocon.errors import DatasetError
 from cocon.evaluation.accuracy_table import format_tables as format_tables
 from cocon.evaluation.accuracy_table import (
@@ -19,7 +20,7 @@ from cocon.evaluation.accuracy_table import (
     ordered,
     position,
 )
-from cocon.evaluation.audit import Duplicates
+from cocon.evaluation.audit import Duplicates, without_advice
 from cocon.evaluation.by_class import ByClass
 from cocon.evaluation.class_tables import class_warnings
 from cocon.evaluation.headline import Headline
@@ -77,6 +78,14 @@ class Summary:
         return self.setting is not None and self.setting.kind == "folder"
 
     @property
+    def public(self) -> str:
+        """The title of the public data set, whose videos, labels and splits a user cannot change, or ""."""
+        if self.setting is None or self.setting.kind not in SOURCES:
+            return ""
+        dataset = source(self.setting.kind)
+        return dataset.title if dataset.download else ""
+
+    @property
     def reported(self) -> list[Result]:
         """The rows of the headline and the tables.
 
@@ -110,7 +119,10 @@ class Summary:
         return self.warnings_on(self.headline() if self.results else None)
 
     def warnings_on(self, headline: Headline | None) -> list[str]:
-        """Return the warnings for the headline of any one pretraining, or for a summary without rows."""
+        """Return the warnings for the headline of any one pretraining, or for a summary without rows.
+
+        What :meth:`facts_on` tells of a public data set is not among them.
+        """
         warnings: list[str] = []
         if self.own and self.by_class and self.is_main(headline.pretraining if headline else ""):
             warnings += class_warnings(self.by_class)
@@ -118,7 +130,21 @@ class Summary:
             warnings += headline.warnings()
         if self.setting and self.setting.other_classes and self.published:
             warnings.append(self.setting.note_on_classes)
-        return warnings + [note for note in self.notes if _VIEWS_OF_ENSEMBLE not in note]
+        warnings += [note for note in self.notes if _VIEWS_OF_ENSEMBLE not in note]
+        facts = self.facts_on(headline)
+        return [warning for warning in warnings if without_advice(warning) not in facts]
+
+    @property
+    def facts(self) -> list[str]:
+        """Sentences on the duplicates and shortcuts of a public data set, which all its results share."""
+        return self.facts_on(self.headline() if self.results else None)
+
+    def facts_on(self, headline: Headline | None) -> list[str]:
+        """Return the facts with the accuracies of any one headline; none unless the data set is public."""
+        if not self.public or headline is None:
+            return []
+        shortcuts = [without_advice(note) for note in self.notes if without_advice(note) != note]
+        return [*headline.duplicates(), *shortcuts]
 
     @property
     def training_data(self) -> list[str]:

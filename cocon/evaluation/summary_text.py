@@ -1,14 +1,15 @@
 """Formats a summary for the terminal."""
 
-import textwrap
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from cocon.datasets.registry import source
 from cocon.evaluation import authors_code
 from cocon.evaluation.accuracy_table import (
-    COLUMNS,
     aligned,
     format_tables,
+    in_blocks,
+    terminal_width,
+    wrapped,
 )
 from cocon.evaluation.class_tables import class_note, class_table
 from cocon.evaluation.headline import Headline
@@ -18,6 +19,8 @@ from cocon.text.words import counted
 
 #: The terminal shows this many classes.
 _MOST_CLASSES = 10
+#: The columns of published figures that are often the same in all rows.
+_OF_THE_SETTING = ("test", "network", "views", "pretrained on", "splits", "coverage")
 
 
 def format_summary(summary: Summary, *, brief: bool = False) -> str:
@@ -25,6 +28,7 @@ def format_summary(summary: Summary, *, brief: bool = False) -> str:
 
     A ``brief`` one leaves out the tables and the figures of single views.
     """
+    width = terminal_width()
     paragraphs = []
     if not summary.results:
         lines = [summary.no_accuracy]
@@ -32,19 +36,19 @@ def format_summary(summary: Summary, *, brief: bool = False) -> str:
         lines = _result_lines(summary, brief)
         lines += [summary.trunk_note, summary.seen_note]
     else:
-        paragraphs.append(format_tables(summary.reported))
+        paragraphs.append(format_tables(summary.reported, width))
         paragraphs.append(format_cells(summary.published))
-        paragraphs.append(_wrapped(summary.training_data))
+        paragraphs.append(wrapped([*summary.training_data, *summary.facts], width))
         lines = _result_lines(summary, brief)
     if summary.own and summary.by_class:
         table = aligned(class_table(summary.by_class, _MOST_CLASSES))
-        note = _wrapped([class_note(summary.by_class, _MOST_CLASSES)])
-        paragraphs += [_wrapped(lines), f"{table}\n{note}".rstrip()]
+        note = wrapped([class_note(summary.by_class, _MOST_CLASSES)], width)
+        paragraphs += [wrapped(lines, width), f"{table}\n{note}".rstrip()]
         lines = []
     lines += [f"Warning: {warning}" for warning in summary.warnings]
-    if count := summary.label_issues:
-        lines.append(f"The report shows {counted(count, 'label')} that may be wrong.")
-    return "\n\n".join(filter(None, [*paragraphs, _wrapped(lines)]))
+    if summary.label_issues and not summary.public:
+        lines.append(f"The report shows {counted(summary.label_issues, 'label')} that may be wrong.")
+    return "\n\n".join(filter(None, [*paragraphs, wrapped(lines, width)]))
 
 
 def _result_lines(summary: Summary, brief: bool) -> list[str]:
@@ -88,32 +92,48 @@ def _comparisons(headline: Headline) -> Iterator[str]:
         yield f"Untrained → pretrained: {', '.join(gains)}"
 
 
-def _wrapped(sentences: Iterable[str]) -> str:
-    return "\n".join(textwrap.fill(text, COLUMNS, subsequent_indent="  ") for text in sentences if text)
-
-
 def format_cells(cells: Sequence[PaperCell]) -> str:
     """Format published figures beside ours, in per cent and with their sources, or "" without any."""
     if not cells:
         return ""
-    table = [["test", "model", "sees", "network", "views", "pretrained on", "published", "ours", "coverage"]]
+    head = ["test", "model", "sees", "network", "views", "pretrained on", "published", "ours"]
+    table = [[*head, "splits", "coverage"]]
     for cell in cells:
         figure = cell.published
         name = figure.model + (f" ({figure.note})" if figure.note else "")
         setting = [figure.judged, figure.network, str(figure.views), figure.pretrained_on or "-"]
         cover = "" if cell.coverage is None else f"{100 * cell.coverage:.0f} %"
-        figures = [f"{100 * figure.accuracy:.1f}", _ours_text(cell), cover]
+        figures = [f"{100 * figure.accuracy:.1f}", _ours_text(cell), ", ".join(cell.splits), cover]
         table.append([source(figure.dataset).title, name, *setting, *figures])
     sources = "; ".join(SOURCES[key] for key in dict.fromkeys(cell.published.source for cell in cells))
-    lines = ["Fine-tuning and published figures, top-1, %", aligned(table), f"published: {sources}"]
+    width = terminal_width()
+    title = "Fine-tuning and published figures, top-1, %"
+    lines = [title, _fitted(table, width), wrapped([f"published: {sources}"], width)]
     if differences := dict.fromkeys(line for cell in cells for line in cell.differences):
         lines += ["differences from the paper:", *(f"  {line}" for line in differences)]
     lines += authors_code.in_brief()
     return "\n".join(lines)
 
 
+def _fitted(table: list[list[str]], width: int) -> str:
+    """Format published figures. If they are too wide, what all rows share stands once, above them."""
+    whole = aligned(table)
+    if max(map(len, whole.split("\n"))) <= width:
+        return whole
+    shared = []
+    columns = []
+    for title, *texts in zip(*table, strict=True):
+        values = set(texts) - {"", "-"}
+        if title in _OF_THE_SETTING and len(values) <= 1:
+            shared += [f"{title}: {value}" for value in values]
+        else:
+            columns.append([title, *texts])
+    rows = [list(row) for row in zip(*columns, strict=True)]
+    return f"{wrapped(['; '.join(shared)], width)}\n{in_blocks(rows, width)}".lstrip()
+
+
 def _ours_text(cell: PaperCell) -> str:
     if cell.ours is None:
         return "-" if cell.published.model in OURS else "another method"
     spread = "" if cell.sd is None else f" ± {100 * cell.sd:.1f}"
-    return f"{100 * cell.ours:.1f}{spread} (split {', '.join(cell.splits)})"
+    return f"{100 * cell.ours:.1f}{spread}"

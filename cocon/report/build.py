@@ -15,6 +15,7 @@ from cocon.registry.report_sections import TEST_VIDEOS, VIDEOS, ReportSection, a
 from cocon.report.inputs import Inputs, Missing
 from cocon.report.sections import (
     accuracy,
+    labels,
 )
 from cocon.report.style import asset, style_sheet
 from cocon.text.terminal import duration
@@ -80,6 +81,8 @@ def _entry_of(module: ModuleType, inputs: Inputs) -> ReportSection | None:
     entry = all_sections()[module.__name__]
     if entry.needs == VIDEOS and not inputs.has_videos:
         return None
+    if module is labels and inputs.summary.public:  # there is nothing to do about official labels
+        return entry._replace(title=entry.short_title)
     has_test_videos = inputs.settings.recipe.evaluation.of_clips and not inputs.summary.no_accuracy
     if entry.needs == TEST_VIDEOS and not has_test_videos:
         return None

@@ -9,8 +9,16 @@ from cocon.registry.views import VIEWS, view_named
 
 _CIRCLE = "M-4.2 0a4.2 4.2 0 1 0 8.4 0a4.2 4.2 0 1 0-8.4 0z"
 _SQUARE = "M-4-4H4V4H-4z"
-#: a diamond, triangles that point up and down, and these two
-_SHAPES = ("M0-5L5 0 0 5-5 0z", "M0-5L5 4H-5z", "M0 5L5-4H-5z", _CIRCLE, _SQUARE)
+#: So many that no two of our pretrainings differ by their colour alone.
+_SHAPES = (
+    "M0-5L5 0 0 5-5 0z",  # a diamond
+    "M0-5L5 4H-5z",  # triangles that point up and down
+    "M0 5L5-4H-5z",
+    _CIRCLE,
+    "M-1.2-5h2.4v3.8H5v2.4H1.2V5h-2.4V1.2H-5v-2.4h3.8z",  # a cross
+    "M5 0L-4 5V-5z",  # triangles that point right and left
+    "M-5 0L4 5V-5z",
+)
 _STYLES = {RANDOM: ("dot-random hollow", _CIRCLE), STAGE1: ("dot-stage1", _SQUARE)}
 _SHOWN = "cocon"
 #: --class-1 to --class-11 of report.css; --class-0 has the colour of _SHOWN

@@ -99,6 +99,15 @@ def test_the_deviation_is_of_what_there_are_several(
     assert (title, rows) == (f"Linear probe, top-1, % ({over})", [row, "chance 50.0"])
 
 
+def test_columns_that_exceed_the_terminal_continue_below(
+    tables: Tables, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("COLUMNS", "36")
+    lines = tables(ALL, "--relations", ALL.replace("linear", "relations"))
+    assert {"pretraining rgb n", "cocon 77.5 ±3.5 80"} <= set(lines)
+    assert {"pretraining classes agreeing", "cocon 5.0 ±1.4"} <= set(lines)
+
+
 def test_the_table_has_the_warnings_of_its_trainings_its_settings_and_its_version(tables: Tables) -> None:
     write_text(Path("seed1/pretrain/cpc/log.jsonl"), '{}\n{"findings": ["different videos look alike"]}\n')
     write_text(Path("pretrain/stage1/rgb.log.jsonl"), '{"findings": ["L_cpc ends at chance"]}\n')

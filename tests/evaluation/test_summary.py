@@ -240,9 +240,7 @@ def test_a_training_that_taught_little_is_named(capsys: pytest.CaptureFixture[st
 def test_published_figures_stand_beside_ours(capsys: pytest.CaptureFixture[str]) -> None:
     tuned = [_result("cocon", "ensemble", "finetune", 0.68 + n / 50, str(n)) for n in (1, 2, 3)]
     setting = "{kind: ucf101, pretrained_on: ucf101, layers: [2, 2, 2, 2], pixels: 128, views: 4}"
-    assert "82.4  72.0 ± 2.0 (split 1, 2, 3)      98 %" in printed(
-        capsys, "--setting", setting, results=tuned
-    )
+    assert "82.4  72.0 ± 2.0  1, 2, 3      98 %" in printed(capsys, "--setting", setting, results=tuned)
     assert [row["published"] for row in read_json(SUMMARY)["published"]] == [0.824]
     assert run("summary", "--paper", SUMMARY, "--output", "paper.json", "--csv", "paper.csv") == 0
     assert "another method" in capsys.readouterr().out
@@ -311,9 +309,12 @@ def test_our_figures_and_published_ones_stand_apart_in_100_columns(
     text = printed(capsys, results=[replace(r, mean_class=0.2, weights=ours | frozen) for r in results])
     assert max(map(len, text.splitlines())) <= 100
     words = " ".join(text.split())
-    assert "ensemble_trained 25.0 (15-35) 20.0 50.0 (40-60)" in words
-    assert "Pretrained models dinov2 - - 55.0" in words
-    assert "All views together ensemble - - 80.0" in words
+    assert text.count("\nview ") == 1
+    means = "20.0 " if len(trained) == 1 else ""
+    assert f"ensemble_trained 25.0 (15-35) {means}50.0 (40-60)" in words
+    absent = "- -" if len(trained) == 1 else "-"
+    assert f"Pretrained models dinov2 {absent} 55.0" in words
+    assert f"All views together ensemble {absent} 80.0" in words
     assert "labels of Kinetics-400" in words
     assert words.endswith(
         "By origin: CoCon's encoders alone 50.0, keypoint statistics alone 60.0, without pretrained models "
@@ -321,6 +322,58 @@ def test_our_figures_and_published_ones_stand_apart_in_100_columns(
         "most frequent class 10.0 "
         "Untrained → pretrained: rgb 25.0 → 30.0, flow 25.0 → 30.0, mask 25.0 → 30.0, pose 25.0 → 30.0"
     )
+
+
+FIVE = ["random", "cpc", "cocon", "cocon_centred", "cmc_sync"]
+
+
+def of_unequal_classes(pretrainings: list[str], splits: str = "1") -> list[Result]:
+    results = [
+        replace(_result(name, view, "finetune", top1 + place / 100, split), mean_class=top1 - 0.05)
+        for place, name in enumerate(pretrainings)
+        for view, top1 in {"rgb": 0.3, "flow": 0.5, "ensemble": 0.6}.items()
+        for split in splits
+    ]
+    return [replace(row, weights={"rgb": 1, "flow": 3}) if row.top1 >= 0.6 else row for row in results]
+
+
+@pytest.mark.parametrize("width", [80, 120])
+@pytest.mark.parametrize("splits", ["1", "123"])
+@pytest.mark.parametrize("count", [3, 5])
+def test_pretrainings_stand_side_by_side_within_the_terminal(
+    count: int, splits: str, width: int, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("COLUMNS", str(width))
+    setting = "{kind: ucf101, pretrained_on: ucf101, layers: [2, 2, 2, 2], pixels: 128, views: 2}"
+    lines = printed(capsys, "--setting", setting, results=of_unequal_classes(FIVE[:count], splits)).split(
+        "\n"
+    )
+    assert max(len(line) for line in lines if "authors' code" not in line) <= width
+    assert [line.split() for line in lines if line.startswith("view ")] == [["view", *FIVE[:count]]]
+    assert sum(" model " in f" {line}" for line in lines) == 1, "the published figures are in one block"
+
+
+def test_further_figures_stand_below_the_accuracies_that_they_do_not_fit_beside() -> None:
+    results = of_unequal_classes(FIVE)
+    assert format_tables(results, 80).splitlines()[1:-1] == [
+        "view            random           cpc         cocon  cocon_centred      cmc_sync",
+        "-------------------------------------------------------------------------------",
+        "rgb       30.0 (20-40)  31.0 (21-41)  32.0 (22-42)   33.0 (23-43)  34.0 (24-44)",
+        "flow      50.0 (40-60)  51.0 (41-61)  52.0 (42-62)   53.0 (43-63)  54.0 (44-64)",
+        "ensemble  60.0 (50-70)  61.0 (51-71)  62.0 (52-72)   63.0 (53-73)  64.0 (54-74)",
+        "mean per class:",
+        "rgb       25.0          25.0          25.0           25.0          25.0",
+        "flow      45.0          45.0          45.0           45.0          45.0",
+        "ensemble  55.0          55.0          55.0           55.0          55.0",
+        "weights: rgb 0.25, flow 0.75",
+        "most frequent class: 10.0",
+    ]
+    results[-1] = replace(results[-1], weights={"rgb": 1, "flow": 1})
+    words = " ".join(format_tables(results, 60).split())
+    assert "95 % interval: rgb 20-40 21-41 22-42 23-43 24-44 flow" in words
+    assert "weight: rgb 0.25 0.25 0.25 0.50 flow 0.75 0.75 0.75 0.50" in words
+    heads = [line.split()[1:] for line in format_tables(results, 40).splitlines() if line.startswith("view")]
+    assert heads == [FIVE[:3], FIVE[3:]]
 
 
 def test_an_interval_ends_at_100(capsys: pytest.CaptureFixture[str]) -> None:

@@ -336,12 +336,14 @@ def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> st
         if view_rows := [row for row in rows if row["view"] == name]:
             spread = _interval(view_rows)
             lines.append(f"| {title} | {100 * mean(row['top1'] for row in view_rows):.1f} % | {spread} |")
+    headline = summary.headline() if summary.own else Headline(summary.reported)
     sentences = [
         f"These figures come from classifiers that were fitted without the {rows[0]['n']:,} test videos; "
         f"the most frequent class has {100 * rows[0]['chance']:.1f} % of these. This model has seen their "
         "labels too, so do not test it on them. It knows them by their hashes, and says so if you do.",
         summary.seen_note,
-        *summary.warnings_on(summary.headline() if summary.own else Headline(summary.reported)),
+        *summary.facts_on(headline),
+        *summary.warnings_on(headline),
     ]
     paragraphs = [_class_mean(config, summary), "\n".join(lines), *map(_text, sentences)]
     return "\n\n".join(filter(None, paragraphs))
@@ -372,7 +374,8 @@ def _finetuned_accuracy(config: ModelConfig, finetuned: Finetuned, summary: Summ
         f"{100 * row['chance']:.1f} % of them."
     ]
     if summary:
-        sentences += [summary.seen_note, *summary.warnings_on(Headline([Result.from_row(row)]))]
+        headline = Headline([Result.from_row(row)])
+        sentences += [summary.seen_note, *summary.facts_on(headline), *summary.warnings_on(headline)]
     # A mean over several splits is of other networks too.
     class_mean = "" if rows[0].get("all_splits") else _class_mean(config, summary)
     return "\n\n".join(filter(None, [class_mean, _table(table), *map(_text, sentences)]))

@@ -20,12 +20,13 @@ from cocon.evaluation.paper import SOURCES, figures_beside
 from cocon.registry.pretrainings import PRETRAININGS
 from cocon.registry.protocols import PROTOCOLS
 from cocon.registry.views import ENSEMBLES
-from cocon.report.charts import element, marker, svg
+from cocon.report.charts import element
 from cocon.report.inputs import Inputs, Missing, Values
 from cocon.report.style import mark_of
 
-_WIDTH = 260.0
-_MARGIN = 8.0
+#: More pretrainings than these get a row each, since their columns would push the chart off the page.
+_MOST_COLUMNS = 2
+#: The distance between the marks of a chart, px.
 _LINE = 11.0
 
 
@@ -47,6 +48,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         "tested": what_is_tested(headline.table.protocol).replace("video", inputs.noun),
         "gain": inputs.summary.gain_of(headline),
         "warnings": inputs.summary.warnings_on(headline),
+        "facts": inputs.summary.facts_on(headline),
         "splits": listed_splits(headline.table.splits) if len(headline.table.splits) > 1 else "",
         "legend": {
             name: (column_title(name), *mark_of(name), PRETRAININGS.get(name)) for name in inputs.pretrainings
@@ -56,8 +58,11 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         "ensembles": ENSEMBLES,
         "tradeoffs": {title: tradeoffs[name] for name, title in TRADEOFFS.items() if name in tradeoffs},
         "cost_in_words": COST_IN_WORDS,
+        "most_columns": _MOST_COLUMNS,
+        "further_columns": _further_columns,
         "plot": _plot,
         "published": [(PROTOCOLS[figure.protocol].title, figure) for figure in reported],
+        "has_remarks": any(figure.note for figure in reported),
         "sources": [SOURCES[figure.source] for figure in reported],
         "on_purpose": ON_PURPOSE,
         "ranks": ranks_of(rows),
@@ -80,8 +85,33 @@ def _standardised(inputs: Inputs, protocol: str) -> bool:
     return isinstance(settings, Retrieval) and settings.standardise
 
 
+def _further_columns(table: AccuracyTable) -> dict[str, dict[tuple[str, str], str]]:
+    """Return the figures beside a table's accuracies, by title and then by view and pretraining."""
+    columns: dict[str, dict[tuple[str, str], str]] = {}
+    weights = {}
+    for view, row in table.cells.items():
+        for name, cell in row.items():
+            fractions = {
+                "sd": cell.sd,
+                "mean per class": cell.mean_class,
+                **{f"R@{k}": recall for k, recall in cell.recall.items()},
+                "coverage": cell.coverage if cell.coverage < 1 else None,
+            }
+            for title, fraction in fractions.items():
+                if fraction is not None:
+                    columns.setdefault(title, {})[view, name] = f"{100 * fraction:.1f}"
+            if (weight := table.weights(name).get(view)) is not None:
+                weights[view, name] = f"{weight:.2f}"
+    if weights:
+        columns["weight"] = weights
+    return columns
+
+
 def _plot(view: str, cells: dict[str, Accuracy], chance: float) -> Markup:
-    """Draw a view's accuracies from 0 to 100 %: a mark and an interval per pretraining, and the baseline."""
+    """Draw a view's accuracies from 0 to 100 %: a mark and an interval per pretraining, and the baseline.
+
+    Horizontal positions are shares of the width, so that the marks keep their size on a narrow page.
+    """
     height = _LINE * (len(cells) + 1)
     parts = [element("line", "grid", x1=_x(n / 4), x2=_x(n / 4), y1=0, y2=height) for n in range(5)]
     parts.append(element("line", "chance", x1=_x(chance), x2=_x(chance), y1=0, y2=height))
@@ -90,12 +120,11 @@ def _plot(view: str, cells: dict[str, Accuracy], chance: float) -> Markup:
         y = _LINE * place
         text = f"{pretraining}: {100 * cell.value:.1f} % ({100 * cell.low:.1f} to {100 * cell.high:.1f})"
         line = element("line", "", x1=_x(cell.low), x2=_x(cell.high), y1=y, y2=y)
-        mark = marker(path, _x(cell.value), y)
+        mark = element("svg", "", element("path", "", d=path), x=_x(cell.value), y=y)
         parts.append(element("g", f"dot {style}", element("title", "", text), line, mark))
-    return svg(
-        "intervals", f"0 0 {_WIDTH:.0f} {height:.0f}", f"Accuracy of {view} with 95 % intervals", parts
-    )
+    name = f"Accuracy of {view} with 95 % intervals"
+    return element("svg", "intervals", *parts, style=f"height:{height:.0f}px", role="img", aria_label=name)
 
 
-def _x(fraction: float) -> float:
-    return _MARGIN + fraction * (_WIDTH - 2 * _MARGIN)
+def _x(fraction: float) -> str:
+    return f"{100 * fraction:.1f}%"

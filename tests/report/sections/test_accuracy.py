@@ -27,11 +27,29 @@ def test_splits_are_averaged_and_their_intervals_combined(tmp_path: Path) -> Non
     ]
     assert page.texts(".baselines") == ["Baselines untrained encoders 20.0chance 10.0"]
     (plot,) = page.all(".intervals")
-    zero, *_, one = (float(line.get("x1")) for line in plot.all(".grid"))
+    assert [line.get("x1") for line in plot.all(".grid")] == ["0.0%", "25.0%", "50.0%", "75.0%", "100.0%"]
     _, interval, mark = plot.all(".dot-random")[0]
-    places = [interval.get("x1"), mark.get("transform").split("(")[1].split()[0], interval.get("x2")]
-    places.append(plot.all(".chance")[0].get("x1"))
-    assert [(float(x) - zero) / (one - zero) for x in places] == pytest.approx([0.1, 0.2, 0.3, 0.1], abs=1e-3)
+    places = [interval.get("x1"), mark.get("x"), interval.get("x2"), plot.all(".chance")[0].get("x1")]
+    assert places == ["10.0%", "20.0%", "30.0%", "10.0%"]
+
+
+def test_three_pretrainings_get_a_row_each_with_their_further_figures(tmp_path: Path) -> None:
+    rows = [
+        {"pretraining": "random", "top1": 0.45},
+        {"pretraining": "cpc", "mean_class": 0.48},
+        {"pretraining": "cocon", "top1": 0.55, "coverage": 0.9},
+        {"pretraining": "cocon", "view": "ensemble", "weights": {"rgb": 1.0}},
+    ]
+    page = shown(accuracy, summarised(tmp_path, rows))
+    assert page.all("thead")[0].texts("th")[3:] == ["mean per class", "coverage", "weight"]
+    view, *by_pretraining = page.rows()
+    assert view == ["rgb"]
+    assert [[name, figure.split()[0], *further] for name, figure, _, *further in by_pretraining] == [
+        ["random (untrained)", "45.0", "", "", ""],
+        ["cpc", "50.0", "48.0", "", ""],
+        ["cocon", "55.0", "", "90.0", "1.00"],
+    ]
+    assert [row[0] for row in page.rows(1)] == ["ensemble", "cocon"]
 
 
 def test_test_videos_in_pretraining_are_named(tmp_path: Path) -> None:
@@ -70,6 +88,7 @@ def test_published_figures_stand_beside_those_of_the_same_protocol(tmp_path: Pat
     assert "Published figures" not in shown(accuracy, summarised(tmp_path, [{}])).texts("h3")
     page = shown(accuracy, Inputs(tmp_path, settings=ReportSettings(kind="hmdb51")))
     assert [row[:2] for row in page.rows(1)] == [["Linear probe", "CoCLR"]]
+    assert "note" not in page.all("thead")[1].texts("th")
     assert page.texts(".note")[-1].endswith("Sources: Han et al. 2020, arXiv 2010.09709.")
 
 
@@ -107,14 +126,14 @@ def test_standardised_retrieval_says_so(
 def test_every_pretraining_has_a_mark_and_a_name_from_the_least_to_the_most_trained(tmp_path: Path) -> None:
     names = [*PRETRAININGS, "another"]
     inputs = summarised(tmp_path, [{"pretraining": name} for name in sorted(names)])
-    legend = shown(accuracy, inputs).all("thead")[0]
+    legend = shown(accuracy, inputs).all("tbody")[0]
     assert legend.texts(".pretraining") == ["random (untrained)", *names[1:]]
     titles = [f"{known.title}: {known.description}" for known in PRETRAININGS.values()]
     assert [entry.get("title") for entry in legend.all(".pretraining")] == [*titles, None]
-    marks = [(dot.get("class"), dot[0].get("d")) for dot in legend.all(".dot")]
+    marks = [(dot.get("class"), dot[0].get("d")) for mark in legend.all(".mark") for dot in mark]
     assert len(set(marks)) == len(names)
-    looks = [("hollow" in style, path) for style, path in marks[2:-1]]
-    assert len(set(looks)) == len(looks), "two presets that look alike"
+    looks = [("hollow" in style, path) for style, path in marks[:-1]]
+    assert len(set(looks)) == len(looks), "two pretrainings that differ by their colour alone"
 
 
 DAMAGED_ROWS = [[], [ROW, ROW | {"view": ["rgb"]}], [ROW | {"top1": 10**400}], [ROW | {"top1": math.nan}], 3]
