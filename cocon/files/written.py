@@ -53,7 +53,7 @@ def replacing(path: Path) -> Iterator[None]:
 def set_aside(path: Path, beside: Path | None = None) -> None:
     """Rename somebody's file, whose name we need, to ``a.old.csv``; or to such a name ``beside`` another."""
     taken = beside or path
-    kept = path.rename(_old_name(taken))
+    kept = path.rename(old_name(taken))
     log.warning("%s is written anew; what had that name is kept as %s", taken, kept.name)
 
 
@@ -69,15 +69,15 @@ def _record(path: Path) -> list[str]:
     return []
 
 
-def _old_name(path: Path) -> Path:
+def old_name(path: Path) -> Path:
     """Return the first free name such as ``a.old.csv`` or ``a.old2.csv``."""
     names = (path.with_stem(f"{path.stem}.old{number if number > 1 else ''}") for number in count(1))
     return next(name for name in names if not os.path.lexists(name))
 
 
 def _copied(path: Path) -> Path:
-    """Copy a file to its :func:`_old_name`, and return that."""
-    copy = _old_name(path)
+    """Copy a file to its :func:`old_name`, and return that."""
+    copy = old_name(path)
     with atomic_path(copy) as temporary:
         shutil.copyfile(path, temporary)
     return copy

@@ -150,9 +150,10 @@ def test_a_bundle_stays_a_bundle_and_an_adapted_model_becomes_one(capfd: Capture
     assert adapt("ward", model="bundle") == 0
     assert contents("adapted/networks") == contents("bundle/networks")
     assert cocon("model", "--bundle", "adapted", "--output", "shipped") == 0
-    assert cocon("model", "--bundle", "model", "--output", "shipped") != 0
+    assert cocon("model", "--bundle", "model", "--output", "shipped") == 0
     assert "shipped has a model that was adapted to ward" in capfd.readouterr().err
-    assert labels_by("shipped") == CLASSES
+    assert contents("shipped") == contents("bundle")
+    assert labels_by("shipped.old") == CLASSES
 
 
 @pytest.mark.parametrize("has_list", [True, False])

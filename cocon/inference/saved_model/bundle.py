@@ -15,6 +15,8 @@ from cocon.files.checked import read_object
 from cocon.files.folders import replaced_folder, unmixed
 from cocon.files.held import HeldFiles
 from cocon.files.hub import LEFT_OUT, model_files
+from cocon.files.ownership import written_names
+from cocon.files.written import old_name
 from cocon.inference.saved_model.config import CARD, FOLDER, NAME, STUDENT, ModelConfig, read_config
 from cocon.inference.saved_model.networks import LICENCES, NETWORKS, Network, is_bundle, networks_of, place_of
 from cocon.inference.saved_model.onnx_files import kinds_of, onnx_names, verified_onnx
@@ -63,7 +65,7 @@ def write_bundle(model: Path, output: Path) -> list[Network]:
     """
     config, files = _opened(model)
     FOLDER.check_replaceable(output)
-    _check_same_project(config, output)
+    undoes_adaptation = _check_same_project(config, output)
     _warn_of_plugins(config)
     with replaced_folder(output) as folder:
         for name, path in files.items():
@@ -78,6 +80,8 @@ def write_bundle(model: Path, output: Path) -> list[Network]:
             for network in networks_of(config.extraction, config.extraction)
         ]
         _write_licences(folder / NETWORKS, networks)
+        if undoes_adaptation:
+            _keep_adapted_copy(output)
     return networks
 
 
@@ -99,18 +103,20 @@ def _opened(model: Path) -> tuple[ModelConfig, Mapping[str, Path]]:
     return config, HeldFiles(model, names).paths(names)
 
 
-def _check_same_project(config: ModelConfig, output: Path) -> None:
+def _check_same_project(config: ModelConfig, output: Path) -> bool:
     """Raise ConfigError if a folder has another model, unless that is a bundle of an earlier training.
 
     Many data sets are called ``videos``, so an earlier training must also share most of its classes.
-    An adapted bundle may be the only copy of its adaptation, so only another adaptation replaces it.
+
+    Returns:
+        Whether the folder has an adapted model, and the new one is not adapted.
     """
     try:
         former = read_object(output / NAME)
     except (OSError, ValueError, TypeError):  # there is none, or it is damaged
-        return
+        return False
     if former.get("checksum") == config.checksum:
-        return
+        return False
     classes = former.get("classes", [])
     shares_classes = not classes or 2 * len(set(classes) & set(config.classes)) > len(classes)
     if not (is_bundle(output) and former.get("dataset") == config.dataset and shares_classes):
@@ -119,13 +125,24 @@ def _check_same_project(config: ModelConfig, output: Path) -> None:
             f"{output} has another model, of the dataset {former.get('dataset')}{of_classes}",
             "give another --output, or delete that folder first",
         )
-    if not former.get("adaptation"):
+    if adaptation := former.get("adaptation"):
+        log.warning(
+            "%s has a model that was adapted to %s, which is replaced", output, adaptation.get("footage")
+        )
+    else:
         log.warning("%s has a bundle of another training on %s, which is replaced", output, config.dataset)
-        return
-    holds = f"{output} has a model that was adapted to {former['adaptation'].get('footage')}"
-    if not config.adaptation:
-        raise ConfigError(holds, "give another --output, since this copy would undo that")
-    log.warning("%s, which is replaced", holds)
+    return bool(adaptation) and not config.adaptation
+
+
+def _keep_adapted_copy(bundle: Path) -> None:
+    """Copy an adapted bundle to a folder beside it, since its footage may be gone."""
+    kept = old_name(bundle.resolve())
+    with replaced_folder(kept) as folder:
+        for name in written_names(bundle):
+            if (bundle / name).is_file():
+                (folder / name).parent.mkdir(parents=True, exist_ok=True)
+                shutil.copyfile(bundle / name, folder / name)
+    log.warning("the adapted model is kept as %s", kept)
 
 
 def _warn_of_plugins(config: ModelConfig) -> None:
