@@ -91,7 +91,7 @@ class Reporter:
         for title, key in (("loss", "loss"), ("validation", "validation/loss")):
             if key in row:
                 parts.append(f"{title} {row[key]:.3f}")
-        for metric, title in (("knn", "knn"), (GROUP_KNN, "knn of other groups")):
+        for metric, title in (("linear", "linear"), ("knn", "knn"), (GROUP_KNN, "knn of other groups")):
             if accuracies := _percent_by_view(row, metric):
                 parts.append(f"{title} {' '.join(accuracies)}")
         parts += _percent_by_view(row, "accuracy")
@@ -104,13 +104,10 @@ class Reporter:
 
 def _beside_untrained(row: Row) -> list[str]:
     """Return a text such as ``rgb 42% (untrained 20%)`` for each view that the linear probe has measured."""
-    texts = []
-    for view in (key.removeprefix("linear/") for key in row if key.startswith("linear/")):
-        text = f"{view} {row[f'linear/{view}']:.0%}"
-        if f"{UNTRAINED}/{view}" in row:
-            text += f" (untrained {row[f'{UNTRAINED}/{view}']:.0%})"
-        texts.append(text)
-    return texts
+    views = [key.removeprefix(f"{UNTRAINED}/") for key in row if key.startswith(f"{UNTRAINED}/")]
+    return [
+        f"{view} {row[f'linear/{view}']:.0%} (untrained {row[f'{UNTRAINED}/{view}']:.0%})" for view in views
+    ]
 
 
 def _percent_by_view(row: Row, metric: str) -> list[str]:

@@ -256,26 +256,15 @@ def _probe_plan(
     job: PretrainJob, epochs: int, videos: Sequence[Video], selection: Selection, shards: dict[str, ShardSet]
 ) -> ProbePlan | None:
     """Return what the probe measures, if there is one."""
-    settings = job.settings
-    plan = plan_probe(
-        settings.pretraining, job.stage_settings, epochs, settings.clip, videos, selection, job.seed
-    )
+    plan = plan_probe(job.settings, job.stage_settings, epochs, videos, selection, job.seed)
     if plan is None:
         return None
     try:
         for view, shard_set in shards.items():
-            _check_crops(shard_set, view, plan.videos.labels, settings.clip)
+            _check_crops(shard_set, view, plan.videos.labels, plan.clip)
     except ConfigError:  # resized crops can train on frames that are too small for the probe's plain ones
         return None
-    has_published_weights = settings.network.weights != "random"
-    if job.stage == STAGE1 and not has_published_weights:
-        return plan
-    network = settings.network.model_copy(update={"weights": "random"})
-
-    def untrained() -> dict[str, ViewNetwork]:
-        return {view: initial_network(view, network, job.seed) for view in job.views}
-
-    return replace(plan, untrained=untrained)
+    return plan
 
 
 def _extendable_sections(job: PretrainJob) -> list[str]:

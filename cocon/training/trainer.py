@@ -124,7 +124,7 @@ class Trainer(Loop[Clips]):
         epochs: the number of epochs.
         settings: the section ``pretraining``.
         loss: what is minimised; both sets of clips must have as many per video as it needs.
-        probed: what is measured before the first epoch and after some epochs; None: nothing.
+        probed: what the online probe measures, and when; None: there is none.
         choosing: videos that choose the best epoch; None: the validation loss does.
         stage_name: the key of ``stage``, for hints.
     """
@@ -347,7 +347,7 @@ class Trainer(Loop[Clips]):
         row |= self._terms_at_chance()
         epoch = self.epoch + 1
         if self.probed and self.probed.is_due(self.rows, epoch, self.epochs, sum(self.seconds.values())):
-            row |= self.probe()
+            row |= self._probe(self.probed)
         if self.choosing and self.world.leads and (epoch == self.epochs or epoch % self.chooses_every == 0):
             row |= choice(self.choosing, self._features(self.networks, self.choosing.labels, self.clip))
         return row
@@ -386,25 +386,25 @@ class Trainer(Loop[Clips]):
         return None if accuracy is None else 1 - accuracy
 
     def probe(self) -> Row:
-        """Return the measurements of the online probe, if there is one; only the leading process does."""
-        if self.probed is None or not self.world.leads:
+        """Return the measurements before the first step, which only a probe on request makes."""
+        return self._probe(self.probed) if self.probed and self.probed.every else {}
+
+    def _probe(self, plan: ProbePlan) -> Row:
+        """Return the measurements of the online probe; only the leading process makes any."""
+        if not self.world.leads:
             return {}
         began = perf_counter()
-        row = self._curves(self.networks, self.probed)
-        row |= self._untrained_accuracies(self.probed, row)
-        row[PROBE_SECONDS] = perf_counter() - began
-        return row
+        row = self._curves(self.networks, plan) | self._untrained_accuracies(plan)
+        return row | {PROBE_SECONDS: perf_counter() - began}
 
-    def _untrained_accuracies(self, plan: ProbePlan, current: Row) -> Row:
-        """Return the linear probe of the untrained networks. It is measured once, before the first step."""
-        if self._global_step():
-            first = self.rows[0] if self.rows else {}
-            return {name: value for name, value in first.items() if name.startswith(f"{UNTRAINED}/")}
-        measured = current
-        if plan.untrained:
-            networks = {view: network.to(self.world.device) for view, network in plan.untrained().items()}
-            measured = self._curves(networks, plan)
-        return {f"{UNTRAINED}/{view}": measured[f"linear/{view}"] for view in self.networks}
+    def _untrained_accuracies(self, plan: ProbePlan) -> Row:
+        """Return the linear probe of the untrained networks. It is measured once, and then repeated."""
+        keys = {view: f"{UNTRAINED}/{view}" for view in self.networks}
+        if earlier := next((row for row in self.rows if PROBE_SECONDS in row), None):
+            return {key: earlier[key] for key in keys.values()}
+        networks = {view: plan.untrained(view, self.seed).to(self.world.device) for view in self.networks}
+        measured = self._curves(networks, plan)
+        return {key: measured[f"linear/{view}"] for view, key in keys.items()}
 
     def _curves(self, networks: Mapping[str, ViewNetwork], plan: ProbePlan) -> Row:
         return curves(plan.videos, self._features(networks, plan.videos.labels, plan.clip))
