@@ -462,9 +462,6 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
         temperature: 0.005  # tau of L_cpc, by which cosines are divided (Rai et al. 2021) [number > 0]
         cooperation: 10.0  # lambda, weight of L_sync + alpha L_sim (Rai et al. 2021) [number ≥ 0]
         similarity: 1.0  # alpha, weight of L_sim relative to L_sync (Rai et al. 2021) [number ≥ 0]
-        # L_sync, L_sim and L_cmc compare each view's instances less their mean in the batch, as the pretraining
-        # cocon_centred always does
-        centred: false
         # distance of L_sync: absolute, as in the authors' code; squared, as in US 2022/0180101 [l1 or squared]
         sync: l1
         # with the terms cmc and sync: adaptive weight of L_sync; for each pair of views it grows from 0 at chance to
@@ -488,6 +485,9 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
         queue: 2048
         # with coclr: this many clips of the queue, the nearest in another view, count as positives [integer ≥ 1]
         nearest: 5
+        # L_sync, L_sim and L_cmc compare each view's instances less their mean in the batch, as the pretraining
+        # cocon_centred always does
+        centred: false
       augmentation:  # Augmentation in pretraining; the crop is random in any case.
         rgb_flip: 0.5  # probability of a horizontal flip of rgb [number 0 to 1]
         flow_flip: 0.0  # probability of a horizontal flip of flow; u changes its sign [number 0 to 1]

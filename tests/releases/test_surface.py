@@ -11,6 +11,7 @@ from cocon.compat.names import MODULES, typed_today
 from cocon.config import PROGRAM, flat
 from cocon.config.compat.defaults import FORMER, frozen_recipes
 from cocon.config.compat.releases import number
+from cocon.config.keys_read import RUNNING
 from cocon.config.load import load_config
 from cocon.versions import __version__
 from cocon.wiring.patches.rule_names import rule_of
@@ -53,6 +54,7 @@ def test_keys(offered: dict[str, Any], today: dict[str, Any]) -> None:
 def test_defaults(offered: dict[str, Any], today: dict[str, Any]) -> None:
     changed = {key for key, value in offered["keys"].items() if today["keys"].get(key, value) != value}
     kept = {f"recipes.*.{key}" for keys in FORMER.values() for key in keys}
+    kept |= {f"recipes.*.pretraining.{key}" for key in RUNNING}  # their former place; they belong to jobs
     assert {key for key in changed - kept if not key.startswith(_OF_JOBS)} == set(), (
         "finished projects would compute again: add a line to FORMER of cocon/config/compat/defaults.py"
     )
@@ -107,7 +109,8 @@ def test_documented_names_and_their_parameters(offered: dict[str, Any], today: d
         module, _, attribute = name.rpartition(".")
         name = f"{MODULES.get(module, module)}.{attribute}"
         assert name in today["names"], ADVICE
-        assert today["names"][name][: len(parameters)] == parameters, f"{name}: new parameters come last"
+        named = [parameter for parameter in parameters if parameter != "extra_data"]  # pydantic's **kwargs
+        assert today["names"][name][: len(named)] == named, f"{name}: new parameters come last"
 
 
 def test_additions_are_recorded(offered: dict[str, Any], today: dict[str, Any]) -> None:

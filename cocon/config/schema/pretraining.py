@@ -33,11 +33,6 @@ class Loss(Extensible):
     similarity: float = Field(
         1.0, ge=0, description="alpha, weight of L_sim relative to L_sync (Rai et al. 2021)"
     )
-    centred: bool = Field(
-        False,
-        description="L_sync, L_sim and L_cmc compare each view's instances less their mean in the batch, as "
-        "the pretraining cocon_centred always does",
-    )
     sync: Literal["l1", "squared"] = Field(
         "l1",
         description="distance of L_sync: absolute, as in the authors' code; squared, as in US 2022/0180101",
@@ -84,6 +79,11 @@ class Loss(Extensible):
         5,
         description="with coclr: this many clips of the queue, the nearest in another view, count as "
         "positives",
+    )
+    centred: bool = Field(
+        False,
+        description="L_sync, L_sim and L_cmc compare each view's instances less their mean in the batch, as "
+        "the pretraining cocon_centred always does",
     )
 
     @classmethod
