@@ -22,6 +22,7 @@ from cocon.datasets.manifest import PICTURES_PREFIX, Video
 from cocon.errors import CoConError
 from cocon.files import output_file, write_json
 from cocon.files.video_notes import use_original_states
+from cocon.files.written import set_aside
 from cocon.machine.exit_status import run
 from cocon.machine.host import available_cores
 from cocon.registry.backends import BACKENDS, Backend
@@ -29,6 +30,7 @@ from cocon.registry.plugins import load_plugins
 from cocon.registry.published_models import PUBLISHED
 from cocon.registry.views import PHOTOGRAPH, SECOND_VIDEO
 from cocon.shards import shard_of
+from cocon.shards.format import begins_as_shard
 from cocon.text.messages import Parser, of_command
 from cocon.text.repeated_options import uses_of_options, warn_of_replaced
 from cocon.text.terminal import aligned, say
@@ -279,6 +281,7 @@ def _extract(options: argparse.Namespace, networks: dict[Any, SharedNetwork]) ->
     use_original_states(options.manifest)
     videos = from_names(options.videos) | {key: row.path for key, row in rows.items()}
     outputs = _outputs(options)
+    _keep_foreign_files([output.path for output in outputs], videos.values())
     for output in outputs:
         if isinstance(output.extractor, Precomputed) and videos:
             output.extractor.folders = _folders_of_pictures(output.extractor.view, rows.values())
@@ -306,6 +309,17 @@ def _extract(options: argparse.Namespace, networks: dict[Any, SharedNetwork]) ->
             list(videos.values()), extractors, resources, options.batch_size, options.fps
         )
         write_json(options.speeds, speeds)
+
+
+def _keep_foreign_files(outputs: Sequence[Path], videos: Collection[Path]) -> None:
+    """Set aside what is no shard and has the name of an output. Raise a CoConError if it is an input."""
+    for path in outputs:
+        is_numbered = path.suffix == ".h5" and path.stem.isdecimal()  # a project's shard, however damaged
+        if is_numbered or not path.is_file() or not path.stat().st_size or begins_as_shard(path):
+            continue
+        if any(video.exists() and path.samefile(video) for video in videos):
+            raise CoConError(f"{path} is one of the inputs", "give the output another name")
+        set_aside(path)
 
 
 def _folders_of_pictures(view: str, rows: Collection[Video]) -> dict[Path, Path]:

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from cocon.errors import ShardError
 from cocon.files import output_file
+from cocon.files.written import replacing
 from cocon.registry.views import view_named
 from cocon.shards import Shard
 from cocon.shards.describe import count_statuses, description_lines, document_of, status_lines
@@ -100,7 +101,8 @@ def _draw_sheet(args: argparse.Namespace, paths: Sequence[Path]) -> None:
     video = args.video or next(usable, None)
     if video is None:
         raise ShardError("no video has a frame", "`cocon shards show --status` says why")
-    write_sheet(paths, video, args.output, columns=args.frames, height=args.height)
+    with replacing(args.output):
+        write_sheet(paths, video, args.output, columns=args.frames, height=args.height)
     say(args.output)
 
 

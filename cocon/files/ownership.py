@@ -97,9 +97,12 @@ def hand_over(former: Path, successor: Path) -> None:
 
     It only renames, so it needs no room, and a second call finishes one that was stopped.
     """
-    for path in foreign_entries(former):
+    # An entry whose name is taken comes last, or its new name could be that of another entry.
+    names = [path.relative_to(former) for path in foreign_entries(former)]
+    for name in sorted(names, key=lambda name: os.path.lexists(successor / name)):
+        path = former / name
         try:
-            _move(path, successor, path.relative_to(former))
+            _move(path, successor, name)
         except OSError as error:
             log.warning("%s cannot be moved back into %s: %s", path, successor, error.strerror)
     remove_own_files(former)

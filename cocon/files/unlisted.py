@@ -1,6 +1,6 @@
 """Recognises our files where no list names them: in folders of releases up to 0.17.0, and in partial copies.
 
-A file that is not recognised counts as a user's, and is kept.
+A file that is not recognised counts as a user's, and is kept. So does the card, which may have been edited.
 """
 
 import re
@@ -12,7 +12,6 @@ from cocon.registry.views import view_named
 
 #: The folder into which stage 2 of the pretraining writes an encoder per view.
 ENCODERS = "together"
-_CARD = "README.md"
 _ONNX_INDICES = ("onnx.json", "onnx.windows.json", "onnx.classifier.json")
 _LICENCES = ("LICENCES.md", "MIT.txt", "Apache-2.0.txt")
 #: The files of transformers' format that a bundle has of a pretrained model, and its converted network.
@@ -26,13 +25,13 @@ _OF_PRETRAINED = re.compile(
 def described_files(folder: Path) -> list[str]:
     """Return the names of the files that the description of a model or an export vouches for."""
     if (model := _description(folder / "model.json", "cocon-model")) is not None:
-        names = ["model.json", _CARD, *_entry(model, "files")]
+        names = ["model.json", *_entry(model, "files")]
         for index in _ONNX_INDICES:  # they may have been added later
             if converted := _entry(_document(folder / index), "files"):
                 names += [index, *converted]
         return names
     if (export := _description(folder / "config.json", "cocon-encoder")) is not None:
-        return ["config.json", _CARD, *(f"{view}.safetensors" for view in _entry(export, "views"))]
+        return ["config.json", *(f"{view}.safetensors" for view in _entry(export, "views"))]
     if folder.name == ENCODERS:
         return [path.name for path in folder.glob("*.safetensors") if view_named(path.stem).is_encoded]
     return []

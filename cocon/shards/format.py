@@ -292,6 +292,12 @@ def shard_hash(path: Path) -> str:
     return ""
 
 
+def begins_as_shard(path: Path) -> bool:
+    """Return whether a file has the first bytes of a shard, of any version."""
+    with path.open("rb") as file:
+        return file.read(len(_MAGIC)) == _MAGIC
+
+
 class ShardFile:
     """An open shard file that threads and forked processes can share, since every read states its position.
 

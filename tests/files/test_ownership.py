@@ -51,6 +51,7 @@ def test_a_file_whose_name_is_needed_and_an_edited_card_get_other_names(model: P
     new = write(model, (*OURS, "added"), "new")
     assert sorted(contents(model).values()) == ["mine"] * 3 + ["new"] * 4
     assert contents(model).items() > new.items()
+    assert (model / "README.old2.md").is_file()
 
 
 def test_links_are_kept_and_not_followed(model: Path, tmp_path: Path) -> None:
@@ -106,4 +107,5 @@ def test_all_files_of_earlier_releases_are_recognised(archive: str, repository: 
     assert folders
     for folder in folders:
         put(folder, ("mine.safetensors",), "mine")
-        assert ownership.foreign_entries(folder) == [folder / "mine.safetensors"]
+        cards = list(folder.glob("README.md"))  # nothing tells whether they were edited
+        assert ownership.foreign_entries(folder) == [*cards, folder / "mine.safetensors"]

@@ -187,7 +187,8 @@ def test_foreign_files_and_the_own_input_stay_in_a_replaced_folder(
         Path("out", name).write_text(name)
     foreign = {path: path.read_bytes() for path in files() - written}
     assert cocon(*command.format("out/input").split(), "--output", "out") == 0
-    assert files() == {*written, *foreign}
+    former_card = set() if has_list else {Path("out/README.old.md")}  # nothing tells whether it was edited
+    assert files() == {*written, *foreign, *former_card}
     assert {path: path.read_bytes() for path in foreign} == foreign
     assert not list(Path().glob(".out.*.*"))
 

@@ -170,3 +170,16 @@ def test_mistakes_are_explained_without_a_traceback(tmp_path, capsys, arguments,
     assert error.startswith("error: ")
     assert message in error
     assert not list(tmp_path.glob("*.h5"))
+
+
+def test_an_output_replaces_neither_an_input_nor_another_file(capsys):
+    video = Path("my.mp4")
+    content = video.read_bytes()
+    assert run("rgb", video, "--output", video) != 0
+    assert "is one of the inputs" in capsys.readouterr().err
+    assert video.read_bytes() == content
+
+    Path("data.h5").write_text("mine")
+    for _ in range(2):
+        assert run("rgb", video, "--output", "data.h5") == 0
+    assert [path.read_text() for path in Path().glob("data.old*")] == ["mine"]

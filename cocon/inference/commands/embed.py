@@ -8,7 +8,6 @@ decoded are listed and have no row; the exit status is then 3.
 from __future__ import annotations
 
 import argparse
-import contextlib
 import logging
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -93,8 +92,7 @@ def run(args: argparse.Namespace) -> None:
     listed = "".join(f"\n    {video}: {reason}" for video, reason in embeddings.skipped.items())
     if not embeddings.ids:
         raise DatasetError(f"no video can be decoded:{listed}")
-    # Nobody edits the binary formats, and they may be too large for a copy.
-    with replacing(args.output) if args.output.suffix == ".csv" else contextlib.nullcontext():
+    with replacing(args.output):
         write_embeddings(args.output, embeddings, space.description, [video.path for video in videos])
     sizes = ", ".join(f"{view} {x_ND.shape[1]}" for view, x_ND in embeddings.views.items())
     log.info("%s: %d rows; %s", args.output, len(embeddings.ids), sizes)

@@ -123,12 +123,14 @@ def _check_same_project(config: ModelConfig, output: Path) -> bool:
         of_classes = f", with the classes {listed(classes, 3)}" if classes else ""
         raise ConfigError(
             f"{output} has another model, of the dataset {former.get('dataset')}{of_classes}",
-            "give another --output, or delete that folder first",
+            "give another --output",
         )
     if adaptation := former.get("adaptation"):
         log.warning(
             "%s has a model that was adapted to %s, which is replaced", output, adaptation.get("footage")
         )
+    elif config.adaptation:
+        log.warning("%s has a bundle that is not adapted, which is replaced", output)
     else:
         log.warning("%s has a bundle of another training on %s, which is replaced", output, config.dataset)
     return bool(adaptation) and not config.adaptation
