@@ -100,6 +100,8 @@ def _track_by_content(address: Address, opened: ExitStack, stop: Event) -> Track
     if first_bytes != motion_jpeg.SIGNATURE:
         if b"<MPD" in text and not av.ContainerFormat("dash").is_input:
             raise lacks_protocol("DASH")
+        if b"<html" in text.lower():
+            raise no_video()
         is_playlist = b"#EXTM3U" in text or not first_bytes
         if address.startswith("http") and (is_playlist or raw.size > 0):
             raw.close()

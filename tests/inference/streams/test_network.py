@@ -156,6 +156,7 @@ def test_a_stream_may_declare_a_huge_length() -> None:
     [
         ("/", lambda: sized(b"<html>Log in</html>"), "something else than video"),
         ("/", lambda: OK + "<html>Grüß dich</html>".encode(), "something else than video"),
+        ("/", lambda: OK + b'<HTML><img src="/stream"></HTML>', "something else than video"),
         ("/", lambda: OK + b"<?xml?><MPD>", "cannot read the protocol DASH"),
         ("/snapshot.jpg", lambda: sized(JPEGS[0]), "not of a snapshot"),
         ("/snapshot.cgi", lambda: OK + JPEGS[0], "not of a snapshot"),
