@@ -63,7 +63,7 @@ class ProbePlan:
         probe_seconds = sum(row[PROBE_SECONDS] for row in measured)
         measurement_seconds = probe_seconds / (len(measured) + 1)  # one was of the untrained networks
         seconds_left = TIME_SHARE * training_seconds - probe_seconds
-        measurements_left = math.floor(seconds_left / max(measurement_seconds, 1e-9))
+        measurements_left: int = math.floor(seconds_left / max(measurement_seconds, 1e-9))
         if measurements_left < 1:
             return False
         last_epoch: int = measured[-1]["epoch"]

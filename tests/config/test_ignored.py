@@ -140,7 +140,7 @@ def test_settings_of_published_models_need_one() -> None:
 
 
 def test_a_probe_that_is_off_measures_no_videos() -> None:
-    assert ignored({"jobs": {"pretrain_stage1": {"probe_videos": 50}}}) == [
+    assert ignored({"jobs": {"pretrain_stage1": {"probe_videos": 50, "probe_every": 0}}}) == [
         "jobs.pretrain_stage1.probe_videos is not read: probe_every is 0"
     ]
     assert ignored({"jobs": {"pretrain_stage1": {"probe_videos": 50, "probe_every": 2}}}) == []
