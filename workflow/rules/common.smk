@@ -58,7 +58,7 @@ DISK_MB = 1000
 # only checks that the resource exists; with a value, it would request at least two tasks.
 CALLS_SRUN = ""
 # Prints a log for the user, without the line in which a job notes its time and memory for the report.
-SHOW = "sed '/ used [0-9.]* CPU s and [0-9]* MiB$/d'"
+SHOW = "awk '!/ used [0-9.]* CPU s and [0-9]* MiB$/'"
 
 
 def resources_of_training(stage):
