@@ -73,10 +73,10 @@ def own_files(folder: Path) -> list[Path]:
 
 def foreign_entries(folder: Path) -> list[Path]:
     """Return all else in a folder. A subfolder without any file of ours is one entry."""
-    own = set(own_files(folder))
-    folders = {parent for path in own for parent in path.parents if parent.is_relative_to(folder)}
+    our_files = set(own_files(folder))
+    folders = {parent for path in our_files for parent in path.parents if parent.is_relative_to(folder)}
     entries = {path for parent in {folder, *folders} for path in parent.iterdir()}
-    return sorted(entries - own - folders)
+    return sorted(entries - our_files - folders)
 
 
 def remove_own_files(folder: Path) -> None:

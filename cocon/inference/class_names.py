@@ -29,8 +29,8 @@ def _folders_inside(video: Video) -> list[Path]:
     if not video.found_in:
         return []
     given = Path(os.path.abspath(video.found_in))
-    own = folder_of(video)
-    return [folder for folder in (own, *own.parents) if given in folder.parents]
+    nearest = folder_of(video)
+    return [folder for folder in (nearest, *nearest.parents) if given in folder.parents]
 
 
 def class_folders(videos: Sequence[Video], classes: Collection[str]) -> list[Path | None]:
@@ -42,7 +42,8 @@ def class_folders(videos: Sequence[Video], classes: Collection[str]) -> list[Pat
     """
     class_of = cache(partial(class_named, classes=classes))
     own_folders = {folder_of(video) for video in videos if not video.origin}
-    named = {folder for own in own_folders for folder in (own, *own.parents) if class_of(folder.name)}
+    all_levels = {folder for nearest in own_folders for folder in (nearest, *nearest.parents)}
+    named = {folder for folder in all_levels if class_of(folder.name)}
     classes_by_parent = defaultdict(set)
     for folder in named:
         classes_by_parent[folder.parent].add(class_of(folder.name))

@@ -60,8 +60,8 @@ def true_labels(videos: Sequence[Video], classes: Collection[str]) -> list[str |
         else:
             labels.append(known or name or None)
     if set(labels).isdisjoint(classes):
-        found = sorted(set(filter(None, labels)))
-        others = f": their folders or labels are {printable(listed(found))}" if found else ""
+        other_labels = sorted(set(filter(None, labels)))
+        others = f": their folders or labels are {printable(listed(other_labels))}" if other_labels else ""
         raise DatasetError(
             f"no video has one of the classes {', '.join(classes)}{others}",
             "give a folder with a folder per class, or a table with a column label",
