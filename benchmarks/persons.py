@@ -28,8 +28,7 @@ from cocon.features.clips.table import read_features
 from cocon.inference.in_memory import write_losslessly
 from cocon.inference.labeller import Labeller
 from cocon.inference.outputs.result import Result
-from cocon.inference.persons.labelling import label_persons, labeller_of_persons
-from cocon.inference.predict import predictor
+from cocon.inference.predictor import Predictor
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.reference import MORE_PERSONS
 from cocon.registry.views import MOBILENET
@@ -79,7 +78,7 @@ def refitted(
     model: Model, results: Path, videos: Sequence[Video], rgb_alone: bool
 ) -> tuple[Labeller, dict[str, str]]:
     """Return a labeller that knows only the training clips, and its label for each test clip alone."""
-    labeller = labeller_of_persons(model)
+    labeller = Predictor.of_model(model).for_persons().labeller
     split = labelled_split(videos, splits_of(videos)[0])
     folder = results / "features" / model.config.pretraining
     views = [view for view in model.config.views if view.startswith(MOBILENET) or not rgb_alone]
@@ -100,8 +99,8 @@ def outcomes(
 ) -> list[dict[str, bool]]:
     """Label a pair as a whole and per person, and return what has happened to each of its clips."""
     joint = side_by_side(pair, scratch / "pair.mov")
-    (whole,) = predictor(labeller, timeline=False)([joint])
-    (persons,) = label_persons(labeller, False, [joint])
+    (whole,) = Predictor(labeller).results([joint])
+    (persons,) = Predictor(labeller).for_persons().results_by_video([joint])
     rows = []
     for half, video in enumerate(pair):
         result = main_person(persons, half)

@@ -10,7 +10,7 @@ from dataclasses import replace
 from functools import lru_cache
 from itertools import chain
 from pathlib import Path
-from typing import Any, ClassVar, Self
+from typing import Any, ClassVar, Literal, Self, overload
 
 import numpy as np
 from sklearn.base import BaseEstimator, ClassifierMixin, clone
@@ -27,7 +27,6 @@ from cocon.inference.adaptation.labels import with_folder_labels
 from cocon.inference.class_names import class_named
 from cocon.inference.embedding import space_of_model
 from cocon.inference.in_memory import AnyVideos, InMemory, as_files, is_in_memory
-from cocon.inference.labeller import Labeller, zero_shot_labeller
 from cocon.inference.live import Answer, WindowLabeller, answers, window_settings
 from cocon.inference.metrics import (
     classification_metrics,
@@ -40,7 +39,7 @@ from cocon.inference.observed import own_files, with_signals
 from cocon.inference.outputs.remarks import log_warnings
 from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.results import Results
-from cocon.inference.predict import results_by_video
+from cocon.inference.predictor import Predictor
 from cocon.inference.readings import reading_for
 from cocon.inference.retrieval import search as searching
 from cocon.inference.retrieval.hits import Hits
@@ -315,7 +314,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             0.5
         """
         with self._given(X, None, None) as (model, listed):
-            predicted = self._likeliest(self._probabilities(_results(model, listed, self._labels))).tolist()
+            results = _results(Predictor.of_model(model), listed, self._labels)
+            predicted = self._likeliest(self._probabilities(results)).tolist()
             is_learned = self._learned_among(listed)
         pairs = zip(predicted, self._as_classes(per_video(y, "labels", len(predicted))), strict=True)
         correct_N = np.array([label is not None and label == true for label, true in pairs])
@@ -375,12 +375,12 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
                     annotated = true_events(Path(videos), Path(table), model.config.table, columns, unmarked)
                     names = list(self._labels)
                     listed = [video for video in listed if video.path.resolve() in annotated]
-                    timelines = _results(model, listed, dict(zip(names, names, strict=True)), timeline=True)
+                    timelines = _results(Predictor.of_model(model, timeline=True), listed)
                     warn_if_unknown(model.learned)
                     return scored_timelines(annotated, timelines, names, model.learned).as_dict()
             labels = true_labels(listed, self._labels) if y is None else per_video(y, "labels", len(listed))
             true = self._as_classes(labels)
-            results = _results(model, listed, self._labels)
+            results = _results(Predictor.of_model(model), listed, self._labels)
             _warn_if_unreadable({result.video: result.reason for result in results if not result.usable})
             predicted = [result.label for result in results]
             is_learned = self._learned_among(listed)
@@ -417,7 +417,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             if len(listed) > 1:
                 hint = "use annotate(videos, timeline=True)"
                 raise ConfigError(f"a timeline covers one video, not {len(listed)}", hint)
-            (result,) = _results(model, listed, self._labels, True, threshold, min_duration)
+            predictor = Predictor.of_model(model, timeline=True)
+            (result,) = _results(predictor, listed, self._labels, threshold, min_duration)
         if not result.usable:
             raise DatasetError(f"{result.video} cannot be read: {result.reason}")
         return list(result.segments)
@@ -456,7 +457,10 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         """
         keep_frames = not (timeline or per_person) and self._model.labels_frames_in_memory(fast)
         with self._given(videos, views, rate, keep_frames) as (model, listed):
-            return _results(model, listed, self._labels, timeline, threshold, min_duration, fast, per_person)
+            predictor = Predictor.of_model(model, timeline=timeline, fast=fast)
+            if per_person:
+                predictor = predictor.for_persons()
+            return _results(predictor, listed, self._labels, threshold, min_duration)
 
     def watch(
         self,
@@ -486,15 +490,21 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             {'jump'}
         """
         check_decoding(threshold, None)
+
+        @lru_cache(maxsize=1)
+        def predictor_of(model: Model) -> Predictor:
+            predictor = Predictor.of_model(model, timeline=model.untrimmed, fast=fast)
+            return predictor.for_persons() if per_person else predictor
+
         # After close() or set_params(), the model is another object.
-        labeller_of = lru_cache(maxsize=1)(lambda model: WindowLabeller(model, threshold, fast, per_person))
+        labeller_of = lru_cache(maxsize=1)(lambda model: WindowLabeller(predictor_of(model), threshold))
 
         def label_window(window: Window) -> list[Result]:
             with self._copy.lock:
                 results = labeller_of(self._model)(window)
             return [result.renamed(self._labels) for result in results]
 
-        return answers(Source.of(source), window_settings(self._model, fast, per_person), label_window)
+        return answers(Source.of(source), window_settings(predictor_of(self._model)), label_window)
 
     def embed(
         self, videos: AnyVideos, *, views: Folders | None = None, rate: Rates | None = None
@@ -695,8 +705,32 @@ def load(
     return model
 
 
+@overload
+def zero_shot(
+    videos: int | PathLike,
+    labels: Sequence[str],
+    *,
+    watch: Literal[True],
+    threshold: float | None = ...,
+    published_model: str = ...,
+    device: str = ...,
+    per_person: bool = ...,
+) -> Generator[Answer, None, None]: ...
+@overload
 def zero_shot(
     videos: AnyVideos,
+    labels: Sequence[str],
+    *,
+    timeline: bool = ...,
+    threshold: float | None = ...,
+    min_duration: float | None = ...,
+    published_model: str = ...,
+    device: str = ...,
+    per_person: bool = ...,
+    watch: Literal[False] = ...,
+) -> Results: ...
+def zero_shot(
+    videos: Any,
     labels: Sequence[str],
     *,
     timeline: bool = False,
@@ -704,7 +738,9 @@ def zero_shot(
     min_duration: float | None = None,
     published_model: str = DEFAULT_TEXT_MODEL,
     device: str = "auto",
-) -> Results:
+    per_person: bool = False,
+    watch: bool = False,
+) -> Results | Generator[Answer, None, None]:
     """Label videos by the names of classes, without any training, as ``cocon predict --labels`` does.
 
     Args:
@@ -715,6 +751,9 @@ def zero_shot(
         min_duration: the shortest segment, s.
         published_model: a pretrained model with a text encoder, downloaded at its first use.
         device: ``auto``, ``cpu`` or ``cuda``.
+        per_person: label each person.
+        watch: ``videos`` is a camera or a stream, whose answers are yielded as by
+            :meth:`VideoClassifier.watch`.
 
     Examples:
         >>> results = cocon.zero_shot("new/", ["jumping", "walking"], published_model="my_clip")
@@ -726,12 +765,30 @@ def zero_shot(
             "the labels are a single string", 'give a list, for instance ["waving", "sitting down"]'
         )
     source = os.path.abspath(published_model) if os.path.isdir(published_model) else published_model
-    with (
-        as_files(videos) as (listed, _),
-        published_features([source], Machine(device, quiet=False)) as features,
-    ):
-        labeller = zero_shot_labeller(labels, features)
-        return _results(labeller, listed, {name: name for name in labels}, timeline, threshold, min_duration)
+    if not watch:
+        with (
+            as_files(videos) as (listed, _),
+            _by_names(labels, source, Machine(device, quiet=False), timeline, per_person) as predictor,
+        ):
+            return _results(predictor, listed, threshold=threshold, min_duration=min_duration)
+    if timeline or min_duration is not None:
+        raise ConfigError("a camera or a stream has no timeline", "leave out timeline and min_duration")
+    check_decoding(threshold, None)
+
+    def live_answers(stream: Source) -> Generator[Answer, None, None]:
+        with _by_names(labels, source, Machine(device), timeline, per_person) as predictor:
+            yield from answers(stream, window_settings(predictor), WindowLabeller(predictor, threshold))
+
+    return live_answers(Source.of(videos))
+
+
+@contextlib.contextmanager
+def _by_names(
+    names: Sequence[str], published_model: str, machine: Machine, timeline: bool, per_person: bool
+) -> Iterator[Predictor]:
+    with published_features([published_model], machine) as features:
+        predictor = Predictor.of_names(names, features, timeline=timeline)
+        yield predictor.for_persons() if per_person else predictor
 
 
 def search(
@@ -779,29 +836,25 @@ def search(
 
 
 def _results(
-    model: Model | Labeller,
+    predictor: Predictor,
     videos: Sequence[Video],
-    labels: Mapping[str, Any],
-    timeline: bool = False,
+    labels: Mapping[str, Any] | None = None,
     threshold: float | None = None,
     min_duration: float | None = None,
-    fast: bool = False,
-    per_person: bool = False,
 ) -> Results:
     """Return the results of each video, also of a repeated one; ``labels`` maps names to classes."""
     check_decoding(threshold, min_duration)
-    if not timeline and min_duration is not None:
+    if not predictor.timeline and min_duration is not None:
         raise ConfigError("min_duration is an option of a timeline", "add timeline=True")
     by_video = {}
     with own_files(videos):
-        distinct = unique_videos(videos)
-        for results in results_by_video(model, distinct, timeline=timeline, fast=fast, per_person=per_person):
-            decoded = [result.renamed(labels).decoded(threshold, min_duration) for result in results]
-            by_video[results[0].video] = decoded
-        if isinstance(model, Model) and not timeline:
-            model.warn_of_pseudo_labelled(videos)
+        for results in predictor.results_by_video(unique_videos(videos)):
+            if labels:
+                results = [result.renamed(labels) for result in results]
+            by_video[results[0].video] = [result.decoded(threshold, min_duration) for result in results]
+        predictor.warn_of_pseudo_labelled(videos)
     log_warnings(chain.from_iterable(by_video.values()))
-    return Results(chain.from_iterable(by_video[video.id] for video in videos), timeline)
+    return Results(chain.from_iterable(by_video[video.id] for video in videos), predictor.timeline)
 
 
 def _training_data(

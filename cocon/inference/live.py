@@ -13,18 +13,16 @@ from typing import Any
 
 import numpy as np
 
+from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError
 from cocon.inference.in_memory import as_files
-from cocon.inference.labeller import Labeller
-from cocon.inference.outputs.result import NO_PERSON, OVERLAPPED, Result
+from cocon.inference.outputs.result import NO_PERSON, Result
 from cocon.inference.outputs.results import Results
 from cocon.inference.outputs.summary import Row
 from cocon.inference.persons.crops import is_overlapped
-from cocon.inference.persons.labelling import CROP_REMARKS, labeller_of_persons
 from cocon.inference.persons.live import LivePersons
 from cocon.inference.persons.person import Person
-from cocon.inference.predict import predictor, without_remarks
-from cocon.inference.saved_model.load import Model
+from cocon.inference.predictor import Predictor
 from cocon.inference.streams.stream import PATIENCE, Source, Stream, Window, WindowSettings
 from cocon.inference.views.given_frames import FrameCache, GivenFrames
 from cocon.text.terminal import printable
@@ -99,29 +97,23 @@ class Answer:
         return f"Answer({span}{person}, label={self.label!r}, score={self.score:.4f})"
 
 
-def window_settings(model: Model | Labeller, fast: bool = False, per_person: bool = False) -> WindowSettings:
-    """Return the windows that a saved model or a zero-shot labeller needs.
-
-    Raises:
-        ConfigError: the model has no classes, reads more than video, or cannot label persons.
-    """
-    if isinstance(model, Labeller):
-        return WindowSettings(_ZERO_SHOT_SECONDS, _DETAILED_SIDE)
-    config = model.config
-    if other_inputs := [*config.needed, *config.precomputed]:
+def window_settings(predictor: Predictor) -> WindowSettings:
+    """Return the windows that a predictor needs. Raises ConfigError if it reads more than video."""
+    if predictor.other_inputs:
         raise ConfigError(
-            f"the model reads files of {listed(other_inputs)}, which a stream does not have",
+            f"the model reads files of {listed(predictor.other_inputs)}, which a stream does not have",
             "record the data and label the files, or train a model of video alone",
         )
-    predictor(model, model.untrimmed)  # refuses a model without classes
-    if per_person:
-        labeller_of_persons(model)  # and one of recordings
+    if predictor.model is None:
+        return WindowSettings(_ZERO_SHOT_SECONDS, _DETAILED_SIDE)
+    config = predictor.model.config
     stored_rate = max(parameters.get("fps", 0) for parameters in config.extraction.values())
     frame_seconds = 1 / (stored_rate or USUAL_FPS)
-    seconds = _MAX_SECONDS if model.untrimmed else config.typical_frames * frame_seconds
+    seconds = _MAX_SECONDS if predictor.is_of_recordings else config.typical_frames * frame_seconds
     seconds = min(max(seconds, _MIN_FRAMES * frame_seconds), _MAX_SECONDS)
-    if _takes_frames(model, fast):
-        return WindowSettings(seconds, _PERSONS_SIDE if per_person else EARLY_SIDE, stored_rate or math.inf)
+    if predictor.takes_frames:
+        side = _PERSONS_SIDE if predictor.per_person else EARLY_SIDE
+        return WindowSettings(seconds, side, stored_rate or math.inf)
     # Optical flow at any other rate also reads frames between the stored ones.
     flow_rates = {parameters.get("reference_fps") for parameters in config.extraction.values()} - {None}
     if stored_rate and flow_rates == {stored_rate}:
@@ -133,26 +125,16 @@ class WindowLabeller:
     """Labels the successive windows of one source. It remembers frames, so these must not be written to.
 
     Args:
-        model: a saved model, or a zero-shot labeller.
+        predictor: for a model of recordings, it must be that of timelines.
         threshold: the score below which the label is None. Without one, only a model of recordings says so.
-        fast: whether to use the saved model's fast classifier.
-        per_person: whether to label each person.
     """
 
-    def __init__(
-        self,
-        model: Model | Labeller,
-        threshold: float | None = None,
-        fast: bool = False,
-        per_person: bool = False,
-    ) -> None:
+    def __init__(self, predictor: Predictor, threshold: float | None = None) -> None:
+        self._predictor = predictor
         self._threshold = threshold
-        self._is_of_recordings = isinstance(model, Model) and model.untrimmed
-        self._takes_frames = _takes_frames(model, fast)
-        self._threads = model.features.machine.threads
+        self._threads = predictor.features.machine.threads
         self._cache = FrameCache()
-        self._predict = predictor(model, self._is_of_recordings, fast)
-        self._persons = LivePersons(model.features) if per_person else None
+        self._persons = LivePersons(predictor.features) if predictor.per_person else None
 
     def __call__(self, window: Window) -> list[Result]:
         """Return the result of a window, or those of its persons. Without any, a single result says so."""
@@ -160,29 +142,28 @@ class WindowLabeller:
             return self._label([window.frames], window.rate, self._cache)
         crops = self._persons.crops(window)
         if not crops:
-            return [Result("", Path(), NO_PERSON)]
-        results = []
-        for person, result in zip(crops, self._label_crops(list(crops.values()), window.rate), strict=True):
-            remark = OVERLAPPED if is_overlapped(person, crops, person.span) else ""
-            reason = joined_clauses(remark, without_remarks(result, CROP_REMARKS).reason)
-            results.append(replace(result, reason=reason, person=person))
-        return results
+            return [self._predictor.of_nobody(Video("", Path(), "", "", {}))]
+        results = self._label_crops(list(crops.values()), window.rate)
+        return [
+            self._predictor.of_person(result, person, is_overlapped(person, crops, person.span))
+            for person, result in zip(crops, results, strict=True)
+        ]
 
     def _label_crops(self, clips: Sequence[Sequence[np.ndarray]], rate: float) -> list[Result]:
         """Label the crops of persons. In memory each gets a thread, since half of its work is serial."""
-        if not self._takes_frames:
+        if not self._predictor.takes_frames:
             return self._label(clips, rate, self._cache)
         with ThreadPoolExecutor(self._threads or len(clips)) as pool:
             return list(pool.map(lambda clip: self._label([clip], rate, FrameCache())[0], clips))
 
     def _label(self, clips: Sequence[Sequence[np.ndarray]], rate: float, cache: FrameCache) -> list[Result]:
         """Return the label of each clip, all of which have ``rate`` frames per second."""
-        with as_files(clips, rate, keep_frames=self._takes_frames) as given:
+        with as_files(clips, rate, keep_frames=self._predictor.takes_frames) as given:
             for video in given.videos:
                 if isinstance(video, GivenFrames):
                     video.cache = cache
-            results = [result.decoded(self._threshold) for result in self._predict(given.videos)]
-        if self._is_of_recordings:
+            results = [result.decoded(self._threshold) for result in self._predictor.results(given.videos)]
+        if self._predictor.timeline:
             results = [_end_of_timeline(result, self._threshold) for result in results]
         return results
 
@@ -217,11 +198,6 @@ def answers(
                     yield Answer(window.time, window.start, window.end, result)
 
 
-def _takes_frames(model: Model | Labeller, fast: bool) -> bool:
-    """Return whether a model labels a window without a temporary file."""
-    return isinstance(model, Model) and not model.untrimmed and model.labels_frames_in_memory(fast)
-
-
 def _end_of_timeline(result: Result, threshold: float | None) -> Result:
     """Reduce a decoded timeline to the highest score of each class in its last second.
 
@@ -236,11 +212,12 @@ def _end_of_timeline(result: Result, threshold: float | None) -> Result:
     if threshold is None:
         has_event = any(segment.label is not None and segment.end > start for segment in result.segments)
         threshold = 0.0 if has_event else math.inf
-    return Result(result.video, result.path, joined_clauses(*result.warnings), scores, threshold=threshold)
+    reason = joined_clauses(*result.warnings)
+    return replace(result, reason=reason, scores=scores, threshold=threshold, over_time=None, segments=())
 
 
 def _log_new_remarks(result: Result, seconds: float, logged_remarks: set[str]) -> None:
-    for remark in filter(None, result.reason.split("; ")):
+    for remark in result.remarks:
         wording = re.sub(r"[\d.,]+", "", remark)  # its figures differ from window to window
         if wording not in logged_remarks:
             logged_remarks.add(wording)

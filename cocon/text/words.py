@@ -84,3 +84,8 @@ def counted(number: int, noun: str) -> str:
 def joined_clauses(*clauses: str) -> str:
     """Join the clauses that are not empty with semicolons."""
     return "; ".join(filter(None, clauses))
+
+
+def clauses_of(text: str) -> list[str]:
+    """Return the clauses that :func:`joined_clauses` has joined."""
+    return list(filter(None, text.split("; ")))

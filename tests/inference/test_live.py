@@ -19,6 +19,7 @@ from cocon.cli import main
 from cocon.errors import ConfigError, DatasetError
 from cocon.inference.live import WindowLabeller, answers, window_settings
 from cocon.inference.outputs.result import Result
+from cocon.inference.predictor import Predictor
 from cocon.inference.saved_model.load import Model
 from cocon.inference.streams.stream import Source, Window, WindowSettings
 from cocon.inference.views.given_frames import FrameCache, GivenFrames, stored_pictures
@@ -107,24 +108,27 @@ def test_zero_shot_labels(
 
 
 def test_a_window_is_as_long_as_the_training_clips(model: Model) -> None:
-    assert window_settings(model).seconds == pytest.approx(0.95, abs=0.051), "they have 8 to 11 frames"
+    assert window_settings(Predictor.of_model(model)).seconds == pytest.approx(0.95, abs=0.051), (
+        "they have 8 to 11 frames"
+    )
 
 
 def test_a_model_that_reads_more_than_video_is_refused(model: Model, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(model.config.extraction, "flow", {"backend": "files"})
     with pytest.raises(ConfigError, match="reads files of 'flow', which a stream does not have"):
-        window_settings(model)
+        window_settings(Predictor.of_model(model))
 
 
 def test_a_model_of_recordings_answers_for_the_end_of_a_window(tmp_path: Path) -> None:
     project = unpacked("0.9.0", tmp_path)
     with Model(project / "results/rec") as model, open_video(project / "rec/arena_1.mp4") as video:
-        settings = window_settings(model)
+        predictor = Predictor.of_model(model, timeline=True)
+        settings = window_settings(predictor)
         assert (settings.seconds, settings.max_rate) == (15, 5)
         frames = [instant.frame for instant in video.instants(5)]
         size = (video.width, video.height)
         windows = [Window(frames[: 5 * end], 5, 0, end, datetime.now(UTC), size) for end in (4, 12)]
-        results = [result for window in windows for result in WindowLabeller(model)(window)]
+        results = [result for window in windows for result in WindowLabeller(predictor)(window)]
     assert [result.label for result in results] == [None, "freeze"], "as in the project's events.csv"
 
 

@@ -209,7 +209,7 @@ def test_labels_are_compared_with_the_features_of_the_published_model(
             "--model",
             project.model(tmp_path / "m", ["rgb", "tiny"]),
         ]
-    monkeypatch.setattr("cocon.inference.commands.predict.DEFAULT_TEXT_MODEL", source)
+    monkeypatch.setattr("cocon.inference.commands.opening.DEFAULT_TEXT_MODEL", source)
     videos = [project.folder / "videos" / f"{name}.mp4" for name in ids]
     assert cocon("predict", *videos, *options, "-k", 2, "--threads", 1, "--output", output) == 0
     shards, clip = ShardSet.of_folder(project.folder / "shards/tiny"), CLIP if with_model else published.CLIP

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import NamedTuple, cast
+from typing import NamedTuple
 
 import numpy as np
 
@@ -27,15 +27,15 @@ from cocon.inference.adaptation.recordings import (
 )
 from cocon.inference.events import EventSegmenter
 from cocon.inference.in_memory import IN_MEMORY
-from cocon.inference.labeller import Labeller
 from cocon.inference.observed import own_files
+from cocon.inference.predictor import Predictor
 from cocon.inference.saved_model.adapted import check_output, unadapted_name, write_adapted
 from cocon.inference.saved_model.config import CLASSIFIER, FAST_CLASSIFIER, Adaptation, ModelConfig
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.kept_chunks import KeptChunks, kept_beside
 from cocon.inference.views.reference import IN_VIEW
 from cocon.text.terminal import printable
-from cocon.text.words import listed
+from cocon.text.words import clauses_of, listed
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
 from cocon.timelines.compat.read import read_classifier
 from cocon.timelines.features.components import Projection
@@ -109,11 +109,15 @@ def check_adaptable(model: Model) -> None:
         raise ConfigError(
             "a fine-tuned model cannot be adapted, since it has no linear classifier", _TRAIN_THERE
         )
-    if model.untrimmed and not adaptable(cast(EventSegmenter, model.segmenter()).classifier.projections):
+    if model.untrimmed and not adaptable(_segmenter_of(model).classifier.projections):
         raise ConfigError(
             "this model cannot be adapted, since it reads only tracks, sensors or very few features",
             "add an annotated recording of the new setup to its project, and run that again",
         )
+
+
+def _segmenter_of(model: Model) -> EventSegmenter:
+    return Predictor.of_model(model, timeline=True).segmenter
 
 
 def _adapt_clips(
@@ -126,7 +130,7 @@ def _adapt_clips(
         *(model.classifier_in(unadapted_name(config, name)) for name in names), strict=True
     )
     views = list(dict.fromkeys(view for classifier in classifiers for view in classifier.weights))
-    labeller = replace(cast(Labeller, model.labeller), views=views)
+    labeller = replace(Predictor.of_model(model).labeller, views=views)
     clips = read_clips(labeller, with_known_labels(videos, config.classes), _clip_seconds(config), kept)
     _check_readable(clips.reasons, clips.unreadable)
     labels_N = class_indices(clips.videos, config.classes)
@@ -169,7 +173,7 @@ def _adapt_recordings(
     projections: dict[str, Projection] = {}
     for arrays in files.values():
         projections |= adaptable(read_classifier(arrays).projections)
-    segmenter = cast(EventSegmenter, model.segmenter())
+    segmenter = _segmenter_of(model)
     segmenter = replace(segmenter, classifier=replace(segmenter.classifier, projections=projections))
     steps = read_steps(segmenter, videos, kept)
     _check_readable(steps.reasons, steps.unreadable)
@@ -214,7 +218,7 @@ def _novelty_of(clips: NewClips, views: Collection[str]) -> Novelty:
 def _usual_remarks(reasons: Collection[str]) -> tuple[str, ...]:
     """Return the differences from the training that most reasons name. Damage is not among them."""
     counts = Counter(
-        clause for reason in reasons for clause in reason.split("; ") if clause.startswith(IN_VIEW)
+        clause for reason in reasons for clause in clauses_of(reason) if clause.startswith(IN_VIEW)
     )
     return tuple(clause for clause, count in counts.items() if 2 * count > len(reasons))
 

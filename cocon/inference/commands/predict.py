@@ -1,7 +1,7 @@
 """Label videos with a model, or by the names of classes without any training.
 
 Every video gets a row: video, label, score, and a reason if it is unlike the training, is damaged, or cannot
-be read (the exit status is then 3). With --output, the same command resumes after a stop.
+be read. Only the last gives the exit status 3. With --output, the same command resumes after a stop.
 The address of a stream, or the number of a camera, is watched until Ctrl-C; its rows are appended to a .csv.
 """
 
@@ -12,7 +12,6 @@ import contextlib
 import logging
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import partial
 from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -34,16 +33,13 @@ from cocon.files.videos import is_camera, is_stream
 from cocon.inference.commands.arguments import machine_of
 from cocon.inference.commands.embed import IncompleteError
 from cocon.inference.views.worker import head_start
-from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.text.terminal import say
 
 if TYPE_CHECKING:
     from cocon.datasets.manifest import Video
-    from cocon.inference.labeller import Labeller
     from cocon.inference.outputs.results import Results
+    from cocon.inference.predictor import Predictor
     from cocon.inference.saved_model.load import Model
-    from cocon.inference.views.extraction import Machine
-    from cocon.inference.views.features import FeatureExtractor
 
 log = logging.getLogger(__name__)
 
@@ -181,24 +177,18 @@ def _from_videos(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels
     from cocon.datasets.given_views import GivenViews
     from cocon.datasets.inputs import videos_from
     from cocon.datasets.preview import preview
-    from cocon.inference.labeller import zero_shot_labeller
+    from cocon.inference.commands.opening import classifiers_of, model_of, open_predictor
     from cocon.inference.observed import own_files, with_signals
     from cocon.inference.outputs.results import Results, check_format
     from cocon.inference.outputs.resume import resumed
-    from cocon.inference.predict import results_by_video
     from cocon.inference.readings import reading_for
-    from cocon.inference.saved_model.load import Model
     from cocon.inference.views.kept_chunks import kept_beside
     from cocon.video.reading import Reading
 
-    if not (args.model or args.labels or args.classifiers):
-        raise ConfigError(
-            "there is nothing to predict with", "give --model results/<name>/model, or classes with --labels"
-        )
     for path in args.output:  # the videos are known only once the model is open
         check_format(path, args.timeline, per_person=args.per_person)
     machine = machine_of(args)
-    model = Model(args.model, machine, args.batch_size) if args.model else None
+    model = model_of(args, machine)
     reads_signals = bool(model and model.config.reads_signals and not args.labels)
     reading = Reading()
     if model:
@@ -207,8 +197,6 @@ def _from_videos(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels
         videos = (
             videos_from(args.videos, signals=reads_signals) if args.table else videos_of(args, reads_signals)
         )
-    if args.fast and args.labels:
-        raise ConfigError("--fast chooses among the classifiers of a model", "leave out --fast or --labels")
     if args.labels:
         warn_if_given(
             args,
@@ -223,60 +211,31 @@ def _from_videos(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels
         log.info("%s", line)
     for path in args.output:
         check_format(path, args.timeline, videos)
-    trained = _finetuned(args, machine) if args.classifiers else model
-    with reading.applied(), trained.features if trained else _text_model(machine) as features:
-        scorer = trained if trained and not args.labels else zero_shot_labeller(args.labels, features)
-        predict = partial(
-            results_by_video, scorer, timeline=args.timeline, fast=args.fast, per_person=args.per_person
-        )
-        classes = scorer.config.classes if isinstance(scorer, Model) else scorer.classes
+    with reading.applied(), open_predictor(args, model, machine, timeline=args.timeline) as predictor:
         with own_files(videos):
-            evaluate, true = _evaluation(args, videos, classes, model) if args.evaluate else (None, {})
+            evaluate, true = _evaluation(args, videos, predictor, model) if args.evaluate else (None, {})
         if output:
             job = [model and model.config.checksum, args.labels, args.timeline, args.fast]
             job += filter(None, map(Reading.parameters, videos[0].readings.values()))
             if args.per_person:
                 job.append("per person")
             if args.classifiers:
-                files, weights = _classifiers(args)
+                files, weights = classifiers_of(args)
                 job += [{view: sha256_of(file) for view, file in files.items()}, weights]
             with (
                 kept_beside(output, job) as kept,
-                resumed(videos, partial(predict, kept=kept), output, job) as scored,
+                resumed(videos, predictor.resuming_from(kept).results_by_video, output, job) as scored,
             ):
                 results = _decoded(args, Results(scored, args.timeline))
                 yield results, true
         else:
-            results = _decoded(args, Results(chain.from_iterable(predict(videos)), args.timeline))
+            scored = list(chain.from_iterable(predictor.results_by_video(videos)))
+            results = _decoded(args, Results(scored, args.timeline))
             yield results, true
-    if isinstance(scorer, Model) and not args.timeline:
-        with own_files(videos):
-            scorer.warn_of_pseudo_labelled(videos)
-    if evaluate:
-        with own_files(videos):
+    with own_files(videos):
+        predictor.warn_of_pseudo_labelled(videos)
+        if evaluate:
             say(evaluate(results) if args.output and not args.timeline else f"\n{evaluate(results)}")
-
-
-def _classifiers(args: argparse.Namespace) -> tuple[dict[str, Path], dict[str, float]]:
-    """Return the files of the fine-tuned classifiers, and the weights of their views."""
-    from cocon.commands.arguments import parse_inputs
-    from cocon.config.load import parse_settings
-    from cocon.evaluation.settings import EnsembleSettings
-
-    files = parse_inputs(args.classifiers, "--classifiers")
-    return files, parse_settings(args.settings, EnsembleSettings).ensemble
-
-
-def _finetuned(args: argparse.Namespace, machine: Machine) -> Labeller:
-    from cocon.inference.finetuned import finetuned_labeller
-
-    return finetuned_labeller(*_classifiers(args), machine, args.batch_size)
-
-
-def _text_model(machine: Machine) -> FeatureExtractor:
-    from cocon.inference.views.published import published_features
-
-    return published_features([DEFAULT_TEXT_MODEL], machine)
 
 
 def _decoded(args: argparse.Namespace, results: Results) -> Results:
@@ -285,7 +244,7 @@ def _decoded(args: argparse.Namespace, results: Results) -> Results:
 
 
 def _evaluation(
-    args: argparse.Namespace, videos: Sequence[Video], classes: Sequence[str], model: Model | None
+    args: argparse.Namespace, videos: Sequence[Video], predictor: Predictor, model: Model | None
 ) -> tuple[Callable[[Results], str], TrueLabels]:
     """Return a function that scores results, and the true labels. These are read now, so a fault shows."""
     from cocon.inference.metrics import (
@@ -299,7 +258,8 @@ def _evaluation(
     from cocon.inference.timeline_metrics import scored_timelines
     from cocon.timelines.prediction.true_events import true_events
 
-    learned = model.learned if model and not args.labels else None
+    classes = predictor.classes
+    learned = predictor.model.learned if predictor.model else None
     if not args.labels:  # those are fitted on nothing
         warn_if_unknown(learned)
     if args.timeline:
@@ -409,9 +369,10 @@ def _from_shards(args: argparse.Namespace) -> None:
     )
     from cocon.evaluation.classifier import predict
     from cocon.files.written import replacing
+    from cocon.inference.commands.opening import classifiers_of
     from cocon.training.devices import world
 
-    files, weights = _classifiers(args)
+    files, weights = classifiers_of(args)
     with world(args.device, args.threads) as process:
         rows = predict(
             files,

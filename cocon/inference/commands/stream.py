@@ -9,15 +9,13 @@ from cocon.commands.arguments import warn_if_given
 from cocon.errors import ConfigError
 from cocon.files.growing_table import GrowingTable
 from cocon.inference.commands.arguments import machine_of
-from cocon.inference.labeller import Labeller, zero_shot_labeller
+from cocon.inference.commands.opening import model_of, open_predictor
 from cocon.inference.live import WindowLabeller, answers, window_settings
 from cocon.inference.outputs.result import NO_PERSON
 from cocon.inference.outputs.results import format_cells
 from cocon.inference.outputs.summary import Row
-from cocon.inference.saved_model.load import Model
+from cocon.inference.predictor import Predictor
 from cocon.inference.streams.stream import Source
-from cocon.inference.views.published import published_features
-from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.text.terminal import printable, say
 from cocon.timelines.prediction.scores import check_decoding
 from cocon.video import Region
@@ -38,9 +36,10 @@ def watch(args: argparse.Namespace) -> None:
     """Label the live source in ``args.videos`` until a signal stops the command."""
     _check(args)
     machine = replace(machine_of(args), quiet=True)  # or each window would have a progress bar
-    model = Model(args.model, machine, args.batch_size) if args.model else None
-    with model.features if model else published_features([DEFAULT_TEXT_MODEL], machine) as features:
-        _deliver(args, model if model and not args.labels else zero_shot_labeller(args.labels, features))
+    model = model_of(args, machine)
+    is_of_recordings = bool(model and model.untrimmed and not args.labels)
+    with open_predictor(args, model, machine, timeline=is_of_recordings) as predictor:
+        _deliver(args, predictor)
 
 
 def _check(args: argparse.Namespace) -> None:
@@ -52,12 +51,6 @@ def _check(args: argparse.Namespace) -> None:
             raise ConfigError(
                 f"--{option} does not apply to a camera or a stream", "leave it out, or record a video first"
             )
-    if not (args.model or args.labels):
-        raise ConfigError(
-            "there is nothing to predict with", "give --model results/<name>/model, or classes with --labels"
-        )
-    if args.fast and args.labels:
-        raise ConfigError("--fast chooses among the classifiers of a model", "leave out --fast or --labels")
     if args.top_k is not None and args.top_k < 1:
         raise ConfigError("--top-k must be at least 1")
     check_decoding(args.threshold, None)
@@ -67,13 +60,12 @@ def _check(args: argparse.Namespace) -> None:
     warn_if_given(args, _IGNORED, "it does not apply to a camera or a stream")
 
 
-def _deliver(args: argparse.Namespace, model: Model | Labeller) -> None:
+def _deliver(args: argparse.Namespace, predictor: Predictor) -> None:
     """Append each answer to the outputs, and then print it."""
     source = Source.of(args.videos[0])
-    settings = window_settings(model, args.fast, args.per_person)
-    label_window = WindowLabeller(model, args.threshold, args.fast, args.per_person)
-    classes = model.config.classes if isinstance(model, Model) else model.classes
-    is_ascii = all(text.isascii() for text in (source.name, *classes))
+    settings = window_settings(predictor)
+    label_window = WindowLabeller(predictor, args.threshold)
+    is_ascii = all(text.isascii() for text in (source.name, *predictor.classes))
     columns = _COLUMNS_PER_PERSON if args.per_person else _COLUMNS
     tables = [GrowingTable(path, columns, is_ascii) for path in dict.fromkeys(args.output)]
     log.info("labelling the last %.1f s of %s; Ctrl-C ends it", settings.seconds, source.name)

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 
 from cocon.inference.outputs.result import UNFAMILIAR, Result, are_per_person
 from cocon.text.terminal import printable
-from cocon.text.words import joined_clauses
+from cocon.text.words import clauses_of, joined_clauses
 
 log = logging.getLogger(__name__)
 
@@ -22,7 +22,7 @@ def log_warnings(results: Iterable[Result]) -> None:
     videos_by_remark = defaultdict(list)
     for result in answered:
         for warning in result.warnings:
-            for remark in warning.split("; "):
+            for remark in clauses_of(warning):
                 videos_by_remark[remark].append(_subject(result))
     unfamiliar = videos_by_remark.pop(UNFAMILIAR, [])
     frequent = {remark: videos for remark, videos in videos_by_remark.items() if len(videos) > _MAX_LINES}
@@ -30,7 +30,7 @@ def log_warnings(results: Iterable[Result]) -> None:
     said_once = {UNFAMILIAR, *frequent}
     for result in answered:
         for warning in result.warnings:
-            if rare_remarks := [remark for remark in warning.split("; ") if remark not in said_once]:
+            if rare_remarks := [remark for remark in clauses_of(warning) if remark not in said_once]:
                 log.warning("%s", printable(f"{_subject(result)}: {joined_clauses(*rare_remarks)}"))
     for remark, videos in frequent.items():
         log.warning("%s", printable(f"{videos[0]} and {len(videos) - 1:,} more: {remark}"))

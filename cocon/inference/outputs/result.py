@@ -9,6 +9,7 @@ from cocon.datasets.manifest import Video
 from cocon.inference.persons.person import Person
 from cocon.shards.format import FileState
 from cocon.signals.clock import SignalFile
+from cocon.text.words import clauses_of
 from cocon.timelines.prediction.scores import Scores, Segment
 from cocon.video.reading import Reading
 
@@ -73,6 +74,11 @@ class Result:
         if all(score < self.threshold for score in self.scores.values()):
             return None
         return max(self.scores, key=self.scores.__getitem__)
+
+    @property
+    def remarks(self) -> list[str]:
+        """The single remarks of ``reason``."""
+        return clauses_of(self.reason)
 
     @property
     def usable(self) -> bool:

@@ -22,7 +22,7 @@ from cocon.shards.format import FileState
 log = logging.getLogger(__name__)
 
 #: These remarks are about what an intact video shows.
-_NO_DAMAGE = {"", UNFAMILIAR, UNLIKE_ADAPTATION, MORE_PERSONS, NO_PERSON, OVERLAPPED}
+_NO_DAMAGE = {UNFAMILIAR, UNLIKE_ADAPTATION, MORE_PERSONS, NO_PERSON, OVERLAPPED}
 
 
 @contextlib.contextmanager
@@ -75,7 +75,7 @@ def resumed(
 
 
 def _is_undamaged(result: Result) -> bool:
-    return set(result.reason.split("; ")) <= _NO_DAMAGE
+    return set(result.remarks) <= _NO_DAMAGE
 
 
 def _key(video: Video, job: Any) -> str:

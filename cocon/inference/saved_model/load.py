@@ -3,7 +3,6 @@
 import logging
 import os
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import replace
 from functools import cached_property, partial
 from pathlib import Path
 from typing import Self, TypeVar
@@ -42,7 +41,6 @@ from cocon.inference.saved_model.learned import Learned
 from cocon.inference.saved_model.onnx_files import Encodes, verified_onnx
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor
-from cocon.inference.views.kept_chunks import KeptChunks
 from cocon.inference.views.observed import ObservedModel
 from cocon.inference.views.probabilities import WindowProbabilities
 from cocon.inference.views.reference import Reference
@@ -50,7 +48,6 @@ from cocon.registry.views import MOBILENET, view_named
 from cocon.text.words import counted
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
 from cocon.timelines.compat.read import read_classifier
-from cocon.timelines.prediction.scores import Segmenter
 from cocon.training.source_code import extraction_code, warn_of_changed_plugins
 
 log = logging.getLogger(__name__)
@@ -225,14 +222,14 @@ class Model:
         labeller = self.fast_labeller if fast else self.labeller
         return isinstance(labeller, Labeller) and self.features.reads_frames_in_memory(labeller.views)
 
-    def segmenter(self, fast: bool = False, kept: KeptChunks | None = None) -> Segmenter:
-        """Return what scores videos for their timelines; finished chunks of long ones stay in ``kept``."""
+    def segmenter(self, fast: bool = False) -> Labeller | EventSegmenter:
+        """Return what scores videos for their timelines."""
         if not self._of_events:
-            return replace(self.fast_labeller if fast else self.labeller, kept=kept)
+            return self.fast_labeller if fast else self.labeller
         if fast and FAST_EVENTS not in self._of_events:
             log.warning(_NOT_FAST)
             fast = False
-        return replace(self._of_events[FAST_EVENTS if fast else EVENTS], kept=kept)
+        return self._of_events[FAST_EVENTS if fast else EVENTS]
 
     @cached_property
     def _of_events(self) -> dict[str, EventSegmenter]:

@@ -1,17 +1,15 @@
 """The interfaces that every kind of timeline shares.
 
-A timeline is made in two steps. A :class:`Segmenter` computes :class:`Scores` over time, which is slow, so
+A timeline is made in two steps. A classifier computes :class:`Scores` over time, which is slow, so
 they can be kept in a file. Decoding them into segments then takes milliseconds.
 """
 
 from abc import ABC, abstractmethod
-from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import Any, ClassVar, NamedTuple, Protocol
+from typing import Any, ClassVar, NamedTuple
 
 import numpy as np
 
-from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError
 from cocon.timelines.annotations import NONE as NONE
 from cocon.timelines.classifier.intervals import interpolated
@@ -68,13 +66,6 @@ class Scores(ABC):
     def span(self) -> tuple[float, float]:
         """The start and the end of the video, in seconds."""
         return float(self.times[0, 0]), float(self.times[-1, 1])
-
-
-class Segmenter(Protocol):
-    """Anything that computes scores over time from videos."""
-
-    def scores(self, videos: Sequence[Video]) -> Iterator[tuple[Scores | None, str]]:
-        """Yield each video's scores, or None if it is unreadable, and what is wrong with it."""
 
 
 def check_decoding(threshold: float | None, min_duration: float | None) -> None:

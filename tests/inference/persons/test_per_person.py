@@ -13,9 +13,9 @@ from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError
 from cocon.inference.in_memory import write_losslessly
 from cocon.inference.outputs.results import Results
-from cocon.inference.persons.labelling import labeller_of_persons
 from cocon.inference.persons.live import LivePersons
 from cocon.inference.persons.scene import find_persons
+from cocon.inference.predictor import Predictor
 from cocon.inference.saved_model.load import Model
 from cocon.inference.streams.stream import Window
 from cocon.inference.views.extraction import Extractor
@@ -166,7 +166,7 @@ def test_a_gap_in_a_recording_or_a_stream_ends_all_numbers(model: Model) -> None
 def test_a_model_of_recordings_is_refused(model: Model, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Model, "untrimmed", True)
     with pytest.raises(ConfigError, match="need a model of clips"):
-        labeller_of_persons(model)
+        Predictor.of_model(model).for_persons()
 
 
 def test_the_detector_finds_two_rendered_persons(model: Model, tmp_path: Path) -> None:

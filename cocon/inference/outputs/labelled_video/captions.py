@@ -10,6 +10,7 @@ import numpy as np
 from cocon.datasets.time_columns import in_seconds
 from cocon.inference.outputs.result import Result
 from cocon.inference.persons.person import Person
+from cocon.text.words import clauses_of
 from cocon.timelines.annotations.subtitles import POINT_SHOWN
 from cocon.timelines.prediction.scores import NONE
 from cocon.video import Footage, Region, Span, frame_times
@@ -76,7 +77,7 @@ def _captions_of(result: Result) -> Iterator[Caption]:
 
     note = ""
     if result.warnings:
-        note = f"{'uncertain' if has_answer else 'no label'}: {result.warnings[0].partition('; ')[0]}"
+        note = f"{'uncertain' if has_answer else 'no label'}: {clauses_of(result.warnings[0])[0]}"
     yield Caption(subject, span, note=note)
     if result.scores:
         yield labelled(span, result.label, max(result.scores.values()))
