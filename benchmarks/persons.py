@@ -89,7 +89,11 @@ def refitted(
     p_NC = classifier.probabilities({view: features[view].vectors(ids) for view in views})
     labels = {video: split.classes[number] for video, number in zip(ids, p_NC.argmax(1), strict=True)}
     labeller = replace(
-        labeller, views=list(classifier.weights), probabilities=classifier.probabilities, novelty=Novelty()
+        labeller,
+        views=list(classifier.weights),
+        probabilities=classifier.probabilities,
+        novelty=Novelty(),
+        classifier=classifier,
     )
     return labeller, labels
 

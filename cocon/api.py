@@ -18,14 +18,26 @@ from sklearn.utils.metadata_routing import UNUSED
 from sklearn.utils.validation import check_is_fitted
 
 from cocon.config import merged
-from cocon.datasets.arrays import PathLike, Videos, listed_videos, per_video, unique_videos
+from cocon.datasets.arrays import (
+    PathLike,
+    Videos,
+    has_rows,
+    label_sets_per_video,
+    listed_videos,
+    per_video,
+    unique_videos,
+)
 from cocon.datasets.given_views import Folders, GivenViews, Rates
+from cocon.datasets.label_sets import SEPARATOR, cell_of, indicators
 from cocon.datasets.manifest import Video
+from cocon.datasets.own.labels import combined_labels
 from cocon.errors import CheckpointError, ConfigError, DatasetError
 from cocon.inference.adaptation.adapt import adapt_model
 from cocon.inference.adaptation.labels import with_folder_labels
 from cocon.inference.class_names import class_named
 from cocon.inference.embedding import space_of_model
+from cocon.inference.explanation.explain import explain
+from cocon.inference.explanation.explanation import Explanations
 from cocon.inference.in_memory import AnyVideos, InMemory, as_files, is_in_memory
 from cocon.inference.live import Answer, WindowLabeller, answers, window_settings
 from cocon.inference.metrics import (
@@ -35,6 +47,7 @@ from cocon.inference.metrics import (
     warn_if_unknown,
     warn_of_learned,
 )
+from cocon.inference.multi_label_metrics import ScoredLabelSets, true_label_sets
 from cocon.inference.observed import own_files, with_signals
 from cocon.inference.outputs.remarks import log_warnings
 from cocon.inference.outputs.result import Result
@@ -91,7 +104,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             train it. None: all.
 
     Attributes:
-        classes_: the labels, sorted; the columns of :meth:`predict_proba`.
+        classes_: the labels, sorted or as in an indicator matrix; the columns of :meth:`predict_proba`.
         metrics_: the accuracies on held-out videos, a dictionary per view and protocol; with a table of
             events the last one, of the protocol ``timeline``, has the figures of the timelines.
 
@@ -149,7 +162,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
 
         Args:
             videos: without ``y`` a folder with a folder per class, or a table with a column ``label``.
-            y: a label per video; None or "" for a video that is only pretrained on.
+            y: a label per video; None or "" for a video that is only pretrained on. For several labels per
+                video, an indicator matrix (N, C), or a list of labels for each.
             groups: a person or recording per video; the videos of a group are held out together.
             table: the labels or events of the folder ``videos``, as for ``cocon run FOLDER --table FILE``.
             columns: where that table has unusual names, as ``--column`` says: ``{"label": "Verhalten"}``.
@@ -174,6 +188,9 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             )
         require_training()
         training_videos, labels = _training_data(videos, y, groups, table)
+        has_label_rows = has_rows(y)
+        if has_label_rows:
+            columns = {"separator": SEPARATOR}
         machine = self._machine({})
         sources = self.published_models
         model_views = [self.model_views] if isinstance(self.model_views, str) else self.model_views
@@ -198,6 +215,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             parameters = _as_json(
                 {"labels": non_text_labels, "recipe": self.recipe, "settings": self.settings}
             )
+            if has_label_rows:  # their order, and those that no video has
+                parameters["labels"] = _as_json(labels)
             if model_views:
                 parameters["model_views"] = list(model_views)
             if parameters != config.estimator:
@@ -264,6 +283,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         """Return the likeliest class of each video, (N,); an unreadable one gets None and a warning.
 
         The arguments are those of :meth:`annotate`. A video below the ``threshold`` gets None as well.
+        A model of several labels returns an indicator matrix (N, C), in which such videos have only zeros.
 
         Examples:
             >>> cocon.load("run/results/videos/model").predict("new/a.mp4").tolist()
@@ -272,6 +292,11 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             ['walk']
         """
         check_decoding(threshold, None)
+        if self._model.config.multi_label:
+            results = self.annotate(videos, threshold=threshold, views=views, rate=rate)
+            _warn_if_unreadable({result.video: result.reason for result in results if not result.usable})
+            cells = [cell_of(map(str, result.labels)) for result in results]
+            return indicators(cells, list(map(str, self.classes_))).astype(int)
         return self._likeliest(self.predict_proba(videos, views=views, rate=rate), threshold or 0.0)
 
     def _likeliest(self, p_NC: np.ndarray, threshold: float = 0.0) -> np.ndarray:
@@ -301,13 +326,17 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
     def _probabilities(self, results: Results) -> np.ndarray:
         _warn_if_unreadable({result.video: result.reason for result in results if not result.usable})
         labels = list(self._labels.values())
-        rows = [[result.scores.get(labels[column], np.nan) for column in self._columns] for result in results]
+        rows = []
+        for result in results:
+            default = 0.0 if result.usable else np.nan  # a column of zeros in training is no class
+            rows.append([result.scores.get(labels[column], default) for column in self._columns])
         return np.array(rows, np.float32 if all(result.usable for result in results) else np.float64)
 
     def score(self, X: AnyVideos, y: Iterable[Any], sample_weight: Sequence[float] | None = None) -> float:
         """Return the accuracy; a video that cannot be read counts as wrong.
 
         If the model was fitted on some of the videos, a warning counts them and gives the others' accuracy.
+        With several labels per video, all must be right, as in scikit-learn.
 
         Examples:
             >>> cocon.load("run/results/videos/model").score(["new/a.mp4", "gone.mp4"], ["jump", "walk"])
@@ -315,11 +344,9 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         """
         with self._given(X, None, None) as (model, listed):
             results = _results(Predictor.of_model(model), listed, self._labels)
-            predicted = self._likeliest(self._probabilities(results)).tolist()
             is_learned = self._learned_among(listed)
-        pairs = zip(predicted, self._as_classes(per_video(y, "labels", len(predicted))), strict=True)
-        correct_N = np.array([label is not None and label == true for label, true in pairs])
-        weights_N = np.ones(len(predicted)) if sample_weight is None else np.asarray(sample_weight)
+        correct_N = self._are_correct(results, y)
+        weights_N = np.ones(len(results)) if sample_weight is None else np.asarray(sample_weight)
         accuracy = float(np.average(correct_N, weights=weights_N))
         if is_learned and any(is_learned):
             new_N = ~np.array(is_learned)
@@ -328,6 +355,17 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             )
             warn_of_learned(sum(is_learned), len(is_learned), others)
         return accuracy
+
+    def _are_correct(self, results: Results, y: Iterable[Any]) -> np.ndarray:
+        predicted = self._likeliest(self._probabilities(results)).tolist()
+        if self._model.config.multi_label:
+            predicted = [cell_of(map(str, result.labels)) if result.usable else None for result in results]
+            true, _ = label_sets_per_video(y, len(results), self.classes_.tolist())
+        else:
+            true = self._as_classes(per_video(y, "labels", len(results)))
+        return np.array(
+            [label is not None and label == right for label, right in zip(predicted, true, strict=True)]
+        )
 
     def evaluate(
         self,
@@ -356,6 +394,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             ``n``, ``precision``, ``recall`` and ``f1``. A video that cannot be read counts as wrong. The
             interval respects a table's column ``group``, and ``groups`` is their number.
             With a ``table``, the figures of timelines, as in the last row of ``metrics_``.
+            A model of several labels has ``map``, ``macro_f1`` and ``micro_f1`` in the place of accuracies,
+            each with its ``value``, ``low`` and ``high``.
             ``learned`` counts the videos, or with a ``table`` the seconds, that the model was fitted on, and
             ``others`` has the figures of the rest, or None if nothing is left. Both are None for a model
             from before 0.14.0, which does not know its training videos.
@@ -378,6 +418,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
                     timelines = _results(Predictor.of_model(model, timeline=True), listed)
                     warn_if_unknown(model.learned)
                     return scored_timelines(annotated, timelines, names, model.learned).as_dict()
+            if model.config.multi_label:
+                return self._scored_label_sets(listed, y, columns).as_dict()
             labels = true_labels(listed, self._labels) if y is None else per_video(y, "labels", len(listed))
             true = self._as_classes(labels)
             results = _results(Predictor.of_model(model), listed, self._labels)
@@ -386,6 +428,52 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             is_learned = self._learned_among(listed)
             groups = true_groups(listed, [None if label is None else str(label) for label in true])
             return classification_metrics(true, predicted, self.classes_.tolist(), is_learned, groups)
+
+    def _scored_label_sets(
+        self, videos: Sequence[Video], y: Iterable[Any] | None, columns: Mapping[str, Any] | None
+    ) -> ScoredLabelSets:
+        config = self._model.config
+        if y is not None:
+            cells, _ = label_sets_per_video(y, len(videos), self.classes_.tolist())
+            videos = [replace(video, label=cell) for video, cell in zip(videos, cells, strict=True)]
+        true = true_label_sets(videos, config.classes, config.columns.changed_by(columns))
+        results = _results(Predictor.of_model(self._model), videos)
+        _warn_if_unreadable({result.video: result.reason for result in results if not result.usable})
+        return ScoredLabelSets.of(videos, true, results, config.classes, self._learned_among(videos))
+
+    def explain(
+        self,
+        videos: AnyVideos,
+        *,
+        fast: bool = False,
+        views: Folders | None = None,
+        rate: Rates | None = None,
+    ) -> Explanations:
+        """Say why each clip gets its labels, as ``cocon predict --explain`` does, by 33 predictions of it.
+
+        The arguments are those of :meth:`annotate`.
+
+        Returns:
+            A list with an :class:`~cocon.inference.explanation.explanation.Explanation` for each label of
+            each readable video. Its ``save`` writes the page.
+
+        Raises:
+            ConfigError: the model was trained on recordings.
+
+        Examples:
+            >>> (why,) = cocon.load("run/results/videos/model").explain("new/a.mp4")
+            >>> why.label, why.runner_up, why.heat_map.shape
+            ('jump', 'walk', (5, 5))
+        """
+        explanations = Explanations()
+        with self._given(videos, views, rate) as (model, listed), own_files(listed):
+            for result, of_video in explain(Predictor.of_model(model, fast=fast), listed):
+                if not result.usable:
+                    _warn_if_unreadable({result.video: result.reason})
+                for one in of_video:
+                    runner_up = self._labels.get(one.runner_up)
+                    explanations.append(replace(one, label=self._labels[one.label], runner_up=runner_up))
+        return explanations
 
     def timeline(
         self,
@@ -599,6 +687,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         tags = super().__sklearn_tags__()
         tags.input_tags.one_d_array = tags.input_tags.string = True
         tags.target_tags.required = False
+        tags.classifier_tags.multi_label = True
         return tags
 
     def __setstate__(self, state: dict[str, Any]) -> None:
@@ -663,12 +752,15 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         self._folder = folder.absolute()
         self._interpreters = interpreters or {}
         typed_labels = {str(label).strip(): label for label in (*config.estimator.get("labels", ()), *labels)}
-        self._labels = {name: typed_labels.get(name, name) for name in config.classes}
+        names = [*typed_labels, *config.classes] if config.multi_label else config.classes
+        self._labels = {name: typed_labels.get(name, name) for name in names}
         labels = list(self._labels.values())
         # numpy would make texts of all.
         has_mixed_types = len({isinstance(label, str) for label in labels}) > 1
         named_C = np.array(labels, object if has_mixed_types else None)
-        self._columns = np.arange(len(labels)) if has_mixed_types else np.argsort(named_C)
+        self._columns = (
+            np.arange(len(labels)) if has_mixed_types or config.multi_label else np.argsort(named_C)
+        )
         self.classes_: np.ndarray = named_C[self._columns]
         self.metrics_ = list(config.accuracy)
         if config.timelines:
@@ -870,10 +962,18 @@ def _training_data(
     if is_in_memory(videos):
         raise ConfigError("training needs the paths of videos", "write them to files first")
     listed = listed_videos(videos)
-    labels = []
-    if y is not None:
+    labels: list[Any] = []
+    if has_rows(y):
+        cells, labels = label_sets_per_video(y, len(listed))
+        listed = [replace(video, label=cell) for video, cell in zip(listed, cells, strict=True)]
+    elif y is not None:
         labels = per_video(y, "labels", len(listed))
         listed = [replace(video, label=_text(label)) for video, label in zip(listed, labels, strict=True)]
+    if not has_rows(y) and (combined := combined_labels(video.label for video in listed)):
+        raise DatasetError(
+            f"{next(iter(combined))!r} is several labels",
+            'give y as a list of labels for each video, or call fit("videos/", table="labels.csv")',
+        )
     if groups is not None:
         names = map(_text, per_video(groups, "groups", len(listed)))
         listed = [replace(video, group=name) for video, name in zip(listed, names, strict=True)]

@@ -207,6 +207,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # largest number of hours that are extracted; of longer footage, half of them are a sample of all recordings, and
     # the rest favours chunks with events [number > 0]
     max_hours: 10
+    multi_label: false  # a clip may have several labels, or none; cocon run FOLDER sets it for such a table
     columns:  # how the table is read, where its names are unusual; --column sets it
       video: ''  # the column with the video
       # the columns, tiers or Label Studio's tags with the labels; tier: the names of ELAN's tiers are the labels [list,
@@ -222,6 +223,12 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
       # the observer whose labels are used for training if several have scored a recording; empty: the one with the most
       # recordings
       reference: ''
+      # the character between the labels of a clip that has several, or the word space; it implies multi_label; empty:
+      # whatever clearly separates them
+      separator: ''
+      # with multi_label, what an empty cell means: that nobody has labelled the clip, or that it has none of the labels
+      # [unlabelled or none]
+      empty: unlabelled
 
 recipes:  # by name; how the videos of a dataset become views, encoders and accuracies
   r18_128:  # The settings of extraction, pretraining and evaluation, by default those of the paper's text.

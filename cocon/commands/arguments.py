@@ -38,8 +38,9 @@ def add_columns(parser: argparse.ArgumentParser) -> None:
         key=_column_key,
         metavar="KEY=NAME",
         help="for a table with unusual column names: the column or tier with the video, label, start, end, "
-        "duration or observer, as label=Verhalten; unit=s, ms, min or frames; or reference=NAME, the "
-        "observer to learn from. May be repeated",
+        "duration or observer, as label=Verhalten; unit=s, ms, min or frames; reference=NAME, the "
+        "observer to learn from; for several labels per clip, separator=CHARACTER or space, and empty=none. "
+        "May be repeated",
     )
 
 

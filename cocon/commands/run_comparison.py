@@ -63,6 +63,8 @@ def compare_accuracy(config: Config, name: str) -> str:
     file = config.results / name / _FILE
     if headline := form_named(config.datasets[name].form).headline:
         return _compare_headlines(file, resolve_name(headline))
+    if config.datasets[name].is_multi_label:
+        return _compare_headlines(file, _multi_label_headline)
     now = _outcome(config, name) if uses_unlabelled(config.datasets[name]) else None
     before = _read(file)
     if now is None or (before and before.results == now.results):
@@ -102,6 +104,11 @@ def _compare_headlines(file: Path, headline_of: Callable[[Path], str]) -> str:
     if "headline" not in before:
         return ""
     return f"{now['headline']}\n  the previous run had {before['headline']}"
+
+
+def _multi_label_headline(results: Path) -> str:
+    result = read_summary(results / "summary.json").multi_label
+    return result.metrics.headline if result else ""
 
 
 def _read(file: Path) -> _Outcome | None:

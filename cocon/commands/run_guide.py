@@ -131,7 +131,7 @@ class Guide:
 
     def describe_table(self, section: FolderDataset, listing: Listing) -> None:
         """Say which classes there are, and which videos and labels are not used."""
-        if classes := classes_by_split(listing.videos):
+        if classes := classes_by_split(listing.videos, multi_label=section.is_multi_label):
             say(classes)
         seconds = [
             replace(second, origin="")  # it may share its folder with its video, which counts once
@@ -150,7 +150,8 @@ class Guide:
 
     def say_what_to_label(self) -> None:
         """After the run, name the command that suggests further labels, if there is anything to label."""
-        if not uses_unlabelled(self.config.datasets[self.name]):
+        section = self.config.datasets[self.name]
+        if section.is_multi_label or not uses_unlabelled(section):
             return
         videos = read_manifest(self.results / "manifest.csv")
         if any(not video.label and TRAIN in video.splits.values() for video in videos):

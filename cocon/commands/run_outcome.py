@@ -74,6 +74,8 @@ def _say_where_results_are(config: Config, name: str, targets: Sequence[str]) ->
         if headline.class_mean:
             say(headline.class_mean.in_words)
         say(f"{headline.title}: {100 * headline.accuracy.value:.1f} %{warnings}")
+    elif summary.multi_label:
+        say(summary.multi_label.metrics.headline)
     say(f"report: {(folder / 'report.html').absolute()}")
     if f"model_{name}" in targets:
         say(f"model: {(folder / 'model').absolute()}")

@@ -16,13 +16,14 @@ from pydantic import RootModel
 from cocon.commands.arguments import add_table_files
 from cocon.config.load import parse_settings
 from cocon.config.schema import Config
-from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
+from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest, splits_of
 from cocon.datasets.own.equal_files import notes_on_copies
-from cocon.datasets.splits import ON_VALIDATION
+from cocon.datasets.splits import ON_VALIDATION, divided_groups
 from cocon.errors import ConfigError
 from cocon.evaluation.audit import Audit, Duplicates, read_audit
 from cocon.evaluation.by_class import ByClass, judge_classes
 from cocon.evaluation.metrics import Task
+from cocon.evaluation.multi_label import LabelScores, MultiLabelResult, write_label_predictions
 from cocon.evaluation.paper import Setting, whole_table
 from cocon.evaluation.predictions import write_predictions
 from cocon.evaluation.pretraining_gain import pretraining_gains
@@ -36,10 +37,11 @@ from cocon.evaluation.summary import (
     write_summary,
 )
 from cocon.evaluation.summary_text import format_cells, format_summary
-from cocon.evaluation.training_notes import notes_on
+from cocon.evaluation.training_notes import notes_of_training, notes_on
 from cocon.files import output_file, write_csv, write_json
 from cocon.registry.forms import code_or, form_named
-from cocon.text.terminal import say
+from cocon.text.terminal import printable, say
+from cocon.text.words import counted, listed
 
 
 class Seen(RootModel[dict[str, tuple[int, int]]]):
@@ -80,6 +82,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--protocol", default="", help="the saved model's protocol, which gives the main result"
     )
+    about = "the metrics are of clips with several labels, which --manifest has"
+    parser.add_argument("--multi-label", action="store_true", help=about)
     add_table_files(parser)
     about = "a .csv to write with the main prediction for each test clip (not with --show or --paper)"
     parser.add_argument("--predictions", type=output_file, metavar="FILE", help=about)
@@ -103,7 +107,7 @@ def run(args: argparse.Namespace) -> None:
             say(warning)
         return
     audit = read_audit(args.audit) if args.audit else Audit({})
-    stored = read_results(args.metrics or ())
+    stored = {} if args.multi_label else read_results(args.metrics or ())
     scores = {result.task: path.with_suffix(".npz") for path, result in stored.items()}
     results = [
         reviewed(result, scores[result.task], audit.duplicates.get(result.task.split, Duplicates()))
@@ -119,19 +123,57 @@ def run(args: argparse.Namespace) -> None:
     videos = read_manifest(args.manifest) if args.manifest else []
     notes += notes_on_copies(videos)
     notes += audit.shortcuts
+    if args.metrics and setting and setting.kind == "folder":
+        notes += _notes_on_divided_groups(videos)
     summary = Summary(
         results, seen, notes, setting, len(audit.label_issues), args.no_accuracy or "", protocol=args.protocol
     )
-    groups = {video.id: video.group for video in videos}
-    summary = with_intervals(summary, scores, groups)
-    if args.manifest:
-        gains = pretraining_gains(summary.reported, scores, groups)
-        by_class = _by_class(summary, scores, audit, videos)
-        summary = replace(summary, gains=gains, by_class=by_class)
-    if args.predictions:
-        write_predictions(args.predictions, _headline_scores(summary, scores) or [], videos)
+    if args.multi_label and args.metrics:
+        summary = _with_multi_label(summary, args, audit, videos)
+    else:
+        groups = {video.id: video.group for video in videos}
+        summary = with_intervals(summary, scores, groups)
+        if args.manifest:
+            gains = pretraining_gains(summary.reported, scores, groups)
+            by_class = _by_class(summary, scores, audit, videos)
+            summary = replace(summary, gains=gains, by_class=by_class)
+        if args.predictions:
+            write_predictions(args.predictions, _headline_scores(summary, scores) or [], videos)
     write_summary(summary, args.output, args.csv)
     say(format_summary(summary))
+
+
+def _notes_on_divided_groups(videos: Sequence[Video]) -> list[str]:
+    """Return a sentence on the groups that have labelled videos on both sides of a split, if any has."""
+    labelled = [video for video in videos if video.label]
+    groups = sorted({group for split in splits_of(videos) for group in divided_groups(labelled, split)})
+    if not groups:
+        return []
+    return [
+        f"Training and test both have clips of {counted(len(groups), 'group')}: "
+        f"{printable(listed(groups, 3))}. The result may be too high for new groups, so give "
+        "all clips of a group the same split."
+    ]
+
+
+def _with_multi_label(
+    summary: Summary, args: argparse.Namespace, audit: Audit, videos: Sequence[Video]
+) -> Summary:
+    """Add the result of clips with several labels, and write their predictions if these are asked for."""
+    if not videos:
+        raise ConfigError("--multi-label needs the true labels", "give --manifest")
+    tests = list(map(LabelScores.load, args.metrics))
+    if args.predictions:
+        write_label_predictions(args.predictions, tests, videos)
+    notes = list(summary.notes)
+    for name in dict.fromkeys(test.task.pretraining for test in tests) if args.encoders else ():
+        notes += notes_of_training(args.encoders / name / "log.jsonl", name)
+    if copies := sorted({video for found in audit.duplicates.values() for video in found.copies}):
+        notes.append(
+            f"The training has copies of {counted(len(copies), 'test clip')}, so the result may be too high: "
+            f"{printable(listed(copies, 3))}."
+        )
+    return replace(summary, notes=notes, multi_label=MultiLabelResult.of(tests, videos))
 
 
 def _headline_scores(summary: Summary, scores: Mapping[Task, Path]) -> list[ClassScores] | None:

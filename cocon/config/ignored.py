@@ -9,6 +9,7 @@ from cocon.config.backends import GPU_BACKENDS
 from cocon.config.compat.defaults import frozen_recipes
 from cocon.config.keys_read import RUNNING, defaults_of
 from cocon.config.schema import Config, Running, Section
+from cocon.config.schema.evaluation import NO_HEADS
 from cocon.registry.encoders import TCN
 from cocon.registry.protocols import FRAMES, PROTOCOLS
 from cocon.versions import __version__
@@ -152,6 +153,9 @@ def _unused_recipe_keys(config: Config, name: str) -> Iterator[str]:
     on_frames = [PROTOCOLS[evaluation.kind(name)].reads == FRAMES for name in evaluation.protocols]
     if not any(on_frames) and "finetune_pretrainings" in evaluation.model_fields_set:
         yield f"{prefix}.evaluation.finetune_pretrainings is not read: no protocol trains on frames"
+    for dataset in datasets:
+        if config.datasets[dataset].is_multi_label and (any(on_frames) or evaluation.heads != NO_HEADS):
+            yield f"{prefix}.evaluation: {dataset} is multi-label, so it gets no fine-tuning and no heads"
     if all(on_frames) and "pretrainings" in evaluation.model_fields_set and not evaluation.saves_finetuned:
         yield f"{prefix}.evaluation.pretrainings is not read: all protocols train on frames"
     pretraining_recipes = {config.datasets[config.trained_on(dataset)].recipe for dataset in config.datasets}

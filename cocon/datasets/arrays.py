@@ -3,13 +3,15 @@
 import os
 import tempfile
 import warnings
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import compress
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
 from cocon.datasets.inputs import videos_from
+from cocon.datasets.label_sets import SEPARATOR, cell_of
 from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError, DatasetError
 
@@ -78,6 +80,57 @@ def per_video(values: Iterable[Any], what: str, videos: int) -> list[Any]:
                     f"the labels {earlier!r} and {value!r} are equal as strings", "use one type"
                 )
     return plain_values
+
+
+def has_rows(labels: Any) -> bool:
+    """Return whether labels are a matrix, or a collection for each video, and not one for each."""
+    if hasattr(labels, "toarray"):  # a sparse matrix
+        return True
+    if labels is None or isinstance(labels, str | Mapping | Iterator):
+        return False
+    return any(map(_is_row, _as_list(labels)))
+
+
+def label_sets_per_video(
+    values: Any, videos: int, classes: Sequence[Any] = ()
+) -> tuple[list[str], list[Any]]:
+    """Return each video's labels as the cell of a manifest, and all labels in the order of their columns.
+
+    Args:
+        values: an indicator matrix (N, C), or a list of labels for each video. None, or a row of NaN, stands
+            for a video that nobody has labelled.
+        videos: the number of videos.
+        classes: the labels of a matrix's columns. A ``DataFrame`` has its own, and the default is 0, 1, ...
+
+    Raises:
+        ConfigError: the shape does not fit, a matrix has other values than 0 and 1, or a label a semicolon.
+    """
+    names = list(getattr(values, "columns", classes))
+    values = values.toarray() if hasattr(values, "toarray") else values
+    entries = list(np.asarray(values) if hasattr(values, "__array__") else values)
+    if len(entries) != videos:
+        raise ConfigError(f"there are {videos} videos and {len(entries)} labels", "give a row for each video")
+    rows = {}
+    for number, entry in enumerate(entries):
+        row = list(map(_plain_value, entry if _is_row(entry) or isinstance(entry, set) else [entry]))
+        if set(row) != {None}:
+            rows[number] = row
+    distinct = {label for row in rows.values() for label in row}
+    widths = set(map(len, rows.values()))
+    if len(widths) == 1 and distinct and distinct <= {0, 1}:
+        names = names or list(range(max(widths)))
+        if {len(names)} != widths:
+            raise ConfigError(f"the matrix has {max(widths)} columns, and the model {len(names)} labels")
+        rows = {number: list(compress(names, row)) for number, row in rows.items()}
+    elif getattr(values, "ndim", 0) > 1 or not all(isinstance(label, str | int) for label in distinct):
+        raise ConfigError(
+            "a matrix of labels may only hold 0 and 1", "or give a list of names for each video"
+        )
+    else:
+        names = sorted(distinct, key=lambda label: (isinstance(label, str), label))
+    if joined := [name for name in names if SEPARATOR in str(name)]:
+        raise ConfigError(f"the label {joined[0]!r} has a semicolon, which separates labels", "rename it")
+    return [cell_of(map(str, rows[number])) if number in rows else "" for number in range(videos)], names
 
 
 def _plain_value(value: Any) -> Any:

@@ -15,18 +15,22 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from cocon.datasets.frame_folders import reading_of
+from cocon.datasets.label_sets import labels_in
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import MISSING, REPAIRED, SKIPPED, TEST, TRAIN, Facts, Video, splits_of
 from cocon.datasets.own.folder import unread_columns
+from cocon.datasets.own.label_survey import notes_on_reading
 from cocon.datasets.own.labels import doubtful_labels
 from cocon.datasets.own.layout import LAYOUTS
 from cocon.datasets.own.likely_files import with_likely_file
 from cocon.datasets.own.ranges import check_ends, overlapping
 from cocon.datasets.own.unlabelled import is_untrimmed, why_no_accuracy
+from cocon.datasets.public.other_names import hint_on_other_names
 from cocon.datasets.published import archive_folder
 from cocon.datasets.registry import is_part, source
 from cocon.datasets.splits import (
     check_labels,
+    divided_groups,
     evaluated_splits,
     pretraining_splits,
     pretraining_videos,
@@ -91,7 +95,7 @@ def check_videos(
     duplicates = _same_files(videos) if settings.own else []
     findings = [
         *against_official(settings, videos),
-        *_spelling_faults(videos),
+        *_spelling_faults(_labels_of(settings, videos)),
         *_table_notes(settings, videos),
     ]
     if not (settings.observed and is_untrimmed(settings)):  # their ranges are not used as clips
@@ -105,9 +109,13 @@ def check_videos(
         files = list(dict.fromkeys(video.location for video in missing))
         total = len({video.location for video in videos})
         examples = "\n".join(f"    {with_likely_file(Path(file))}" for file in files[:_EXAMPLES])
+        hint = ""
+        if settings.published:
+            present = {file for _, _, names in os.walk(settings.videos) for file in names}
+            hint = hint_on_other_names(map(Path, files), present - {video.path.name for video in videos})
         raise DatasetError(
             f"{len(files):,} of {total:,} videos are missing, the first of them:\n{examples}",
-            advice_on_missing(name, settings),
+            hint or advice_on_missing(name, settings),
         )
     for finding in _classes_without_files(videos, missing):
         log.warning(f"dataset '{name}': {finding.sentence}")
@@ -156,7 +164,7 @@ def find(
     official = source(settings.kind).official
     yield from against_official(settings, videos)
     yield from _label_faults(settings, videos)
-    yield from _spelling_faults(videos)
+    yield from _spelling_faults(_labels_of(settings, videos))
     yield from _table_notes(settings, videos)
     if settings.own:
         yield from _pretraining_faults(settings, videos)
@@ -262,15 +270,22 @@ def _label_faults(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
     else:
         if reason := why_no_accuracy(settings, videos):
             yield Finding(reason, serious=False)
-        elif untested := untested_classes(videos):
+        elif not settings.is_multi_label and (untested := untested_classes(videos)):
             yield Finding(
                 f"trained on but not tested, for lack of test videos: {named(untested)}", serious=False
             )
 
 
-def _spelling_faults(videos: Sequence[Video]) -> Iterator[Finding]:
+def _labels_of(settings: Any, videos: Sequence[Video]) -> list[str]:
+    """Return every label of every video."""
+    if settings.is_multi_label:
+        return [label for video in videos for label in labels_in(video.label)]
+    return [video.label for video in videos if video.label]
+
+
+def _spelling_faults(given: Sequence[str]) -> Iterator[Finding]:
     """Report labels that look like spellings of one class, or like text in the wrong encoding."""
-    labels = sorted({video.label for video in videos if video.label})
+    labels = sorted(set(given))
     for label in labels:
         if label.isascii():
             continue
@@ -289,7 +304,11 @@ def _table_notes(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
     """Report unread columns of a user's table, and labels that may stand for no class or for several."""
     if settings.kind == "folder":
         unread = unread_columns(settings) if settings.form == CLIPS else ""
-        sentences = unread, *doubtful_labels({video.label for video in videos})
+        sentences = (
+            unread,
+            *doubtful_labels(_labels_of(settings, videos)),
+            *notes_on_reading(settings, videos),
+        )
         yield from (Finding(sentence, serious=False) for sentence in sentences if sentence)
 
 
@@ -307,12 +326,10 @@ def _pretraining_faults(settings: Any, videos: Sequence[Video]) -> Iterator[Find
 def _divided_groups(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
     """Report groups, such as a person or a scene, that have both training and test videos."""
     for split in evaluated_splits(settings, videos):
-        trained = Counter(video.group for video in videos if video.splits.get(split) == TRAIN)
-        tested = Counter(video.group for video in videos if video.splits.get(split) == TEST)
-        # Divided recordings are reported separately.
-        recordings = {video.id.rpartition("@")[0] for video in videos if video.span}
-        if both := sorted((trained.keys() & tested.keys()) - recordings):
-            examples = named(f"'{group}' ({trained[group]} train, {tested[group]} test)" for group in both)
+        if both := divided_groups(videos, split):
+            examples = named(
+                f"'{group}' ({train} train, {test} test)" for group, (train, test) in both.items()
+            )
             yield Finding(
                 f"split {split}: {len(both):,} group{'s are' if len(both) > 1 else ' is'} in train and test, "
                 f"{examples}",
@@ -322,6 +339,8 @@ def _divided_groups(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]
 
 def _untested_classes(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
     """Report folds that test only some classes, since their accuracies cannot be compared."""
+    if settings.is_multi_label:  # its folds are scored together
+        return
     labels = {video.label for video in videos if TEST in video.splits.values()}
     lacking = []
     for split in evaluated_splits(settings, videos):

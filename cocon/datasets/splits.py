@@ -180,6 +180,18 @@ def check_labels(settings: Any, videos: Sequence[Video]) -> None:
             )
 
 
+def divided_groups(videos: Sequence[Video], split: str) -> dict[str, tuple[int, int]]:
+    """Return the numbers of training and of test videos of each group that has both, in order.
+
+    The ranges of one recording do not count as a group here.
+    """
+    trained = Counter(video.group for video in videos if video.splits.get(split) == TRAIN)
+    tested = Counter(video.group for video in videos if video.splits.get(split) == TEST)
+    recordings = {video.id.rpartition("@")[0] for video in videos if video.span}
+    both = (trained.keys() & tested.keys()) - recordings - {""}
+    return {group: (trained[group], tested[group]) for group in sorted(both)}
+
+
 def untested_classes(videos: Sequence[Video]) -> list[str]:
     """Return the classes that have training videos, but no test video in any split."""
     learned = {video.label for video in videos if TRAIN in video.splits.values()}
@@ -204,6 +216,8 @@ def _tested_classes(videos: Sequence[Video], split: str, settings: Any) -> set[s
         if role == TEST and videos_of(videos, split, VALIDATION, labelled=True):
             hint = "set 'evaluate_on: validation' of this dataset, or write 'test' in place of 'validation'"
         raise DatasetError(f"split '{split}' has no labelled {role} video", hint)
+    if settings.is_multi_label:  # a combination of labels need not be on both sides
+        return set()
     for label in sorted(learned.keys() | tested.keys()):
         if has_folds and tested[label] and not learned[label]:
             raise DatasetError(

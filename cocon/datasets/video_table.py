@@ -13,9 +13,11 @@ from cocon.datasets.chunks import extent_of
 from cocon.datasets.columns import Row, check_found, known_names, named, read_rows, to_type, usual_column
 from cocon.datasets.cut_clips import open_clips
 from cocon.datasets.cut_columns import RegionColumns, open_range_columns, refuse_packed_region, region_columns
+from cocon.datasets.label_sets import cell_of, labels_in
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.folder import place_of
 from cocon.datasets.own.ranges import check_ends, with_ranges
+from cocon.datasets.own.wide_labels import join_label_columns
 from cocon.datasets.time_columns import RangeColumns
 from cocon.datasets.typed_ranges import with_typed_range, without_range
 from cocon.errors import DatasetError
@@ -48,7 +50,7 @@ def read_videos(path: Path, root: Path | None = None, columns: Columns | None = 
     folders = [root] if root else [path.with_suffix(""), path.parent]
     with open_clips(path, {**known_names(columns), "id": ()}, folders, columns) as table:
         ranges, regions = _name_columns(table, columns)
-        rows = read_rows(table)
+        rows = _with_labels_joined(read_rows(table))
     user_columns = [column for column in table.columns if column in ("label", "group", *table.unread)]
     for where, row in rows:
         if not row["video"]:
@@ -83,9 +85,9 @@ def _name_columns(table: Table, columns: Columns) -> tuple[RangeColumns | None, 
         table.rename(video, "video")
     table.need("video", hint=f"it needs video; or add {to_type('video', 'NAME')}")
     if len(columns.label) > 1:
-        raise DatasetError(f"a video of {table.path} has one label", "name one column of labels")
-    for label in columns.label:
-        table.rename(asked[label], "label")
+        join_label_columns(table, [asked[name] for name in columns.label])
+    elif columns.label:
+        table.rename(asked[columns.label[0]], "label")
     table.find("label")
     read = ["id", "video", "label", "group"]
     if ranges := open_range_columns(table, columns):
@@ -100,6 +102,19 @@ def _name_columns(table: Table, columns: Columns) -> tuple[RangeColumns | None, 
     if table.unread:
         table.notes.append(f"your own columns: {', '.join(table.unread)}")
     return ranges, regions
+
+
+def _with_labels_joined(rows: Sequence[Row]) -> list[Row]:
+    """Make one row of those that differ only in their labels."""
+    first_rows: dict[tuple[str, ...], dict[str, str]] = {}
+    kept = []
+    for where, row in rows:
+        first = first_rows.setdefault(tuple(cell for column, cell in row.items() if column != "label"), row)
+        if first.get("label") == row.get("label"):
+            kept.append((where, row))
+        else:
+            first["label"] = cell_of(labels_in(first["label"], row["label"]))
+    return kept
 
 
 def _rows_by_video(rows: Sequence[Row], part: str) -> list[list[Row]]:

@@ -15,6 +15,7 @@ from cocon.errors import ConfigError
 from cocon.evaluation.ensemble import best_views, fuse_features, fuse_probabilities, view_weights
 from cocon.evaluation.fusion import fuse_cheapest, fuse_weighted, read_teachers, scores_of, tradeoff_of
 from cocon.evaluation.metrics import Task, Tradeoff
+from cocon.evaluation.multi_label import LabelScores
 from cocon.evaluation.scores import ClassScores, Scores, groups_of, read_scores, write_result
 from cocon.evaluation.settings import EnsembleSettings
 from cocon.features.clips.table import check_view, pretraining_of, read_views
@@ -57,7 +58,7 @@ def evaluate_ensemble(job: EnsembleJob) -> None:
     """Write the metrics and the fused scores. Raises CoConError if the files do not belong together."""
     frozen = {view: 1.0 for view in job.inputs if view_named(view).is_frozen}
     weights = view_weights(job.inputs, frozen | job.settings.ensemble)
-    if PROTOCOLS[job.protocol].fuses_features(job.settings.ensemble_views):
+    if job.settings.multi_label or PROTOCOLS[job.protocol].fuses_features(job.settings.ensemble_views):
         _fuse_features(job, weights)
     else:
         _fuse_scores(job, weights)
@@ -93,6 +94,9 @@ def _fuse_features(job: EnsembleJob, weights: dict[str, float]) -> None:
     task = Task(dataset_name(job.manifest), pretraining, job.view, job.name or protocol, job.split, job.seed)
     videos = read_manifest(job.manifest)
     tables = oriented(tables, videos, job.split)
+    if settings.multi_label:
+        LabelScores.of_split(task, tables, videos).save(job.output)
+        return
     method = settings.ensemble_views
     groups = {video.id: video.group for video in videos}
     unlabelled = unlabelled_ids(videos, job.split) if settings.self_training else []

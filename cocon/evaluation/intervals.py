@@ -10,7 +10,7 @@ Axes: N videos, G groups, S seeds.
 
 import math
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 from statistics import NormalDist
@@ -33,6 +33,8 @@ _PRIOR_ERRORS = 0.25
 _VERY_FEW = 3.5
 #: Among more videos than this, very few errors are a Poisson count.
 _MANY = 50.5
+#: A jackknife that computes its figure anew joins the groups into at most so many blocks.
+_MAX_BLOCKS = 50
 
 #: For each split and test video, whether it was classified correctly with each seed, (seeds,).
 Hits = Mapping[str, Mapping[str, np.ndarray]]
@@ -182,6 +184,30 @@ def interval_of(hits_N: np.ndarray, ids: Sequence[str], groups: Mapping[str, str
     """Return the interval of the accuracy on one list of videos, given their hits, ids and groups."""
     hits = dict(zip(ids, hits_N[:, None], strict=True))
     return accuracy_interval(Sample.of({"": hits}, groups))
+
+
+def jackknife_interval(figure: Callable[[np.ndarray], float], groups_N: np.ndarray) -> Interval:
+    """Return the interval of a figure from 0 to 1 that is no mean over videos, such as an F1.
+
+    It is Wilson's, at the size at which a proportion would vary as much as the figure does.
+
+    Args:
+        figure: computes it for the videos of a mask, (N,).
+        groups_N: the number of each video's group, from 0. In a single group, the videos are the units.
+    """
+    from scipy.special import stdtrit
+
+    groups = int(groups_N.max()) + 1
+    units_N = groups_N if groups > 1 else np.arange(len(groups_N))
+    equal_units = len(units_N) ** 2 / float(np.sum(np.bincount(units_N) ** 2))
+    blocks_N = units_N % _MAX_BLOCKS
+    without_G = np.array([figure(blocks_N != block) for block in np.unique(blocks_N)])
+    t = float(stdtrit(max(min(equal_units, _MAX_BLOCKS) - 1, 1), (1 + LEVEL) / 2))
+    variance = (len(without_G) - 1) * float(without_G.var()) * (t / _Z) ** 2
+    value = round(figure(np.ones(len(groups_N), bool)), 12)
+    prior = _PRIOR_ERRORS / len(groups_N)
+    size = max((value * (1 - value) + prior) / (variance + prior / equal_units), 1.0)
+    return Interval(*wilson_interval(value * size, size), groups)
 
 
 def difference_interval(differences: Sample) -> Interval:

@@ -75,6 +75,7 @@ class EnsembleSettings(ClassifierSwitches, _OnFeatures):
         _DEFAULT.ensemble, description="weights of the late fusion"
     )
     ensemble_views: EnsembleViews = Field(_DEFAULT.ensemble_views, description=CHOICE_OF_VIEWS)
+    multi_label: bool = Field(False, description="whether the manifest gives a clip several labels, or none")
     bootstrap: PositiveInt = _BOOTSTRAP
 
 

@@ -26,6 +26,7 @@ from cocon.evaluation.class_tables import class_warnings
 from cocon.evaluation.headline import Headline
 from cocon.evaluation.intervals import Sample, accuracy_interval
 from cocon.evaluation.metrics import OPTIONAL, Result, Task, deviation, mean_class_accuracy, ranks_of
+from cocon.evaluation.multi_label import MultiLabelResult
 from cocon.evaluation.paper import PaperCell, Setting, cells_beside
 from cocon.evaluation.pretraining_gain import Gains, gain_sentence
 from cocon.evaluation.scores import groups_of, hits_in, read_scores
@@ -60,6 +61,7 @@ class Summary:
         gains: What pretraining adds to all views together, in the reported splits.
         protocol: The protocol of the headline, if the model is a fine-tuned one.
         by_class: The headline by class and by threshold, if it is that of a classifier of clips.
+        multi_label: The result of clips that may have several labels, which has no rows.
     """
 
     results: list[Result]
@@ -71,6 +73,7 @@ class Summary:
     gains: Gains = field(default_factory=dict)
     protocol: str = ""
     by_class: ByClass | None = None
+    multi_label: MultiLabelResult | None = None
 
     @property
     def own(self) -> bool:
@@ -123,7 +126,7 @@ class Summary:
 
         What :meth:`facts_on` tells of a public data set is not among them.
         """
-        warnings: list[str] = []
+        warnings = self.multi_label.warnings() if self.multi_label else []
         if self.own and self.by_class and self.is_main(headline.pretraining if headline else ""):
             warnings += class_warnings(self.by_class)
         if headline:
@@ -282,8 +285,15 @@ def write_summary(summary: Summary, output: Path, csv: Path) -> None:
     ranks = [f"r{k}" for k in ranks_of(results)]
     flat = [{**row, "ci95_low": row["ci95"][0], "ci95_high": row["ci95"][1]} for row in rows]
     optional = [key for key in (*OPTIONAL, "groups") if any(key in row for row in rows)]
-    write_csv(csv, flat, [*_IDENTITY, *_FIGURES, *ranks, *optional])
     document: dict[str, object] = {"rows": rows, "means": means_over_splits(results)}
+    if summary.multi_label:
+        document["multi_label"] = asdict(summary.multi_label)
+        labels = [
+            {"label": name, **asdict(label)} for name, label in summary.multi_label.metrics.classes.items()
+        ]
+        write_csv(csv, labels, list(labels[0]))
+    else:
+        write_csv(csv, flat, [*_IDENTITY, *_FIGURES, *ranks, *optional])
     for key in ("seen", "notes", "warnings", "label_issues", "no_accuracy", "protocol"):
         if value := getattr(summary, key):
             document[key] = value

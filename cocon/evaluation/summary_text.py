@@ -30,7 +30,14 @@ def format_summary(summary: Summary, *, brief: bool = False) -> str:
     """
     width = terminal_width()
     paragraphs = []
-    if not summary.results:
+    if summary.multi_label:
+        headings, *rows = summary.multi_label.metrics.table()
+        shown = rows[:_MOST_CLASSES] if brief else rows
+        paragraphs += [wrapped(summary.multi_label.lines(), width), aligned([headings, *shown])]
+        lines = [summary.seen_note]
+        if len(shown) < len(rows):
+            lines.append(f"These are the worst of {len(rows):,} labels; the report has all.")
+    elif not summary.results:
         lines = [summary.no_accuracy]
     elif brief:
         lines = _result_lines(summary, brief)

@@ -7,6 +7,7 @@ from functools import cache, partial
 from pathlib import Path
 
 from cocon.datasets.manifest import Video
+from cocon.datasets.own.wide_labels import is_indicator, marked_labels
 from cocon.files.folders import shared_parts
 from cocon.text.words import look_alike
 
@@ -17,6 +18,14 @@ def class_named(name: str, classes: Collection[str]) -> str | None:
         return name
     alike = [known for known in classes if look_alike(known) == look_alike(name)]
     return alike[0] if len(alike) == 1 else None
+
+
+def label_in_table(video: Video, classes: Collection[str]) -> str:
+    """Return the label of a video's row. A table without that column may have one for each class."""
+    if video.label or "label" in video.cells:
+        return video.label
+    of_classes = {column: cell for column, cell in video.cells.items() if class_named(column, classes)}
+    return marked_labels(of_classes) if all(map(is_indicator, of_classes.values())) else ""
 
 
 def folder_of(video: Video) -> Path:

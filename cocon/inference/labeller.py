@@ -10,6 +10,8 @@ from itertools import islice
 
 import numpy as np
 
+from cocon.classifiers.clips.fitted import LinearEnsemble
+from cocon.classifiers.clips.multi_label import MultiLabelClassifier
 from cocon.classifiers.clips.novelty import Novelty
 from cocon.config.schema import Clip
 from cocon.data.windows import stride_of
@@ -17,7 +19,7 @@ from cocon.datasets.chunks import chunks_of, extent_of
 from cocon.datasets.manifest import OK, SKIPPED, Video
 from cocon.errors import ConfigError
 from cocon.inference.outputs.result import UNFAMILIAR
-from cocon.inference.timeline import WindowScores
+from cocon.inference.timeline import MultiLabelScores, WindowScores
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, reasons_of, resumed_chunks
 from cocon.inference.views.windows import Windows
@@ -49,6 +51,7 @@ class Labeller:
         kept: holds the finished chunks of long recordings, so that a stopped command resumes.
         novelty: tells which videos are unlike those that the classifier knows.
         novelty_remark: what is said of these.
+        classifier: the linear classifier behind ``probabilities``, if it is one.
     """
 
     features: FeatureExtractor
@@ -60,6 +63,14 @@ class Labeller:
     kept: KeptChunks | None = None
     novelty: Novelty = field(default_factory=Novelty)
     novelty_remark: str = UNFAMILIAR
+    classifier: LinearEnsemble | None = None
+
+    @property
+    def label_thresholds(self) -> dict[str, float]:
+        """The threshold of each label if a clip may have several; empty if it has one class."""
+        if not isinstance(self.classifier, MultiLabelClassifier):
+            return {}
+        return dict(zip(self.classes, self.classifier.thresholds_C.tolist(), strict=True))
 
     @property
     def timeline_clip(self) -> Clip:
@@ -174,9 +185,10 @@ class Labeller:
         frames_F2 = np.concatenate(frames)
         pooled_PWC = p_PWC[1 : len(times_W2)]
         warnings = (self.novelty_remark,) if np.concatenate(unfamiliar).mean() > 0.5 else ()
-        return WindowScores(
-            self.classes, times_W2, p_PWC[0], frames_F2, pooled_PWC, self.threshold, warnings=warnings
-        )
+        fields = self.classes, times_W2, p_PWC[0], frames_F2, pooled_PWC, self.threshold
+        if thresholds := self.label_thresholds:
+            return MultiLabelScores(*fields, tuple(thresholds.values()), warnings=warnings)
+        return WindowScores(*fields, warnings=warnings)
 
     def clips_in(self, video: Windows) -> dict[str, np.ndarray]:
         """Cut the windows of a timeline into N clips of the training's length, and return (N, D) by view."""
@@ -232,7 +244,8 @@ def zero_shot_labeller(labels: Sequence[str], features: FeatureExtractor) -> Lab
 
     if len(set(labels)) < max(2, len(labels)) or not all(label.strip() for label in labels):
         raise ConfigError(
-            "zero-shot labels are two or more different names", 'for instance --labels waving "sitting down"'
+            "zero-shot labels are two or more different names",
+            'type them, since no file is read: --labels waving "sitting down"',
         )
     view = text_view(features.published, "the model", "leave out --model")
     probabilities = zero_shot(labels, features.published[view])

@@ -67,9 +67,14 @@ class Answer:
         return self._result.label
 
     @property
+    def labels(self) -> list[Any]:
+        """All labels, the likeliest first. Only a model of several labels gives more than one."""
+        return self._result.labels
+
+    @property
     def score(self) -> float:
         """The score of the likeliest class; 0 if it should be a person's, and nobody is in view."""
-        return max(self.scores.values(), default=0.0)
+        return self.scores.get(self.label, max(self.scores.values(), default=0.0))
 
     @property
     def person(self) -> Person | None:

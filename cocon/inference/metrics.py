@@ -14,7 +14,7 @@ from cocon.datasets.own.levels import group_in_name
 from cocon.errors import DatasetError
 from cocon.evaluation.intervals import interval_of, too_few_groups
 from cocon.files.folders import shared_parts
-from cocon.inference.class_names import class_folders, class_named, folder_of, unmatched_name
+from cocon.inference.class_names import class_folders, class_named, folder_of, label_in_table, unmatched_name
 from cocon.inference.outputs.result import Result
 from cocon.inference.saved_model.learned import Learned
 from cocon.text.terminal import aligned, printable
@@ -48,7 +48,7 @@ def true_labels(videos: Sequence[Video], classes: Collection[str]) -> list[str |
     unclear = set()
     for video, folder in zip(videos, folders, strict=True):
         if video.origin:  # a row of a table
-            name = video.label
+            name = label_in_table(video, classes)
         elif folder:
             name = folder.name
         else:

@@ -111,6 +111,11 @@ class Predictor:
         return bool(self.model and self.model.untrimmed)
 
     @property
+    def label_thresholds(self) -> dict[str, float]:
+        """The threshold of each label if a video may get several; empty if it gets one class."""
+        return {} if self.is_of_recordings else self.labeller.label_thresholds
+
+    @property
     def labeller(self) -> Labeller:
         """The classifier of clips. Only a predictor that :attr:`is_of_recordings` may lack one."""
         assert isinstance(self.scorer, Labeller)
@@ -179,7 +184,8 @@ class Predictor:
     def labelled(self, video: Video, windows: Windows, p_C: np.ndarray) -> Result:
         """Return the result of a whole video, given what the scorer's ``predict`` has yielded for it."""
         scores = dict(zip(self.classes, p_C.tolist(), strict=windows.usable))
-        return replace(self._result(video, clauses_of(windows.reason)), scores=scores)
+        result = self._result(video, clauses_of(windows.reason))
+        return replace(result, scores=scores, label_thresholds=self.label_thresholds).decoded()
 
     def of_person(self, result: Result, person: Person, is_overlapped: bool, reason: str = "") -> Result:
         """Give the result of some crops to their person. ``reason`` is what is wrong with the whole video."""

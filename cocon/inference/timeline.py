@@ -53,6 +53,56 @@ class WindowScores(Scores):
         return float(self.frames[0, 0]), float(self.frames[-1, 1])
 
 
+@dataclass(frozen=True, eq=False)
+class MultiLabelScores(WindowScores):
+    """The scores of a classifier of several labels, each of which has segments of its own.
+
+    Attributes:
+        thresholds: the default threshold of each label, in the place of ``threshold``.
+    """
+
+    kind = "multi_label"
+
+    thresholds: tuple[float, ...]
+
+    def segments(self, threshold: float | None = None, min_duration: float | None = None) -> list[Segment]:
+        """Decode each label by itself. The time that no label covers gets segments without one."""
+        labelled = []
+        for column, own in enumerate(self.thresholds):
+            labelled += self._segments_of_label(column, own if threshold is None else threshold, min_duration)
+        return sorted([*labelled, *self._uncovered(labelled)], key=lambda segment: segment.start)
+
+    def _segments_of_label(self, column: int, threshold: float, min_duration: float | None) -> list[Segment]:
+        by_count = [self.probabilities, *self.pooled]
+
+        def against_threshold(first: int, last: int) -> np.ndarray:
+            return np.array([by_count[last - first - 1][first, column], threshold])
+
+        rivals = ("present", "absent")
+        segments = segments_of(
+            self.frames, self.times, against_threshold, rivals, 0.0, min_duration, len(by_count)
+        )
+        return [
+            segment._replace(label=self.classes[column]) for segment in segments if segment.label == rivals[0]
+        ]
+
+    def _uncovered(self, labelled: Sequence[Segment]) -> list[Segment]:
+        middles_F = self.frames.mean(1)
+        is_free_F = np.ones(len(middles_F), bool)
+        for segment in labelled:
+            is_free_F[slice(*np.searchsorted(middles_F, [segment.start, segment.end]))] = False
+        segments = []
+        for run_F2 in _unbroken_runs(self.frames[is_free_F]) if is_free_F.any() else ():
+            score = 1 - self.at(run_F2.mean(1)).mean(0).max()
+            segments.append(Segment(float(run_F2[0, 0]), float(run_F2[-1, 1]), None, float(score)))
+        return segments
+
+
+def _unbroken_runs(frames_F2: np.ndarray) -> list[np.ndarray]:
+    """Split the times of frames at their gaps."""
+    return np.split(frames_F2, np.flatnonzero(frames_F2[1:, 0] > frames_F2[:-1, 1]) + 1)
+
+
 def segments_of(
     frames_F2: np.ndarray,
     windows_W2: np.ndarray,
@@ -81,8 +131,7 @@ def segments_of(
         min_duration = 0.6 * float(np.median(np.diff(windows_W2)))
     segments = []
     centres_W = windows_W2.mean(1)
-    after_gaps = np.flatnonzero(frames_F2[1:, 0] > frames_F2[:-1, 1]) + 1
-    for run_F2 in np.split(frames_F2, after_gaps):
+    for run_F2 in _unbroken_runs(frames_F2):
         edges = np.append(run_F2[:, 0], run_F2[-1, 1])
         windows = _windows_between(edges[0], edges[-1], windows_W2)
         cuts, _ = _without_short(edges, _scores(edges, centres_W, windows, classify, 1), min_duration)

@@ -29,6 +29,7 @@ from cocon.registry.views import PHOTOGRAPH, SIGNAL
 from cocon.shards import ShardSet
 from cocon.shards.signals import SignalShard
 from cocon.timelines.marking.saved_marks import read_with_saved_marks
+from cocon.workflow.records.store import read
 
 #: Length of an excerpt in a table, s. Its row gets one class, so it is shorter than on the page.
 _ROW_SECONDS = 2.4
@@ -271,6 +272,11 @@ def _check(results: Path, count: int, output: Path | None) -> None:
         raise ConfigError(
             f"{results} holds no results of a dataset",
             "give results/<name> after `cocon run VIDEOS` has ended",
+        )
+    if read(results / "model" / "model.json").get("multi_label"):
+        raise ConfigError(
+            "no clips are suggested for a project with several labels per clip",
+            "label clips that are drawn at random, and those of the report's worst labels",
         )
 
 

@@ -30,6 +30,7 @@ class ReportSection(NamedTuple):
 
 #: The sections by the name of their module.
 REPORT_SECTIONS = {
+    "cocon.report.sections.multi_label": ReportSection("multi-label", "Result", "Result", leads=True),
     "cocon.report.sections.accuracy": ReportSection("headline", "Result", "Result"),
     "cocon.report.sections.classes": ReportSection("by-class", "Result by class, and thresholds", "By class"),
     "cocon.report.sections.duplicates": ReportSection(

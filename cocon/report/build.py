@@ -84,7 +84,7 @@ def _entry_of(module: ModuleType, inputs: Inputs) -> ReportSection | None:
     if module is labels and inputs.summary.public:  # there is nothing to do about official labels
         return entry._replace(title=entry.short_title)
     has_test_videos = inputs.settings.recipe.evaluation.of_clips and not inputs.summary.no_accuracy
-    if entry.needs == TEST_VIDEOS and not has_test_videos:
+    if entry.needs == TEST_VIDEOS and (inputs.summary.multi_label or not has_test_videos):
         return None
     return entry._replace(title=entry.title.replace("video", inputs.noun))
 

@@ -142,7 +142,8 @@ class Inputs:
         # An observed view without a row is a training view too.
         encoded = [view for view in self.views if view in shown or not view_named(view).origin]
         encoded = [view for view in encoded if view not in self.settings.training_views]
-        self.evaluated = (*encoded, *(view for view in shown if view_named(view).is_frozen))
+        weighted = self.summary.multi_label.weights if self.summary.multi_label else shown
+        self.evaluated = (*encoded, *(view for view in weighted if view_named(view).is_frozen))
         self.ensembles = (
             tuple(view for view in reversed(shown) if view in ENSEMBLES) if shown else (ENSEMBLE,)
         )
@@ -160,7 +161,7 @@ class Inputs:
         self.summary = Summary([])
         with self.missing["summary"].on_failure(f"The summary {path} cannot be read"):
             self.summary = read_summary(path)
-            if not self.summary.results:
+            if not (self.summary.results or self.summary.multi_label):
                 self.missing["summary"].append(
                     self.summary.no_accuracy or f"The summary {path} has no accuracies yet."
                 )

@@ -138,6 +138,7 @@ class Table:
         has_quoted_cells: whether quotation marks are stripped from each cell, besides those of CSV.
         first_line: the number of the line after the header.
         unread: the columns that the caller ignores, see :meth:`read_only`.
+        sources: the columns that others were computed from, see :meth:`derive`.
         notes: remarks on how the table was interpreted, which :meth:`say` logs.
     """
 
@@ -162,6 +163,7 @@ class Table:
         self._format_note = f", {form}" if form else ""
         self.notes: list[str] = []
         self.unread: list[str] = []
+        self.sources: list[str] = []
         self._row_count: int | None = None
         for name in names:
             if (count := self.columns.count(name)) > 1:
@@ -227,9 +229,27 @@ class Table:
         self.titles = []
         self.notes.append(f"there are no column names, so the columns are read as {','.join(names)}")
 
+    def peek(self) -> dict[int, dict[str, str]]:
+        """Return the cells of all rows, by line and column. :meth:`rows` can still read them."""
+        rows = list(self._rows)
+        self._rows = iter(rows)
+        return {line: self._by_column(row) for line, row in rows}
+
+    def derive(self, name: str, cell_of: Callable[[Mapping[str, str]], str], sources: Sequence[str]) -> None:
+        """Add a first column, which a function computes from each row's cells in the ``sources``."""
+        rows = [(line, [cell_of(self._by_column(row)), *row]) for line, row in self._rows if row != ["```"]]
+        self._rows = iter(rows)
+        self.columns = [name, *(column.title() if column == name else column for column in self.columns)]
+        self.sources += [column.title() if column == name else column for column in sources]
+
+    def _by_column(self, row: Sequence[str]) -> dict[str, str]:
+        cells = map(cell_text, map(_unquoted, row) if self.has_quoted_cells else row)
+        return dict.fromkeys(self.columns, "") | dict(zip(self.columns, cells, strict=False))
+
     def read_only(self, columns: Collection[str]) -> None:
         """Mark all other columns as :attr:`unread`, so that uncalculated formulas in them are no error."""
-        self.unread = [column for column in self.columns if column and column not in columns]
+        read = {*columns, *self.sources}
+        self.unread = [column for column in self.columns if column and column not in read]
 
     def tell_unread_apart(self) -> None:
         """Number the unread columns whose title is empty or repeated, so that rows by name keep all cells."""

@@ -95,7 +95,7 @@ def test_adapting_again_forgets_the_former_adaptation_and_its_labels(capfd: Capt
 def test_one_uncut_video_is_enough_for_timelines() -> None:
     film("day.mov", np.repeat([0, 1, 2, 1, 0, 2], 30))
     film("next.mov", np.repeat([2, 1, 0], 30))
-    assert UNFAMILIAR in load("model").annotate("next.mov", timeline=True)[0].warnings
+    assert UNFAMILIAR in load("model").annotate("next.mov", timeline=True).rows()[0]["reason"]
     assert adapt("day.mov") == 0
     assert 15 <= read_config(Path("adapted")).adaptation.clips <= 21
     segments = load("adapted").timeline("next.mov", min_duration=1)

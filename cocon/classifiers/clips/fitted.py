@@ -63,9 +63,36 @@ class LinearEnsemble:
             p_NC[is_incomplete_N] = separate_NC[is_incomplete_N]
         return p_NC
 
+    def contributions(self, x: ByView) -> dict[str, np.ndarray]:
+        """Return what each view adds to the logits, (N, C), or unless ``joint`` to the probabilities.
+
+        If one of the videos lacks an observed view, all get the ``separate`` layers.
+        """
+        parts, factors, lacking_N1 = self._parts(self.probes, x)
+        if self.separate and lacking_N1.any():
+            parts, factors, lacking_N1 = self._parts(self.separate, x)
+        present_N1 = (1 - lacking_N1).clip(1e-6)
+        scale_N1 = 1 / present_N1
+        if factors:
+            likeliest_N1 = np.sum(list(parts.values()), axis=0).argmax(1)[:, None]
+            scale_N1 *= np.take_along_axis(sum(factors) / present_N1, likeliest_N1, 1)
+        return {view: scale_N1 * part_NC for view, part_NC in parts.items()}
+
     def _apply(self, probes: Mapping[str, Probe], x: ByView) -> tuple[np.ndarray, np.ndarray]:
         """Return the probabilities by these layers, (N, C), and which videos lack a view, (N,)."""
-        parts = []
+        parts, factors, lacking_N1 = self._parts(probes, x)
+        present_N1 = (1 - lacking_N1).clip(1e-6)
+        total_NC = np.sum(list(parts.values()), axis=0) / present_N1
+        if factors:
+            total_NC = sharpened(total_NC, sum(factors) / present_N1)
+        p_NC = np.asarray(softmax(total_NC) if self.joint else total_NC, np.float32)
+        return p_NC, lacking_N1[:, 0] > 0
+
+    def _parts(
+        self, probes: Mapping[str, Probe], x: ByView
+    ) -> tuple[dict[str, np.ndarray], list[np.ndarray], np.ndarray]:
+        """Return the views' outputs and weighted factors, (N, C), and the weight that is lacking, (N, 1)."""
+        parts = {}
         factors = []
         lacking_N1 = np.zeros((len(next(iter(x.values()))), 1))
         for view, (share, scaler, weight_DC, bias_C, factors_C) in probes.items():
@@ -79,15 +106,10 @@ class LinearEnsemble:
             lacks_N = lacks_view(x[view])
             part_NC[lacks_N] = 0
             lacking_N1[lacks_N] += share
-            parts.append(part_NC)
+            parts[view] = part_NC
             if factors_C is not None:
                 factors.append(np.outer(share * ~lacks_N, factors_C))
-        present_N1 = (1 - lacking_N1).clip(1e-6)
-        total_NC = np.sum(parts, axis=0) / present_N1
-        if factors:
-            total_NC = sharpened(total_NC, sum(factors) / present_N1)
-        p_NC = np.asarray(softmax(total_NC) if self.joint else total_NC, np.float32)
-        return p_NC, lacking_N1[:, 0] > 0
+        return parts, factors, lacking_N1
 
     def arrays(self) -> dict[str, np.ndarray]:
         """Return the named arrays that :meth:`from_arrays` restores the classifier from."""

@@ -23,7 +23,7 @@ Shares = dict[str, float]
 #: Views that were designed to describe actions.
 _ACTION_VIEWS = (SKELETON, "xclip", "vjepa2")
 #: The weights are measured on at most this many videos.
-_MAX_VIDEOS = 2000
+MAX_VIDEOS = 2000
 
 
 def unlabelled_weights(views: Iterable[str]) -> Shares:
@@ -65,9 +65,9 @@ class HeldOut:
     ) -> None:
         self._spreads = spreads
         if balanced:
-            rows = balanced_sample(labels_N, _MAX_VIDEOS)
+            rows = balanced_sample(labels_N, MAX_VIDEOS)
         else:
-            rows = np.sort(np.random.RandomState(0).permutation(len(labels_N))[:_MAX_VIDEOS])
+            rows = np.sort(np.random.RandomState(0).permutation(len(labels_N))[:MAX_VIDEOS])
         z = {view: z_ND[rows] for view, z_ND in z.items()}
         self._labels_N = np.unique(labels_N[rows], return_inverse=True)[1]
         self._places_N = joined_by_place(z, self._labels_N, groups_N[rows])
@@ -131,7 +131,7 @@ class HeldOut:
 
 def spread_of(z_ND: np.ndarray) -> float:
     """Return the standard deviation of the cosines between a view's rows, which have length 1 or 0."""
-    z_ND = z_ND[z_ND.any(1)][:_MAX_VIDEOS]
+    z_ND = z_ND[z_ND.any(1)][:MAX_VIDEOS]
     if len(z_ND) < 3:  # a view that shows nothing gets the least weight
         return 1.0
     cosines_NN = z_ND @ z_ND.T

@@ -334,7 +334,7 @@ class Config(Section):
         is_weighted = self.recipe_of(dataset).evaluation.ensemble_views == "weighted"
         is_of_clips = self.datasets[dataset].form == CLIPS
         is_compared = is_weighted and is_of_clips and not self.encoded_views_of(dataset)
-        if not (self.is_taught(dataset) or is_compared):
+        if self.datasets[dataset].is_multi_label or not (self.is_taught(dataset) or is_compared):
             return []
         used = self.classified_views_of(dataset)
         return [view for view in self.classified_views_of(dataset, in_training=True) if view not in used]
@@ -476,6 +476,8 @@ def _misfits(config: Config, name: str) -> Iterator[str]:
         yield f"{key}.observed: the recipe '{dataset.recipe}' evaluates clips; choose the recipe 'recordings'"
     if recipe.evaluation.saves_finetuned and dataset.form != CLIPS:
         yield f"recipes.{dataset.recipe}.evaluation.model_protocol is for clips, and {name} has recordings"
+    if recipe.evaluation.saves_finetuned and dataset.is_multi_label:
+        yield f"recipes.{dataset.recipe}.evaluation.model_protocol: fine-tuning needs one label per clip"
     if recipe.clip.framing != "centre":  # other framings scale their crops
         return
     for view in views:

@@ -220,6 +220,11 @@ class _Dataset(Section):
         return CLIPS
 
     @property
+    def is_multi_label(self) -> bool:
+        """Whether its clips may have several labels, or none."""
+        return False
+
+    @property
     def idle(self) -> dict[str, str]:
         """The keys without effect because another data set provides the encoders."""
         if self.pretrain_on:
@@ -369,6 +374,17 @@ class Columns(Section):
         description="the observer whose labels are used for training if several have scored a recording; "
         "empty: the one with the most recordings",
     )
+    separator: str = Field(
+        "",
+        pattern="^(space|.?)$",
+        description="the character between the labels of a clip that has several, or the word space; it "
+        "implies multi_label; empty: whatever clearly separates them",
+    )
+    empty: Literal["unlabelled", "none"] = Field(
+        "unlabelled",
+        description="with multi_label, what an empty cell means: that nobody has labelled the clip, or that "
+        "it has none of the labels",
+    )
 
     @property
     def names(self) -> dict[str, str]:
@@ -510,6 +526,10 @@ class FolderDataset(OwnDataset):
     )
     legacy_signals: bool = Field(False, description="tracks and sensors are read as in release 0.9.0")
     legacy_folders: bool = Field(False, description="folders of splits are recognised as in release 0.13.0")
+    multi_label: bool = Field(
+        False,
+        description="a clip may have several labels, or none; `cocon run FOLDER` sets it for such a table",
+    )
     literal_labels: bool = Field(
         False,
         description="every text in the column label is a class, also 'talk;walk' and 'nan'",
@@ -529,10 +549,16 @@ class FolderDataset(OwnDataset):
         return RECORDINGS if self.untrimmed else CLIPS
 
     @property
+    def is_multi_label(self) -> bool:
+        """Whether ``multi_label`` is set, or ``columns`` names a separator or several columns of labels."""
+        is_implied = bool(self.columns.separator) or len(self.columns.label) > 1
+        return not self.untrimmed and (self.multi_label or is_implied)
+
+    @property
     def idle(self) -> dict[str, str]:
         """The keys without effect, including those for recordings in a data set of clips, and vice versa."""
         keys = (
-            ("from_picture",)
+            ("from_picture", "multi_label")
             if self.untrimmed
             else ("unmarked", "extra_views", "motifs", "motif_names", "max_hours")
         )

@@ -4,6 +4,7 @@ import textwrap
 from collections import Counter
 from collections.abc import Collection, Sequence
 
+from cocon.datasets.label_sets import labels_in
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video, splits_of
 from cocon.text.terminal import aligned, printable
 
@@ -21,12 +22,15 @@ def are_unequal(sizes: Collection[int]) -> bool:
     return bool(sizes) and max(sizes) >= _UNEQUAL * min(sizes)
 
 
-def classes_by_split(videos: Sequence[Video]) -> str:
+def classes_by_split(videos: Sequence[Video], *, multi_label: bool = False) -> str:
     """Return a table of the clips in each class and role of the first split, or "" if none has a label."""
     if not any(video.label for video in videos):
         return ""
     split, *other_splits = splits_of(videos)
-    counts = Counter((video.label, video.splits.get(split, UNUSED)) for video in videos)
+    counts: Counter[tuple[str, str]] = Counter()
+    for video in videos:
+        several = labels_in(video.label) if multi_label else []
+        counts.update((label, video.splits.get(split, UNUSED)) for label in several or [video.label])
     labels = sorted({label for label, _ in counts}, key=lambda label: (not label, label))
     roles = [
         role for role in _HEADINGS if role in (TRAIN, TEST) or any(counts[label, role] for label in labels)

@@ -30,12 +30,21 @@ from cocon.datasets.columns import (
 from cocon.datasets.cut_clips import open_clips
 from cocon.datasets.known.kept import with_kept_split
 from cocon.datasets.known.store import knows_its_files
+from cocon.datasets.label_sets import cell_of, labels_in, rarest_labels
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, role_of
 from cocon.datasets.own.folder_table import deal_splits, on_both_sides, table_from_folder
 from cocon.datasets.own.following import FollowedTable, follow_folders, is_followed
 from cocon.datasets.own.labels import check_one_label
+from cocon.datasets.own.multi_label import manifest_cells, merge_repeated
+from cocon.datasets.own.observers import observer_column, rows_of_reference
 from cocon.datasets.own.ranges import with_ranges
 from cocon.datasets.own.unlabelled import with_unlabelled
+from cocon.datasets.own.wide_labels import (
+    indicator_columns,
+    is_of_charades,
+    join_label_columns,
+    read_as_charades,
+)
 from cocon.datasets.partners.cameras import without_other_media
 from cocon.datasets.partners.compat import pair_by_words
 from cocon.datasets.partners.pairing import pair_files
@@ -77,6 +86,10 @@ def list_videos(settings: FolderDataset) -> list[Video]:
     if is_followed(settings):
         followed = _followed(settings, columns, rows)
         rows = [*followed.rows, *followed.untrained]
+    if settings.table:
+        rows = rows_of_reference(settings.table, rows, settings.columns, ranges)
+    if settings.is_multi_label:
+        rows = _with_label_sets(settings, rows)
     if settings.table and settings.use_unlabelled:
         columns, rows = with_unlabelled(settings, columns, rows, ranges, place_of)
     split_columns = columns_of_splits(settings, columns)
@@ -85,11 +98,29 @@ def list_videos(settings: FolderDataset) -> list[Video]:
     videos = [video_of(settings, row, where, split_columns) for where, row in rows]
     if ranges:
         videos = with_ranges(videos, [row for _, row in rows], ranges, from_picture=settings.from_picture)
-    if settings.table:
+    if settings.is_multi_label:
+        videos = merge_repeated(videos)
+    elif settings.table:
         check_one_label(videos, literal=settings.literal_labels)
     if split_columns["1"] in columns and not settings.folds:
         return videos
-    return with_dealt_roles(settings, videos, "group" in columns)
+    if not settings.is_multi_label:
+        return with_dealt_roles(settings, videos, "group" in columns)
+    strata = rarest_labels([video.label for video in videos])
+    stand_ins = [replace(video, label=label) for video, label in zip(videos, strata, strict=True)]
+    dealt = with_dealt_roles(settings, stand_ins, "group" in columns)
+    return [replace(video, splits=stand_in.splits) for video, stand_in in zip(videos, dealt, strict=True)]
+
+
+def _with_label_sets(settings: FolderDataset, rows: Sequence[Row]) -> list[Row]:
+    """Return the rows with their labels as a manifest holds them. Raises DatasetError for two spellings."""
+    cells = manifest_cells((row["label"] for _, row in rows), settings.columns)
+    spellings = {label: {"label": label} for label in labels_in(*cells.values())}
+    spell_alike(list(spellings.items()), "label", settings.table or settings.videos)
+    for written, cell in cells.items():
+        if cell:
+            cells[written] = cell_of(spellings[label]["label"] for label in labels_in(cell))
+    return [(where, row | {"label": cells[row["label"]]}) for where, row in rows]
 
 
 def table_after_following(settings: FolderDataset) -> tuple[list[Row], FollowedTable]:
@@ -226,6 +257,8 @@ def _require_columns(settings: FolderDataset, table: Table) -> None:
 def select_columns(settings: FolderDataset, table: Table) -> RangeColumns | None:
     """Mark the columns that mean nothing to us as unread, and return those of time ranges, if any."""
     read = [*COLUMNS, *filter(split_number, table.columns), *_columns_of_views(settings, table.columns)]
+    if settings.columns.observer or settings.columns.reference:
+        read.append(observer_column(table.columns, settings.columns))
     ranges = range_columns(table, settings.columns) if settings.ranges else None
     if ranges:
         table.notes.append(str(ranges))
@@ -242,11 +275,16 @@ def _name_video_and_label(table: Table, columns: Columns) -> None:
     """
     asked = named(table.columns, columns.names)
     check_found(table.path, columns, asked)
+    if video := asked.get(columns.video) or usual_column(table, "video"):
+        table.rename(video, "video")
     if len(columns.label) > 1:
-        raise DatasetError(f"a video of {table.path} has one label", "name one column of labels")
-    for key, name in (("video", columns.video), ("label", "".join(columns.label))):
-        if column := asked.get(name) or usual_column(table, key):
-            table.rename(column, key)
+        join_label_columns(table, [asked[name] for name in columns.label])
+    elif label := asked.get("".join(columns.label)) or usual_column(table, "label"):
+        table.rename(label, "label")
+    elif is_of_charades(table.columns):
+        read_as_charades(table)
+    elif video and (classes := indicator_columns(table)):
+        join_label_columns(table, classes)
     others = [column for column in table.columns if column and column not in COLUMNS]
     if others:
         for key in ("video", "label"):

@@ -11,6 +11,7 @@ from pathlib import Path, PurePosixPath
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.columns import EMPTY
+from cocon.datasets.label_sets import labels_in, rarest_labels
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
 from cocon.datasets.own.levels import FolderLevels, Place, group_in_name
 from cocon.errors import DatasetError
@@ -209,11 +210,12 @@ def _table_of_places(
     return replace(table, rows=tuple(rows), split_by_folders=are_split)
 
 
-def table_from_videos(videos: Sequence[Video]) -> tuple[Path, FolderTable]:
+def table_from_videos(videos: Sequence[Video], *, multi_label: bool = False) -> tuple[Path, FolderTable]:
     """Split videos that have their labels, as :func:`table_from_folder` splits a folder by content.
 
     Args:
         videos: the videos in any order. A ``group`` that is empty or equals the id is ignored.
+        multi_label: whether their labels are cells of :mod:`cocon.datasets.label_sets`.
 
     Returns:
         The absolute folder that all of them are below, and their table.
@@ -226,7 +228,8 @@ def table_from_videos(videos: Sequence[Video]) -> tuple[Path, FolderTable]:
     )
     files = [files[index] for index in order]
     videos = [videos[index] for index in order]
-    labels = [video.label for video in videos]
+    cells = [video.label for video in videos]
+    labels = rarest_labels(cells) if multi_label else cells
     video_ids = [video_id(file, folder / file) for file in files]
     given = [video.group if video.group != video.id else "" for video in videos]
     if any(given):
@@ -238,7 +241,12 @@ def table_from_videos(videos: Sequence[Video]) -> tuple[Path, FolderTable]:
     # Ranges of one file would look like copies of each other.
     are_whole_files = not any(video.span for video in videos)
     table = _build_table(folder, files, labels, groups, split, by_content=are_whole_files, rare_classes=True)
-    rows = (replace(row, span=video.span) for row, video in zip(table.rows, videos, strict=True))
+    if multi_label:
+        table = replace(table, labels=tuple(labels_in(*cells)), without_test=())
+    rows = (
+        replace(row, label=video.label, span=video.span)
+        for row, video in zip(table.rows, videos, strict=True)
+    )
     return folder, replace(table, rows=tuple(rows))
 
 

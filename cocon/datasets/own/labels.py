@@ -1,15 +1,20 @@
-"""Detects labels that are not one class: several labels for a video, or a placeholder such as "nan"."""
+"""Detects labels that are not one class: several labels, a measurement, or a placeholder such as "nan"."""
 
 import re
+import shlex
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
 from cocon.datasets.columns import EMPTY
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
+from cocon.text.words import listed
 
+CLEAR_LIST = re.compile(r"[;|\n]|^\[.*\]$")
 _SEPARATOR = re.compile(r"[;|,+&/\n]")
 _SEVERAL_NUMBERS = re.compile(r"\d+( +\d+)+")
+_NUMBERS = re.compile(r"[-+]?\d+([.,]\d+)?( +\d*\.\d+)*")
+_FRACTION = re.compile(r"\.\d*[1-9]|,\d+[1-9]")
 _BRACKETS_AND_SPACES = " \t\r[](){}'\""
 
 
@@ -31,19 +36,49 @@ def combined_labels(labels: Iterable[str]) -> dict[str, list[str]]:
     for label, parts in parts_by_label.items():
         if len(set(parts)) < 2:
             continue
-        is_clear_list = re.search(r"[;|\n]|^\[.*\]$", label)
-        if is_clear_list or known >= set(parts) or order_counts[frozenset(parts)] > 1:
+        if CLEAR_LIST.search(label) or known >= set(parts) or order_counts[frozenset(parts)] > 1:
             combined[label] = parts
     return combined
 
 
-def doubtful_labels(labels: set[str]) -> Iterator[str]:
-    """Yield warnings about classes that may stand for no label, or for several."""
-    if empty := sorted(labels & (EMPTY | {"NA", "N/A", "n/a", "null", "NULL"})):
+def doubtful_labels(labels: Iterable[str]) -> Iterator[str]:
+    """Yield warnings about classes that may be none, given the labels of all clips."""
+    counts = Counter(filter(None, labels))
+    classes = set(counts)
+    if empty := sorted(classes & (EMPTY | {"NA", "N/A", "n/a", "null", "NULL"})):
         yield f"the label '{empty[0]}' is a class; if it stands for no label, empty its cells"
-    numbers = sorted(filter(_SEVERAL_NUMBERS.fullmatch, labels))
-    if combined := [*combined_labels(labels), *numbers]:
-        yield f"cells with several labels are classes of their own: {', '.join(map(repr, combined[:3]))}"
+    single = sum(count == 1 for count in counts.values())
+    are_mostly_single = single > max(2, len(counts) / 2)
+    are_numbers = len(classes) > 2 and all(map(_NUMBERS.fullmatch, classes))
+    if are_numbers and (are_mostly_single or any(map(_FRACTION.search, classes))):
+        yield (
+            f"the labels are numbers, such as {listed(sorted(classes), 3)}, and each is a class of its own; "
+            "no quantity is predicted, so sort measurements into a few ranges"
+        )
+        return
+    if are_mostly_single:
+        yield f"{single:,} of {len(counts):,} classes have only one clip, too few to learn and to test"
+    if combined := _possibly_combined(classes):
+        separator = _SEPARATOR.search(combined[0])
+        option = shlex.quote(f"separator={separator[0].strip() or ';' if separator else 'space'}")
+        yield (
+            f"cells with several labels are classes of their own: {', '.join(map(repr, combined[:3]))}; "
+            f"to learn the single labels, add --column {option}"
+        )
+
+
+def _possibly_combined(classes: set[str]) -> list[str]:
+    """Return the classes that are made of other classes, or of parts that all recur in others."""
+    parts = {name: {part.strip() for part in _SEPARATOR.split(name)} for name in classes}
+    part_counts = Counter(part for of_class in parts.values() for part in of_class)
+    combined = list(combined_labels(classes))
+    for name in sorted(classes - set(combined)):
+        words = name.split()
+        has_recurring_parts = len(parts[name]) > 1 and all(part_counts[part] > 1 for part in parts[name])
+        is_of_classes = len(words) > 1 and classes.issuperset(words)
+        if has_recurring_parts or is_of_classes or _SEVERAL_NUMBERS.fullmatch(name):
+            combined.append(name)
+    return combined
 
 
 def check_one_label(videos: Sequence[Video], *, literal: bool) -> None:
@@ -67,13 +102,14 @@ def check_one_label(videos: Sequence[Video], *, literal: bool) -> None:
                 message += f"; so {'are' if more > 1 else 'is'} {more:,} more"
             raise DatasetError(
                 message,
-                "a video has one class: keep one label, or cut it with the columns 'start' and 'end'; with "
-                "'literal_labels: true' in the settings of the dataset, each combination is a class",
+                "keep one label, or write in the settings of the dataset 'multi_label: true' to learn each "
+                "of them, or 'literal_labels: true' to make each combination a class",
             )
         other = first_by_id.setdefault(video.id, video)
         if other.label != video.label and other.location == video.location:
             raise DatasetError(
                 f"{video.origin}: {video.id} has several labels, '{video.label}' here and '{other.label}' in "
                 f"{other.origin.rpartition(', ')[2]}",
-                "a video has one class: keep one row, or give each a range in the columns 'start' and 'end'",
+                "keep one row, or give each a range in the columns 'start' and 'end'; of several observers, "
+                "choose one with --column reference=NAME; to learn all labels, add --column 'separator=;'",
             )

@@ -38,12 +38,16 @@ def rows_of_list(settings: FolderDataset, path: Path, split: str) -> list[dict[s
     with open_labels(settings, path) as table:
         table.need("video", "label")
         table.find("split")
-        if others := [column for column in table.columns if column and column not in _COLUMNS_OF_LISTS]:
+        others = [column for column in table.columns if column and column not in _COLUMNS_OF_LISTS]
+        if others and not table.sources:
             raise DatasetError(f"{path} has the column '{others[0]}', so it is no plain list of clips")
         rows = [row for _, row in read_rows(table, literal=True)]
     for row in rows:
         if not row.get("split") or role_of(row["split"]) == _split_in_name(path):
             row["split"] = split
+    if table.sources:  # the joined table derives them again
+        derived = table.columns[: -len(table.titles)]
+        return [{column: cell for column, cell in row.items() if column not in derived} for row in rows]
     # The settings will ask the joined table for the columns that the user has named.
     titles = {"video": settings.columns.video, "label": "".join(settings.columns.label)}
     return [{titles.get(column) or column: cell for column, cell in row.items()} for row in rows]

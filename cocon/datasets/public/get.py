@@ -21,6 +21,7 @@ from pathlib import Path, PurePath, PurePosixPath
 from typing import Any, NamedTuple
 
 from cocon.datasets.public.archives import Member, UnreadableArchiveError, check_reader, is_archive, unpack
+from cocon.datasets.public.other_names import hint_on_other_names
 from cocon.datasets.published import Archive, Download, Part, archive_folder
 from cocon.datasets.registry import SOURCES, source
 from cocon.errors import AssetError, DatasetError
@@ -68,11 +69,12 @@ def get(settings: Any, *, own: Sequence[Path] = (), keep: bool = False) -> dict[
     user_paths = own or settings.from_archives
     store = archive_folder(settings)
     store.mkdir(parents=True, exist_ok=True)
+    unlisted: set[str] = set()
     try:
         with file_lock(store / ".lock", blocking=False):
             (store / _UNFINISHED).touch()
             if user_paths:
-                receipts = _unpack_user_files(settings, dataset_source.download, store, user_paths)
+                receipts = _unpack_user_files(settings, dataset_source.download, store, user_paths, unlisted)
             else:
                 receipts = _download_and_unpack(settings, dataset_source.download, store, keep)
     except BlockingIOError:
@@ -84,7 +86,10 @@ def get(settings: Any, *, own: Sequence[Path] = (), keep: bool = False) -> dict[
     if len(missing) > dataset_source.official.may_lack * len(videos):
         hint = f"remove *.json from {store} to get the archives again, or give your own with --from"
         if user_paths:  # these are read anew each time
-            hint = "add the archives or folders that have them to --from, or to from_archives"
+            hint = (
+                hint_on_other_names(missing, unlisted)
+                or "add the archives or folders that have them to --from, or to from_archives"
+            )
         raise DatasetError(
             f"{len(missing):,} of {len(videos):,} listed videos were in no archive, for example {missing[0]}",
             hint,
@@ -143,13 +148,16 @@ def _download_and_unpack(settings: Any, published: Download, store: Path, keep: 
 
 
 def _unpack_user_files(
-    settings: Any, published: Download, store: Path, paths: Sequence[Path]
+    settings: Any, published: Download, store: Path, paths: Sequence[Path], unlisted: set[str]
 ) -> list[dict[str, Any]]:
-    """Take the lists and then the videos from the user's files, and return the receipts."""
+    """Take the lists and then the videos from the user's files, and return the receipts.
+
+    The names of the files that are no listed videos are added to ``unlisted``.
+    """
     # Replacements are recognised by their paths, from the name of the given folder on.
     relative_paths = {file: file.relative_to(path.parent) for path in paths for file in _files(path)}
     counts = dict.fromkeys(sorted(relative_paths), 0)
-    for make_place in (partial(_list_place, published=published), _video_place):
+    for make_place in (partial(_list_place, published=published), partial(_video_place, unlisted=unlisted)):
         placer = _FilePlacer(store, make_place(settings), published.is_replacement)
         # Files that are already in place come first and archives last, so later ones can be compared.
         for file in sorted(counts, key=lambda file: (is_archive(file.name), placer.is_elsewhere(file))):
@@ -181,14 +189,21 @@ def _list_place(settings: Any, published: Download) -> Place:
     return lambda name: settings.lists / name if published.list_name.fullmatch(name) else None
 
 
-def _video_place(settings: Any) -> Place:
+def _video_place(settings: Any, unlisted: set[str] | None = None) -> Place:
     wanted = {video.path.name: video.path for video in source(settings.kind).list_videos(settings)}
     # The zip of UCF101 has v_HandstandPushups_*, its lists have v_HandStandPushups_*.
     by_lower_name: dict[str, Path | None] = {}
     for name, path in wanted.items():
         # A name that is ambiguous in lower case matches nothing.
         by_lower_name[name.lower()] = None if name.lower() in by_lower_name else path
-    return lambda name: wanted.get(name) or by_lower_name.get(name.lower())
+
+    def place(name: str) -> Path | None:
+        path = wanted.get(name) or by_lower_name.get(name.lower())
+        if path is None and unlisted is not None:
+            unlisted.add(name)
+        return path
+
+    return place
 
 
 def _unpack_parts(

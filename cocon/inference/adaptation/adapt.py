@@ -105,6 +105,8 @@ def check_adaptable(model: Model) -> None:
         raise ConfigError(
             "this model cannot be adapted, since its videos had no classes", "it embeds and searches as it is"
         )
+    if config.multi_label:
+        raise ConfigError("a model of several labels per clip cannot be adapted", _TRAIN_THERE)
     if config.finetuned:
         raise ConfigError(
             "a fine-tuned model cannot be adapted, since it has no linear classifier", _TRAIN_THERE

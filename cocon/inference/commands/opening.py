@@ -5,7 +5,7 @@ import contextlib
 from collections.abc import Iterator
 from pathlib import Path
 
-from cocon.commands.arguments import parse_inputs
+from cocon.commands.arguments import parse_inputs, warn_if_given
 from cocon.errors import ConfigError
 from cocon.inference.predictor import Predictor
 from cocon.inference.saved_model.load import Model
@@ -41,6 +41,10 @@ def open_predictor(
     else:
         features = model.features if model else published_features([DEFAULT_TEXT_MODEL], machine)
         predictor = Predictor.of_names(args.labels, features, timeline=timeline)
+    if predictor.label_thresholds:
+        warn_if_given(
+            args, "--top-k", "each label of a video gets a row, and with --threshold 0 all labels do"
+        )
     with predictor.features:
         yield predictor.for_persons() if args.per_person else predictor
 

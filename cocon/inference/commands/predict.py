@@ -12,6 +12,7 @@ import contextlib
 import logging
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -46,9 +47,11 @@ log = logging.getLogger(__name__)
 #: By the id of a video, its true label if it has one. It is empty unless whole videos are evaluated.
 TrueLabels = Mapping[str, str | None]
 
+_DEFAULT_PAGE = Path("explanation.html")
 _EXAMPLES = """examples:
   cocon predict new/ --model results/videos/model --output labels.csv
   cocon predict new/ --model results/videos/model --threshold 0.7   # or 'none of the classes'
+  cocon predict new/a.mp4 --model results/videos/model --explain --output why.html
   cocon predict match.mp4 --model results/videos/model --timeline --output match.html --output match.npz
   cocon predict match.mp4 --model results/videos/model --timeline --per-person --output labelled.mp4
   cocon predict match.npz --timeline --threshold 0.8 --output match.vtt   # from the kept scores
@@ -82,6 +85,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     about = "also print the accuracy: the true labels are the videos' folders, or a table's column label"
     about += "; training videos among them are counted, and the others are also scored alone"
     add("--evaluate", action="store_true", help=about)
+    about = "also write a page on why each clip got its labels, which costs 33 predictions of it: the .html"
+    about += f" of --output, or {_DEFAULT_PAGE}"
+    add("--explain", action="store_true", help=about)
     add = parser.add_argument_group("timelines").add_argument
     add("--timeline", action="store_true", help="rows of start, end, label and score along each video")
     add("--min-duration", type=float, metavar="S", help="seconds of a segment; default: the model's")
@@ -142,6 +148,11 @@ def _check(args: argparse.Namespace) -> None:
         )
     if args.per_person and args.evaluate:
         raise ConfigError("--evaluate has true labels of videos, and none of persons", "leave out one option")
+    if args.explain and (args.timeline or args.per_person):
+        raise ConfigError(
+            "--explain is for the labels of whole clips",
+            "leave out --timeline and --per-person; a range such as a.mp4@12-15 is a clip too",
+        )
     check_decoding(args.threshold, args.min_duration)
     check_bins(args.bin_duration)
     columns_of(args)  # a mistake must show before a pretrained model is loaded
@@ -185,9 +196,11 @@ def _from_videos(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels
     from cocon.inference.views.kept_chunks import kept_beside
     from cocon.video.reading import Reading
 
+    pages = _take_pages(args) if args.explain else []
     for path in args.output:  # the videos are known only once the model is open
         check_format(path, args.timeline, per_person=args.per_person)
-    machine = machine_of(args)
+    # An explanation predicts many copies, each batch of which would have a progress bar.
+    machine = replace(machine_of(args), quiet=True) if args.explain else machine_of(args)
     model = model_of(args, machine)
     reads_signals = bool(model and model.config.reads_signals and not args.labels)
     reading = Reading()
@@ -214,7 +227,10 @@ def _from_videos(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels
     with reading.applied(), open_predictor(args, model, machine, timeline=args.timeline) as predictor:
         with own_files(videos):
             evaluate, true = _evaluation(args, videos, predictor, model) if args.evaluate else (None, {})
-        if output:
+        if args.explain:
+            results = _explained(predictor, videos, args.threshold, pages)
+            yield results, true
+        elif output:
             job = [model and model.config.checksum, args.labels, args.timeline, args.fast]
             job += filter(None, map(Reading.parameters, videos[0].readings.values()))
             if args.per_person:
@@ -238,6 +254,35 @@ def _from_videos(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels
             say(evaluate(results) if args.output and not args.timeline else f"\n{evaluate(results)}")
 
 
+def _take_pages(args: argparse.Namespace) -> list[Path]:
+    """Remove the pages of ``--explain`` from the outputs, and return them."""
+    pages = [path for path in args.output if path.suffix.lower() == _DEFAULT_PAGE.suffix]
+    args.output = [path for path in args.output if path not in pages]
+    return pages or [output_file(str(_DEFAULT_PAGE))]
+
+
+def _explained(
+    predictor: Predictor, videos: Sequence[Video], threshold: float | None, pages: Sequence[Path]
+) -> Results:
+    """Return the results of the videos, and write the pages that explain them."""
+    from cocon.inference.explanation.explain import explain
+    from cocon.inference.explanation.explanation import Explanations
+    from cocon.inference.outputs.results import Results
+
+    results = []
+    explanations = Explanations()
+    try:
+        for result, of_video in explain(predictor, videos, threshold):
+            results.append(result)
+            explanations += of_video
+    finally:  # a stop keeps the finished ones, under a name that says so
+        for page in pages if explanations else ():
+            path = page if len(results) == len(videos) else page.with_suffix(f".partial{page.suffix}")
+            explanations.save(path)
+            log.info("wrote %s", path)
+    return Results(results, timeline=False)
+
+
 def _decoded(args: argparse.Namespace, results: Results) -> Results:
     """Return the results, with the labels or segments that the options give."""
     return results.decode(args.threshold, args.min_duration)
@@ -255,6 +300,7 @@ def _evaluation(
         true_labels,
         warn_if_unknown,
     )
+    from cocon.inference.multi_label_metrics import ScoredLabelSets, true_label_sets
     from cocon.inference.timeline_metrics import scored_timelines
     from cocon.timelines.prediction.true_events import true_events
 
@@ -266,6 +312,14 @@ def _evaluation(
         training = model.config.table if model else {}
         annotated = true_events(Path(args.videos[0]), args.table, training, columns_of(args), args.unmarked)
         return lambda results: scored_timelines(annotated, results, classes, learned).describe(), {}
+    if model and predictor.label_thresholds:
+        cells = true_label_sets(videos, classes, model.config.columns.changed_by(columns_of(args)))
+
+        def figures(results: Results) -> str:
+            is_learned = learned.among(videos) if learned else None
+            return ScoredLabelSets.of(videos, cells, results, classes, is_learned).describe()
+
+        return figures, {video.id: cell for video, cell in zip(videos, cells, strict=True)}
     true = true_labels(videos, classes)
 
     def accuracies(results: Results) -> str:
@@ -295,6 +349,8 @@ def _from_kept_scores(args: argparse.Namespace) -> Iterator[tuple[Results, TrueL
         "--classifiers --fast --batch-size --device --threads --interpreter --column --view --rate --read-as",
         "the scores are read from a file",
     )
+    if args.explain:
+        raise ConfigError("--explain needs the videos and the model, and not a file of scores")
     results = Results.load(args.videos[0])
     if results.timeline and not args.timeline:
         raise ConfigError(f"{args.videos[0]} has the scores of timelines", "add --timeline")
@@ -364,7 +420,7 @@ def _from_shards(args: argparse.Namespace) -> None:
     )
     warn_if_given(
         args,
-        f"{unread} --unmarked --bin-duration --view --rate --read-as",
+        f"{unread} --explain --unmarked --bin-duration --view --rate --read-as",
         "it does not apply to --classifiers with --shards",
     )
     from cocon.evaluation.classifier import predict

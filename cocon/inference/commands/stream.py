@@ -25,7 +25,7 @@ log = logging.getLogger(__name__)
 _COLUMNS = ("video", "time", "start", "end", "label", "score", "reason")
 _COLUMNS_PER_PERSON = ("video", "time", "start", "end", "person", "label", "score", *Region._fields, "reason")
 #: These options ask for a result that a stream cannot give, and the others are only not read.
-_REFUSED = ("timeline", "evaluate", "summary", "classifiers")
+_REFUSED = ("timeline", "evaluate", "summary", "classifiers", "explain")
 _IGNORED = (
     "--min-duration --bin-duration --table --unmarked --column --view --rate --read-as "
     "--workers --settings --shard-count"

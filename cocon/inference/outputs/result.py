@@ -40,6 +40,8 @@ class Result:
         person: in a prediction per person, whose label or timeline this is; None if nobody was found.
         reading: how its frames were read, such as the rate of a folder of frames; None if unknown.
         file_size: the bytes of its file at the prediction; 0 if unknown.
+        label_thresholds: if a video may have several labels, the model's threshold of each. They apply while
+            ``threshold`` is None.
     """
 
     video: str
@@ -50,10 +52,11 @@ class Result:
     segments: Sequence[Segment] = ()
     cells: Mapping[str, str] = field(default_factory=dict)
     signals: Mapping[str, SignalFile] = field(default_factory=dict, repr=False)
-    threshold: float = field(default=0.0, repr=False)
+    threshold: float | None = field(default=0.0, repr=False)
     person: Person | None = field(default=None, repr=False)
     reading: Reading | None = field(default=None, repr=False, compare=False)
     file_size: int = field(default=0, repr=False, compare=False)
+    label_thresholds: Mapping[Any, float] = field(default_factory=dict, repr=False)
 
     @classmethod
     def of(cls, video: Video, reason: str) -> Self:
@@ -71,9 +74,18 @@ class Result:
     @property
     def label(self) -> Any:
         """A whole video's likeliest class; None below the threshold, in a timeline, or if unreadable."""
-        if all(score < self.threshold for score in self.scores.values()):
-            return None
-        return max(self.scores, key=self.scores.__getitem__)
+        return next(iter(self.labels), None)
+
+    @property
+    def labels(self) -> list[Any]:
+        """A whole video's labels, the likeliest first. Only a model of several labels gives more than one."""
+        ranked = sorted(self.scores, key=self.scores.__getitem__, reverse=True)
+        candidates = ranked if self.label_thresholds else ranked[:1]
+        return [label for label in candidates if self.scores[label] >= self.threshold_of(label)]
+
+    def threshold_of(self, label: Any) -> float:
+        """Return the score that a whole video needs for a label."""
+        return self.label_thresholds[label] if self.threshold is None else self.threshold
 
     @property
     def remarks(self) -> list[str]:
@@ -94,6 +106,8 @@ class Result:
 
     def decoded(self, threshold: float | None = None, min_duration: float | None = None) -> Self:
         """Return a copy with the label or the segments that these values give; see :meth:`Results.decode`."""
+        if self.label_thresholds:
+            return replace(self, threshold=threshold)
         if self.over_time is None:
             return replace(self, threshold=threshold or 0.0)
         return replace(self, segments=self.over_time.segments(threshold, min_duration))
@@ -103,7 +117,9 @@ class Result:
         over_time = self.over_time
         if over_time is not None:
             over_time = replace(over_time, classes=tuple(labels[name] for name in over_time.classes))
-        return replace(self, scores={labels[name]: p for name, p in self.scores.items()}, over_time=over_time)
+        scores = {labels[name]: p for name, p in self.scores.items()}
+        thresholds = {labels[name]: p for name, p in self.label_thresholds.items()}
+        return replace(self, scores=scores, over_time=over_time, label_thresholds=thresholds)
 
 
 def are_per_person(results: Iterable[Result]) -> bool:

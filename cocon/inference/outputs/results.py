@@ -88,6 +88,7 @@ class Results(Sequence[Result]):
         A video that cannot be read has one row, with its reason and None for the rest. One below the
         threshold has one row too, with its best score and the label None. The rows of persons also have
         their number, ``person``, and their median box in px: ``x``, ``y``, ``width`` and ``height``.
+        A model of several labels gives a row for each label of a video, whatever ``top_k`` is.
         """
         if top_k < 1 or (self.timeline and top_k > 1):
             raise ConfigError("top_k must be at least 1, and does not apply to a timeline")
@@ -244,6 +245,8 @@ def format_cells(row: Row) -> dict[str, str]:
 def _prediction_rows(result: Result, top_k: int) -> list[Row]:
     """Return a row for each segment of a timeline, or for each of a whole video's likeliest classes."""
     best = sorted(result.scores.items(), key=lambda item: -item[1])[:top_k]
+    if result.label_thresholds and result.labels:
+        best = [(label, result.scores[label]) for label in result.labels]
     if best and result.label is None:
         return [{"label": None, "score": max(result.scores.values())}]
     segment_rows = [segment._asdict() for segment in result.segments]

@@ -14,14 +14,16 @@ from cocon.files.checked import parse_object, read_npz, reading
 from cocon.inference.events import StepScores
 from cocon.inference.outputs.result import Result
 from cocon.inference.persons.person import Person
-from cocon.inference.timeline import WindowScores
+from cocon.inference.timeline import MultiLabelScores, WindowScores
 from cocon.timelines.prediction.scores import Scores
 from cocon.video import Span
 from cocon.video.reading import READING, Reading
 
 FORMAT = "cocon-scores"
 VERSION = 1
-_KINDS: dict[str, type[Scores]] = {WindowScores.kind: WindowScores, StepScores.kind: StepScores}
+#: The version of files with several labels per video, which earlier releases would misread.
+_MULTI_LABEL_VERSION = 2
+_KINDS: dict[str, type[Scores]] = {kind.kind: kind for kind in (WindowScores, MultiLabelScores, StepScores)}
 
 
 def write_scores(path: Path, results: Sequence[Result], timeline: bool) -> None:
@@ -52,11 +54,15 @@ def to_arrays(results: Sequence[Result], timeline: bool) -> dict[str, np.ndarray
     """
     arrays: dict[str, np.ndarray] = {}
     videos = []
+    version = VERSION
     for number, result in enumerate(results):
         video: dict[str, Any] = {"video": result.video, "path": str(result.path), "reason": result.reason}
         video["scores"] = list(result.scores.items())  # as keys, labels would lose their type
         video["cells"] = dict(result.cells)
         video["file_size"] = result.file_size
+        if result.label_thresholds or isinstance(result.over_time, MultiLabelScores):
+            version = _MULTI_LABEL_VERSION
+            video["label_thresholds"] = list(result.label_thresholds.items())
         if person := result.person:
             video["person"] = {"number": person.number, "span": person.span}
             arrays[f"{number}.person.times"] = person.times
@@ -73,7 +79,7 @@ def to_arrays(results: Sequence[Result], timeline: bool) -> dict[str, np.ndarray
         if result.reading:
             video[READING] = asdict(result.reading)
         videos.append(video)
-    document = {"format": FORMAT, "version": VERSION, "timeline": timeline, "videos": videos}
+    document = {"format": FORMAT, "version": version, "timeline": timeline, "videos": videos}
     return arrays | {"results": np.array(json.dumps(document, default=str))}
 
 
@@ -84,7 +90,7 @@ def from_arrays(arrays: Mapping[str, np.ndarray]) -> tuple[list[Result], bool]:
     user.
     """
     document = parse_object(str(arrays["results"]))
-    if (document["format"], document["version"]) != (FORMAT, VERSION):
+    if document["format"] != FORMAT or document["version"] not in (VERSION, _MULTI_LABEL_VERSION):
         raise ValueError("it is a different kind of file, or from a later release")
     results = []
     for number, video in enumerate(document["videos"]):
@@ -117,6 +123,7 @@ def from_arrays(arrays: Mapping[str, np.ndarray]) -> tuple[list[Result], bool]:
                 person=person,
                 reading=read_as,
                 file_size=int(video.get("file_size", 0)),
+                label_thresholds=dict(video.get("label_thresholds", ())),
             )
         )
     return results, bool(document["timeline"])

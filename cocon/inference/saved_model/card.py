@@ -142,6 +142,10 @@ def model_card(
     networks = networks_of(config.extraction, stored_views(predicted_from, config.clip))
     labelled = "A video, and each segment of its timeline," if config.finetuned else "A whole video"
     adapting = " See `cocon adapt --help`." if config.classes and not config.finetuned else ""
+    decision = f"{labelled} always gets one of the classes, unless you give a `--threshold`."
+    if config.multi_label:
+        adapting = ""
+        decision = "A video gets each label that reaches its own threshold, so it may get several or none."
     versions = ", ".join(f"{program} {version}" for program, version in config.made_with.items())
     return f"""\
 ---
@@ -175,7 +179,7 @@ import cocon
 ## Limits
 
 - It may not tell apart what the training videos did not show: other people, places or cameras.{adapting}
-- {labelled} always gets one of the classes, unless you give a `--threshold`.
+- {decision}
 - Whether it serves all groups of people equally well has not been examined.
 """
 
@@ -310,6 +314,10 @@ def _origin(view: str, config: ModelConfig, training: str) -> str:
 
 def _accuracy(config: ModelConfig, summary: Summary | None, training: str) -> str:
     """Return the linear probe's top-1 with the trained encoders, with pretrained models, and with both."""
+    if summary and summary.multi_label:
+        figures = "".join(f"- {line}\n" for line in summary.multi_label.lines())
+        warnings = "".join(f"\n\nWarning: {_text(warning)}" for warning in summary.warnings)
+        return f"{figures}\n{_table(summary.multi_label.metrics.table())}{warnings}"
     rows = [row for row in config.accuracy if row["protocol"] == "linear"]
     if summary is None or not rows:
         return "Not measured: no linear probe was tested."

@@ -7,7 +7,7 @@ from typing import Any, Final, Literal
 from pydantic import Field
 
 from cocon.config.compat.releases import number
-from cocon.config.schema import Clip, PositiveInt, Section
+from cocon.config.schema import Clip, Columns, PositiveInt, Section
 from cocon.config.schema.observed import ObservedName
 from cocon.errors import CheckpointError
 from cocon.export.folder import FolderFormat
@@ -40,7 +40,7 @@ STUDENT = "mobilenet.onnx"
 UNADAPTED = "unadapted_"
 FORMAT: Final = "cocon-model"
 #: The latest format version. A model gets the lowest one that can hold it, see :func:`version_of`.
-VERSION = 10
+VERSION = 11
 COPY_AGAIN = "copy the whole folder again, or delete it and run `cocon run` in its project"
 FOLDER = FolderFormat(
     NAME, FORMAT, VERSION, "a", "model", "`cocon run VIDEOS` writes one to results/<name>/model", COPY_AGAIN
@@ -80,6 +80,7 @@ class ModelConfig(Section):
     dataset: str = Field(description="name of the training data")
     pretraining: str = Field(description="random, stage1 or the preset of the loss")
     classes: tuple[str, ...] = Field(description="in the order of the probabilities; empty: no classifier")
+    multi_label: bool = Field(False, description="whether a video may get several of the classes, or none")
     views: tuple[str, ...] = Field(
         description="all that have features, but for the tracks and sensors of recordings"
     )
@@ -106,6 +107,11 @@ class ModelConfig(Section):
     files: dict[str, str] = Field(description="sha256 by name")
     made_with: dict[str, str] = Field(description="versions, and git revision if known")
     checksum: str = Field("", description="of all other keys; identifies the model")
+
+    @property
+    def columns(self) -> Columns:
+        """How the table of its training was read, as far as ``table`` says."""
+        return Columns().changed_by(self.table.get("columns"))
 
     @property
     def unadapted_checksum(self) -> str:
@@ -171,8 +177,11 @@ def version_of(
     calibrates_labels: bool = False,
     cuts_borders: bool = False,
     is_adapted: bool = False,
+    is_multi_label: bool = False,
 ) -> int:
     """Return the format version of a model with these ``views``, so that no earlier release misreads it."""
+    if is_multi_label:
+        return 11
     if cuts_borders or is_adapted:
         return 10
     if has_student or calibrates_labels or not has_encoders:
@@ -204,7 +213,7 @@ def observed_file(name: str) -> str:
 def write_config(folder: Path, config: ModelConfig) -> None:
     """Write ``model.json`` with its checksum."""
     # Earlier releases refuse unknown keys.
-    later_keys = ("table", "subject", "observed", "finetuned", "adaptation")
+    later_keys = ("table", "subject", "observed", "finetuned", "adaptation", "multi_label")
     left_out = {"checksum", *(key for key in later_keys if not getattr(config, key))}
     document = config.model_dump(mode="json", by_alias=True, exclude=left_out)
     for view in document.get("observed", {}).values():

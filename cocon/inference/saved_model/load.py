@@ -10,6 +10,7 @@ from typing import Self, TypeVar
 import numpy as np
 
 from cocon.classifiers.clips.fitted import LinearEnsemble, Similarity
+from cocon.classifiers.clips.multi_label import MultiLabelClassifier
 from cocon.classifiers.clips.novelty import Novelty
 from cocon.datasets.manifest import Video
 from cocon.errors import CheckpointError, ConfigError
@@ -269,11 +270,13 @@ class Model:
             config.typical_frames,
             novelty=novelty,
             novelty_remark=remark,
+            classifier=classifier,
         )
 
     def classifier_in(self, name: str) -> tuple[LinearEnsemble, Novelty]:
         """Return the classifier of clips in the file of this name, and its test for unfamiliar clips."""
-        classifier = self._read(name, LinearEnsemble.from_arrays)
+        kind = MultiLabelClassifier if self.config.multi_label else LinearEnsemble
+        classifier = self._read(name, kind.from_arrays)
         if self.untrimmed:  # it has learned only the marked ranges, so all other time would be unfamiliar
             return classifier, Novelty()
         training_clips = self.config.labelled_videos + self.config.pseudo_labelled_videos

@@ -4,6 +4,7 @@ import logging
 import os
 import shutil
 from collections.abc import Mapping, Sequence
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
@@ -13,9 +14,11 @@ from pydantic import Field
 from cocon.classifiers.clips.direction import direction_matters
 from cocon.classifiers.clips.fitted import LinearEnsemble, Similarity
 from cocon.classifiers.clips.model import Examples, fit_weighted
+from cocon.classifiers.clips.multi_label import fit_multi_label
 from cocon.classifiers.clips.novelty import Novelty
 from cocon.config.schema import Clip, Linear, PositiveInt, Retrieval
 from cocon.config.schema.evaluation import NO_HEADS, ClassifierSwitches, EnsembleViews
+from cocon.datasets.label_sets import labels_in
 from cocon.datasets.labelled_split import dataset_name
 from cocon.datasets.manifest import Video, read_manifest, splits_of
 from cocon.errors import CheckpointError, DatasetError
@@ -52,7 +55,7 @@ from cocon.inference.saved_model.onnx_export import write_onnx
 from cocon.inference.saved_model.onnx_files import needed_to_predict
 from cocon.inference.views.extraction import Machine
 from cocon.registry.pretrainings import RANDOM
-from cocon.registry.views import SECOND_VIDEO, by_origin
+from cocon.registry.views import ENSEMBLE, SECOND_VIDEO, by_origin
 from cocon.shards.borders import cuts_by_camera
 from cocon.shards.ranges import range_of
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
@@ -76,6 +79,7 @@ class ModelSettings(ClassifierSwitches, ObservedSettings):
     mirror: bool = Field(True, description="whether the skeleton and temporal pooling ignore mirroring")
     ensemble: dict[str, float] = Field({}, description="weights of the views; those not named have 1")
     ensemble_views: EnsembleViews = Field("weighted", description="as in the section evaluation")
+    multi_label: bool = Field(False, description="whether the manifest gives a clip several labels, or none")
     linear: Linear = Linear()
     retrieval: Retrieval = Retrieval()
     table: dict[str, Any] = Field(
@@ -159,22 +163,32 @@ def write_model(
     similarities = _similarities(examples, tables, settings, of_clips=not step_result)
     if step_result and (ingredients.observed or any(by_origin(tables))):
         similarities[OBSERVED_SIMILARITY] = _similarity_of_recordings(examples, tables, ingredients)
+    is_multi_label = settings.multi_label and bool(examples.labelled)
+    classifiers: dict[str, LinearEnsemble]
     if tuned:
         examples = Examples(examples.gallery, examples.gallery)  # they have not learned from the test videos
         classes = tuned_classes
         classifiers = {}
+    elif is_multi_label:
+        classes = tuple(labels_in(*examples.classes))
+        classifiers = {CLASSIFIER: fit_multi_label(tables, examples.labelled, classes)}
     else:
         classes = (step_result or examples).classes
         teaching = read_teachers(teachers or {}, examples.gallery, split or "1")
         classifiers = _classifiers(examples, tables, settings, ingredients.clip, teaching)
     balanced = settings.ensemble_views == "weighted" and not settings.legacy_classifier
     thresholds = {
-        name: examples.threshold_of(classifier, balanced=balanced) for name, classifier in classifiers.items()
+        name: examples.threshold_of(classifier, balanced=balanced)
+        for name, classifier in classifiers.items()
+        if not is_multi_label
     }
     with Reading.of(next(iter(ingredients.extraction.values()), {})).applied():
         learned = _learned(manifest, examples, bool(timelines), annotated)
     evaluated = read_summary(summary) if summary else None
     results = evaluated.results if evaluated else read_results(metrics).values()
+    accuracy = [result.row() for result in results if result.task.pretraining == ingredients.pretraining]
+    if evaluated and evaluated.multi_label:
+        accuracy = [{"view": ENSEMBLE, "protocol": "multi_label", **asdict(evaluated.multi_label.metrics)}]
     versions = {name: version for name, version in provenance().items() if version}
     with replaced_folder(output) as folder:
         for view, path in ingredients.checkpoints.items():
@@ -209,10 +223,12 @@ def write_model(
                 has_encoders=bool(ingredients.infos),
                 calibrates_labels=balanced and bool(classifiers),
                 cuts_borders=cuts_borders(ingredients.extraction),
+                is_multi_label=is_multi_label,
             ),
             dataset=dataset_name(manifest),
             pretraining=ingredients.pretraining,
             classes=classes,
+            multi_label=is_multi_label,
             views=tuple(ingredients.views),
             extraction=ingredients.extraction,
             clip=ingredients.clip,
@@ -222,9 +238,7 @@ def write_model(
             fast_threshold=thresholds.get(FAST_CLASSIFIER, 0.0),
             labelled_videos=len(examples.labelled),
             pseudo_labelled_videos=len(in_all(tables, examples.unlabelled)),
-            accuracy=[
-                result.row() for result in results if result.task.pretraining == ingredients.pretraining
-            ],
+            accuracy=accuracy,
             finetuned=tuned,
             timelines=timelines.delivered.figures.model_dump(mode="json") if timelines else {},
             subject=subject_of(ingredients.stored, ingredients.clip) if step_result else None,
@@ -285,7 +299,9 @@ def _examples(
     videos = [video for video in read_manifest(manifest) if ingredients.has(video.id)]
     if not videos:
         raise DatasetError(f"no video of {manifest} has frames in all views", "see `cocon shards info`")
-    self_training = settings.self_training and settings.ensemble_views == "weighted"
+    self_training = (
+        settings.self_training and settings.ensemble_views == "weighted" and not settings.multi_label
+    )
     examples = Examples.of(videos, split, settings.sample, self_training)
     if timelines and examples.classes != timelines.classes:  # a classifier of clips would lack some
         return Examples([], _with_each_camera(examples.gallery, videos, ingredients))

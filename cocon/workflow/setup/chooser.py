@@ -15,6 +15,7 @@ from cocon.config.schema.observed import ObservedView
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TRAIN
+from cocon.datasets.own.label_survey import sign_of_several_labels
 from cocon.datasets.own.signal_folders import name_of_view
 from cocon.datasets.own.subjects import Subjects, has_colours, subjects_in
 from cocon.errors import ConfigError
@@ -105,6 +106,7 @@ class Chooser:
         if given.is_own_table:
             reason = "If your table has no column split, a quarter of its groups is tested."
             new.choose_for_dataset(reason, auto_split=True)
+            self._choose_multi_label()
         if self._uses_whole_folder(given):
             reason = "Videos of the folder that the table lacks are used for training, without a label."
             new.choose_for_dataset(reason, use_unlabelled=True)
@@ -146,6 +148,13 @@ class Chooser:
         self._choose_shards(max(math.ceil(videos / 200), min(8, videos // 30)), counted(videos, "video"))
         self._choose_precision()
         self._choose_batches(self._recipe_as_begun(), listing, "videos")
+
+    def _choose_multi_label(self) -> None:
+        section = self.new.section
+        if not section.is_multi_label and (sign := sign_of_several_labels(section)):
+            reason = f"{sign}, so a clip may have several labels, or none."
+            self.new.choose_for_dataset(reason, multi_label=True)
+            self.tell(f"{reason} If that is a mistake, correct the table and delete {self.settings.name}.")
 
     def _uses_whole_folder(self, given: Given) -> bool:
         return given.is_folder and is_chosen("use_unlabelled", self.results)

@@ -89,7 +89,8 @@ def start_project(
         generated_table = None
         is_signals = holds_signals(folder, table, views)
     else:
-        folder, generated_table = table_from_videos(videos)
+        multi_label = bool(Columns().changed_by(columns).separator)
+        folder, generated_table = table_from_videos(videos, multi_label=multi_label)
         is_signals = False
     if is_signals and published_models:
         raise ConfigError(f"pretrained models need videos, and {folder} has only tracks or sensors")

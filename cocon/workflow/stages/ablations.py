@@ -251,6 +251,10 @@ def target(project: Project, ablation: str) -> list[str]:
     """Return the files of ``ablation_<name>``: the table, any plot, and the encoders of training views."""
     section = project.config.ablations[ablation]
     check_has_encoders(project.config, section.dataset, "compare")
+    if project.config.datasets[section.dataset].is_multi_label:
+        raise ConfigError(
+            f"an ablation needs one label per clip, and those of {section.dataset} have several"
+        )
     folder = project.paths.dataset(section.dataset)
     kinds = ["json", "csv"]
     if ablation in with_curves(project.config):

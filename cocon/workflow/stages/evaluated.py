@@ -132,6 +132,8 @@ def ablation_rows(config: Config, dataset: str) -> list[str]:
 
 def cells_of(paths: Paths, dataset: str, splits: Sequence[str]) -> list[Cell]:
     """Return every metric in the summary of a data set that is evaluated on these splits."""
+    if paths.config.datasets[dataset].is_multi_label:
+        return _multi_label_cells(paths, dataset, splits)
     evaluation = paths.config.recipe_of(dataset).evaluation
     return [
         Cell(paths.run_for(dataset, pretraining, split), pretraining, view, protocol, split)
@@ -139,6 +141,23 @@ def cells_of(paths: Paths, dataset: str, splits: Sequence[str]) -> list[Cell]:
         for pretraining in dict.fromkeys(evaluation.evaluated_by(protocol))
         for view in summary_rows(paths.config, dataset, pretraining, protocol)
         for split in (splits[:1] if evaluation.reads_steps(protocol) else splits)
+    ]
+
+
+def _multi_label_cells(paths: Paths, dataset: str, splits: Sequence[str]) -> list[Cell]:
+    """Return the metrics of clips with several labels: the model's, and its baseline without pretraining."""
+    config = paths.config
+    evaluation = config.recipe_of(dataset).evaluation
+    ensembles = {evaluation.delivered: ENSEMBLE}
+    if RANDOM in evaluation.pretrainings:
+        if _has_untrained_ensemble(config, dataset, "linear"):
+            ensembles[RANDOM] = ENSEMBLE_UNTRAINED
+        elif not config.frozen_views_of(dataset):
+            ensembles[RANDOM] = ENSEMBLE
+    return [
+        Cell(paths.run_for(dataset, pretraining, split), pretraining, ensemble, "linear", split)
+        for pretraining, ensemble in ensembles.items()
+        for split in splits
     ]
 
 

@@ -127,6 +127,11 @@ def classifier_keys(config: Config, dataset: str, *, of_model: bool = False) -> 
     return keys if evaluation.ensemble_views == "weighted" else {}
 
 
+def multi_label_key(config: Config, dataset: str) -> dict[str, bool]:
+    """Return the setting that chooses the classifier of several labels; none for other data sets."""
+    return {"multi_label": True} if config.datasets[dataset].is_multi_label else {}
+
+
 def teacher_features(
     project: Project, dataset: str, run: str, pretraining: str, split: str, *, always: bool = False
 ) -> dict[str, str]:
@@ -219,7 +224,9 @@ def ensemble(
         sources |= dict.fromkeys(project.config.frozen_views_of(dataset), delivered)
     fusion: Document = {"ensemble": evaluation.weights_of(views)}
     teachers = {}
-    if evaluation.fuses_features(protocol):
+    multi_label = multi_label_key(project.config, dataset)
+    if multi_label or evaluation.fuses_features(protocol):
+        fusion |= multi_label
         fusion["ensemble_views"] = evaluation.ensemble_views
         if evaluation.kind(protocol) == "linear":
             of_model = (name, pretraining) == (ENSEMBLE, evaluation.delivered)
@@ -239,7 +246,10 @@ def ensemble(
         dataset,
         Cell(run, pretraining, name, protocol, split),
         {"views": [*files, *teachers.values()], "manifest": manifest},
-        {"evaluation": fusion | {"teachers": sorted(teachers) or None}, "views": sorted(views)},
+        {
+            "evaluation": {"multi_label": None, **fusion, "teachers": sorted(teachers) or None},
+            "views": sorted(views),
+        },
         fusion,
         view=None if name == ENSEMBLE else name,
         inputs=[f"{view}={file}" for view, file in zip(views, files, strict=True)],

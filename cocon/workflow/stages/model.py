@@ -18,7 +18,13 @@ from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
 from cocon.workflow.stages.encoders import check_training, with_training_views
 from cocon.workflow.stages.evaluated import features_read, joined_views
-from cocon.workflow.stages.evaluation import classifier_keys, features_of_all, head_keys, teacher_features
+from cocon.workflow.stages.evaluation import (
+    classifier_keys,
+    features_of_all,
+    head_keys,
+    multi_label_key,
+    teacher_features,
+)
 from cocon.workflow.stages.observed import observed_settings
 
 log = logging.getLogger(__name__)
@@ -27,7 +33,9 @@ log = logging.getLogger(__name__)
 def model(project: Project, dataset: str) -> Job:
     """Return the job that writes the model of a data set of clips."""
     has_summary = project.lists.listing(dataset).has_report(project.config.datasets[dataset])
-    job = model_job(project, dataset, summary=[project.paths.summary(dataset)] if has_summary else [])
+    summary = [project.paths.summary(dataset)] if has_summary else []
+    table_keys = ["columns"] if project.config.datasets[dataset].is_multi_label else []
+    job = model_job(project, dataset, summary=summary, table_keys=table_keys)
     files = _finetuned_classifiers(project, dataset)
     options = [f"{view}={file}" for view, file in files.items()]
     return job.extended({"classifiers": list(files.values())}, classifiers=options)
@@ -88,6 +96,7 @@ def model_job(
         "ensemble_views": evaluation.ensemble_views,
         **classifier_keys(config, dataset, of_model=True),
         **head_keys(config, dataset, config.seed),
+        **multi_label_key(config, dataset),
     }
     dataset_keys = changed_keys(config.datasets[dataset])
     mirror = mirror_settings(recipe, views)
@@ -106,6 +115,7 @@ def model_job(
         settings["training_views"] = training_views
     recorded = fusion | {name: protocol_settings(section) for name, section in protocols.items()}
     recorded["teachers"] = sorted(teachers) or None
+    recorded.setdefault("multi_label", None)
     encoders = paths.encoders(config.trained_on(dataset), run, pretraining, trained)
     if not set(TAUGHT_VIEWS).isdisjoint(views):
         encoders.append(paths.student(dataset, run))

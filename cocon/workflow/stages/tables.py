@@ -39,7 +39,8 @@ def audit(project: Project, dataset: str) -> Job:
     views = config.views_of(dataset) or config.encoded_views_of(dataset)
     view = PHOTOGRAPH if PHOTOGRAPH in views else views[0]
     features = {}
-    if any(PROTOCOLS[evaluation.kind(name)].reads == FEATURES for name in evaluation.protocols):
+    has_features = any(PROTOCOLS[evaluation.kind(name)].reads == FEATURES for name in evaluation.protocols)
+    if has_features and not config.datasets[dataset].is_multi_label:
         pretraining = evaluation.delivered
         run = paths.run_for(dataset, pretraining, splits[0])
         features = {
@@ -90,6 +91,7 @@ def summary(project: Project, dataset: str) -> Job:
         manifest=manifest,
         protocol=evaluation.model_protocol if evaluation.saves_finetuned else None,
         predictions=predictions,
+        multi_label=project.config.datasets[dataset].is_multi_label,
     )
 
 
@@ -178,7 +180,9 @@ def page(project: Project, dataset: str) -> Job:
         {"version": STAGES["report"], **settings, **model_views_setting(config, dataset)},
         views=views,
         title=dataset,
-        pretraining=config.recipe_of(dataset).evaluation.delivered if untested else None,
+        pretraining=config.recipe_of(dataset).evaluation.delivered
+        if untested or section.is_multi_label
+        else None,
         encoders=paths.trainings(dataset),
         shard_count=config.shard_count(dataset),
         settings={**settings, "device": config.device, "training_views": config.training_views_of(dataset)},

@@ -9,6 +9,7 @@ import numpy as np
 import pytest
 
 import cocon
+from cocon import zero_shot
 from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError
 from cocon.inference.in_memory import write_losslessly
@@ -22,7 +23,7 @@ from cocon.inference.views.extraction import Extractor
 from cocon.renderer import FRAMES_PER_SECOND
 from cocon.renderer.pairs import make_pair
 from tests.evaluation.conftest import run
-from tests.inference.project import CLASSES, FPS, write_video
+from tests.inference.project import CLASSES, FPS, Project, write_video
 from tests.tables import read_csv
 
 RED, GREEN, BLUE = CLASSES
@@ -175,3 +176,12 @@ def test_the_detector_finds_two_rendered_persons(model: Model, tmp_path: Path) -
     (scene,) = find_persons(model.features, [Video("pair", tmp_path / "pair.mov", "", "", {})])
     true_boxes = [cv2.boundingRect(mask_HW) for mask_HW in truth.persons[0].astype(np.uint8)]
     np.testing.assert_allclose([person.box_at(0) for person in scene.persons], true_boxes, atol=16)
+
+
+@pytest.mark.usefixtures("among_tiles")
+def test_class_names_label_the_persons_of_a_file_and_of_a_stream(project: Project) -> None:
+    options = {"published_model": str(project.folder / "tiny"), "per_person": True}
+    results = zero_shot("two.mov", ["red", "blue"], **options)
+    answers = list(zero_shot("two.mov", ["red", "blue"], watch=True, **options))
+    for found in (results, answers[-2:]):
+        assert [(one.person.number, *one.scores) for one in found] == [(1, "red", "blue"), (2, "red", "blue")]

@@ -79,8 +79,10 @@ def _captions_of(result: Result) -> Iterator[Caption]:
     if result.warnings:
         note = f"{'uncertain' if has_answer else 'no label'}: {clauses_of(result.warnings[0])[0]}"
     yield Caption(subject, span, note=note)
-    if result.scores:
-        yield labelled(span, result.label, max(result.scores.values()))
+    for label in result.labels:
+        yield labelled(span, label, result.scores[label])
+    if result.scores and not result.labels:
+        yield labelled(span, None, max(result.scores.values()))
     for start, end, label, score in result.segments:
         yield labelled(Span(start, end if end > start else start + POINT_SHOWN), label, score)
 

@@ -1,0 +1,185 @@
+"""Tables that give a clip several labels, and others that could be misread."""
+
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pytest
+from scipy.sparse import csr_array
+
+from cocon.config.schema import FolderDataset
+from cocon.datasets.arrays import label_sets_per_video
+from cocon.datasets.label_sets import NONE, labels_in
+from cocon.datasets.own.label_survey import notes_on_reading, sign_of_several_labels
+from cocon.datasets.own.labels import doubtful_labels
+from cocon.datasets.own.split_lists import rows_of_list
+from cocon.datasets.registry import list_videos
+from cocon.errors import ConfigError, DatasetError
+
+CHARADES = """id,subject,scene,actions,length
+a,S1,Hall,c092 11.90 21.20;c147 0.00 12.60,24.8
+b,S1,Hall,c092 0 1,9
+c,S2,Hall,,9"""
+
+
+def dataset(folder: Path, table: str, **keys: Any) -> FolderDataset:
+    (folder / "videos").mkdir(exist_ok=True)
+    for name in "abc":
+        (folder / "videos" / f"{name}.mp4").write_text(name)
+    (folder / "labels.csv").write_text(table + "\n")
+    paths = {"videos": folder / "videos", "table": folder / "labels.csv"}
+    return FolderDataset(
+        kind="folder", recipe="small", shards=1, auto_split=True, use_unlabelled=True, **paths, **keys
+    )
+
+
+def labels(settings: FolderDataset) -> list[str]:
+    return [video.label for video in list_videos(settings)]
+
+
+@pytest.mark.parametrize(
+    "table",
+    [
+        "video,label\na.mp4,walk; talk\nb.mp4,walk\nc.mp4,none",
+        "video,labels\na.mp4,walk|talk|walk\nb.mp4,walk;\nc.mp4,-",
+        'video,label\na.mp4,"walk, talk"\na.mp4,talk\nb.mp4,walk\nc.mp4,None',
+        "video,label\na.mp4,\"['walk', 'talk']\"\nb.mp4,['walk']\nc.mp4,[]",
+        "video,label\na.mp4,walk\nb.mp4,walk\na.mp4,talk\nc.mp4,none of the classes",
+        "video,walk,talk,note\na.mp4,1,1,dark\nb.mp4,1,0,\nc.mp4,0,0,",
+        "file;walk;talk;is_test\na.mp4;TRUE;x;0\nb.mp4;1.0;;1\nc.mp4;no;FALSE;1",
+    ],
+)
+def test_labels_are_read_as_people_write_them(tmp_path: Path, table: str) -> None:
+    assert sign_of_several_labels(dataset(tmp_path, table)).startswith("Line ")
+    assert labels(dataset(tmp_path, table, multi_label=True)) == ["talk;walk", "walk", NONE]
+
+
+@pytest.mark.parametrize(
+    ("table", "columns", "expected"),
+    [
+        (CHARADES, {}, ["c092;c147", "c092", NONE]),
+        ("a.mp4 3 12\nb.mp4 3\nc.mp4 0", {"separator": "space"}, ["12;3", "3", "0"]),
+        ('video,label\na.mp4,"[1, 0, 1]"\nb.mp4,[0 1 0]\nc.mp4,"[0, 0, 0]"', {}, ["0;2", "1", NONE]),
+        ('video,label\na.mp4,"cut, then stir;I/O"\nb.mp4,I/O', {}, ["I/O;cut, then stir", "I/O", ""]),
+        (
+            "video,verb,noun\na.mp4,cut,onion\nb.mp4,cut,",
+            {"label": ["verb", "noun"]},
+            ["cut;onion", "cut", ""],
+        ),
+        ("video,label\na.mp4,a;b\nb.mp4,", {"empty": "none"}, ["a;b", NONE, ""]),
+    ],
+)
+def test_further_forms(tmp_path: Path, table: str, columns: dict[str, Any], expected: list[str]) -> None:
+    assert labels(dataset(tmp_path, table, multi_label=True, columns=columns)) == expected
+
+
+def test_the_lists_of_charades_have_groups_and_can_be_joined(tmp_path: Path) -> None:
+    settings = dataset(tmp_path, CHARADES, multi_label=True)
+    assert [video.group for video in list_videos(settings)] == ["S1", "S1", "S2"]
+    last = rows_of_list(settings, tmp_path / "labels.csv", "test")[-1]
+    assert last == {
+        "id": "c",
+        "subject": "S2",
+        "scene": "Hall",
+        "actions": "",
+        "length": "9",
+        "split": "test",
+    }
+
+
+@pytest.mark.parametrize(
+    ("table", "expected"),
+    [
+        ("video,label\na.mp4,walk talk\nb.mp4,walk\nc.mp4,talk", ["walk talk", "walk", "talk"]),
+        ("video,label,dark,far\na.mp4,none,1,1\nb.mp4,walk,0,1\nb.mp4,walk,0,1", ["none", "walk", ""]),
+        ("video,walk,talk\na.mp4,1,0\nb.mp4,0,1\nc.mp4,,", ["walk", "talk", ""]),
+    ],
+)
+def test_a_table_of_single_classes_stays_one(tmp_path: Path, table: str, expected: list[str]) -> None:
+    assert not sign_of_several_labels(dataset(tmp_path, table))
+    assert labels(dataset(tmp_path, table)) == expected
+
+
+@pytest.mark.parametrize(
+    ("table", "message"),
+    [
+        ("video,label\na.mp4,walk;talk\nb.mp4,Walk", "the labels 'Walk' and 'walk'"),
+        (
+            "video,label,split\na.mp4,walk,train\na.mp4,talk,test",
+            "line 3: a has another split than in line 2",
+        ),
+        ("video,walk,talk\n" + 5 * "a.mp4,1,1\n" + "b.mp4,1,?", "line 7: the class 'talk' has '\\?'"),
+    ],
+)
+def test_contradictions_are_refused(tmp_path: Path, table: str, message: str) -> None:
+    with pytest.raises(DatasetError, match=message):
+        labels(dataset(tmp_path, table, multi_label=True))
+
+
+@pytest.mark.parametrize("folds", [None, 3])
+def test_labels_are_tested_although_no_combination_recurs(tmp_path: Path, folds: int | None) -> None:
+    rows = [f"{verb}{noun}.mp4,{verb};{noun}" for verb in "klmnop" for noun in "uvwxyz"]
+    videos = list_videos(dataset(tmp_path, "\n".join(["video,label", *rows]), multi_label=True, folds=folds))
+    tested = [video.label for video in videos if video.splits["1"] == "test"]
+    assert len(tested) == 12
+    assert set(labels_in(*tested)) > set("klmnop")
+
+
+def test_observers_who_disagree_give_no_second_label(
+    tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
+    table = "video,rater,label\na.mp4,A,walk\na.mp4,B,talk\nb.mp4,B,eat"
+    assert not sign_of_several_labels(dataset(tmp_path, table))
+    assert labels(dataset(tmp_path, table, columns={"reference": "A"})) == ["walk", "eat", ""]
+    assert labels(dataset(tmp_path, table, columns={"observer": "rater"})) == ["talk", "eat", ""]
+    with pytest.raises(DatasetError, match="a has several labels"):
+        labels(dataset(tmp_path, table, columns={"reference": "C"}))
+    assert "the reference 'C' is ignored, as its observers are 'A', 'B'" in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("keys", "note"),
+    [
+        ({"multi_label": True}, "an empty cell is read as not labelled yet, for 1 clip"),
+        ({"columns": {"empty": "none"}}, "--column empty is ignored"),
+        ({"columns": {"unit": "ms"}}, "--column unit is ignored"),
+    ],
+)
+def test_the_reading_is_told(tmp_path: Path, keys: dict[str, Any], note: str) -> None:
+    settings = dataset(tmp_path, "video,label\na.mp4,walk\nb.mp4,", **keys)
+    (said,) = notes_on_reading(settings, list_videos(settings))
+    assert said.startswith(note)
+
+
+@pytest.mark.parametrize(
+    ("given", "warning"),
+    [
+        (2 * ["walk", "talk", "walk talk"], "add --column separator=space"),
+        (2 * ["walk,talk", "sit,talk", "sit,eat", "walk,eat"], "add --column separator=,"),
+        (2 * ["1.00", "1.14", "1.27"], "no quantity is predicted"),
+        (2 * ["0.9 0.1", "0.2 0.8", "0.5 0.5"], "no quantity is predicted"),
+        (["17", "23", "48"], "no quantity is predicted"),
+        (["Ann", "Bob", "Cy", "Di", "Di"], "3 of 4 classes have only one clip"),
+    ],
+)
+def test_labels_that_may_be_no_classes_get_a_warning(given: list[str], warning: str) -> None:
+    (said,) = doubtful_labels(given)
+    assert warning in said
+
+
+@pytest.mark.parametrize(
+    "classes", [["0.0", "1.0", "2.0"], ["jump", "high jump", "long jump"], ["I/O", "on/off"]]
+)
+def test_ordinary_classes_get_none(classes: list[str]) -> None:
+    assert not list(doubtful_labels(2 * classes))
+
+
+def test_labels_in_python() -> None:
+    matrix = [[1, 0, 1], [0, 0, 0]]
+    for y in (matrix, np.array(matrix, bool), np.array(matrix, float), csr_array(matrix)):
+        assert label_sets_per_video(y, 2) == (["0;2", NONE], [0, 1, 2])
+    assert label_sets_per_video([["b", "a"], [], None], 3) == (["a;b", NONE, ""], ["a", "b"])
+    with pytest.raises(ConfigError, match="may only hold 0 and 1"):
+        label_sets_per_video([[0.9, 0.1], [0.2, 0.8]], 2)
+    with pytest.raises(ConfigError, match="has 3 columns, and the model 2 labels"):
+        label_sets_per_video(matrix, 2, ["a", "b"])
