@@ -18,6 +18,7 @@ nav:
       - Your own clips: own_videos.md
       - Read the report: report.md
       - Rare classes and unknown actions: classes.md
+      - Several labels and explanations: several_labels.md
       - Improve a result: improve.md
       - Label fewer videos: few_labels.md
       - Use a model on another camera: another_camera.md

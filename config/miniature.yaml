@@ -24,17 +24,24 @@ datasets:
   hmdb51_by_kinetics: {classes: *jhmdb, recipe: miniature_every_frame, shards: 8}
 
   # For the paper's ablation, which has two views.
-  ucf101_ten: {kind: ucf101, classes: *ten, recipe: miniature_longer, shards: 8, splits: ["1"], views: [rgb, flow],
-    videos: data/ucf101/videos, lists: data/ucf101/lists}
+  ucf101_ten: &two_views {kind: ucf101, classes: *ten, recipe: miniature_longer, shards: 8, splits: ["1"],
+    views: [rgb, flow], shards_of: ucf101, videos: data/ucf101/videos, lists: data/ucf101/lists}
+  # For variants of the cooperation. All start from the first stage that eval_hmdb51 has trained.
+  ucf101_variants: {<<: *two_views, recipe: miniature, start_from: results/miniature/ucf101/pretrain/stage1}
 
-# Command:   snakemake --cores 8 ablation_ten --configfile config/miniature.yaml
+# Command:   snakemake --cores 8 ablation_ten --configfile config/miniature.yaml; likewise ablation_variants
 # Expected:  see docs/results.md
 ablations:
   ten:
     dataset: ucf101_ten
     seeds: 1
-    pretrainings: [random, cpc, cocon, cocon_centred]
-    protocols: [linear, retrieval]
+    pretrainings: [random, cpc, cocon, cocon_centred, cmc_sync]
+    protocols: [linear, retrieval, finetune]
+  variants:
+    dataset: ucf101_variants
+    seeds: 3
+    pretrainings: [cocon, cocon_nce]
+    sweep: {pretraining.loss.centred: [false, true], pretraining.loss.sync: [l1, squared]}
 
 recipes:
   miniature: &miniature
@@ -52,18 +59,19 @@ recipes:
     clip: &clip
       stride: 1
       crop: {rgb: 64, flow: 64, mask: 32, pose: 32}
-    network: {layers: [1, 1, 1, 1], width: 16, features: 64}
+    network: &network {layers: [1, 1, 1, 1], width: 16, features: 64}
     pretraining:
       stage1: {epochs: 15, batch_size: 16, global_batch_size: 16}
       stage2: {epochs: 9, batch_size: 16, global_batch_size: 16}
-    evaluation:
+    evaluation: &evaluation
       finetune: {epochs: 10, batch_size: 8}
 
   # Most videos of HMDB51 are shorter than a clip, which then takes their frames with a smaller stride.
   miniature_every_frame:
-    <<: *miniature
     extraction: {<<: *extraction, fps: 0, flow: {<<: *flow, reference_fps: 0}}
     clip: {<<: *clip, stride: 3}
+    network: *network
+    evaluation: *evaluation
 
   # Half of the paper's epochs.
   miniature_longer:

@@ -21,6 +21,9 @@ ROOT_FILES = {
     "cocon/losses/cpc.py": "cocon/losses/cpc.py",
     "cocon/losses/sync.py": "cocon/losses/sync.py",
     "cocon/losses/sim.py": "cocon/losses/sim.py",
+    "workflow/rules/extraction.smk": "workflow/rules/extraction.smk",
+    "workflow/rules/encoders.smk": "workflow/rules/encoders.smk",
+    "workflow/rules/evaluation.smk": "workflow/rules/evaluation.smk",
 }
 #: whose options the site shows below docs/commands.md
 _COMMANDS = ("run", "predict", "adapt", "search", "suggest", "embed", "plan")

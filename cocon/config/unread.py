@@ -42,6 +42,9 @@ def unread_files(
         described = {name for name, section in set_datasets.items() if "kind" in (section or {})}
         if described.isdisjoint(datasets):
             described = set()
+        described |= {
+            (section or {}).get("dataset") for section in (document.get("ablations") or {}).values()
+        }
         their_recipes = {config.datasets[name].recipe for name in described.intersection(config.datasets)}
         if names := _only_for_others(set_recipes, recipes) - their_recipes:
             keys = [f"recipes.{name}" for name in sorted(names)]

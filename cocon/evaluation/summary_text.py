@@ -54,7 +54,10 @@ def format_summary(summary: Summary, *, brief: bool = False) -> str:
         lines = []
     lines += [f"Warning: {warning}" for warning in summary.warnings]
     if summary.label_issues and not summary.public:
-        lines.append(f"The report shows {counted(summary.label_issues, 'label')} that may be wrong.")
+        lines.append(
+            f"The model clearly disagrees with {counted(summary.label_issues, 'label')}, which the report "
+            "shows. That also happens if all labels are right, since its own mistakes look the same."
+        )
     return "\n\n".join(filter(None, [*paragraphs, wrapped(lines, width)]))
 
 

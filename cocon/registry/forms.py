@@ -1,7 +1,7 @@
 """The table of the forms of data sets.
 
 A data set's ``kind`` says where its videos come from. Its form says what is labelled in them, and so how they
-are listed and evaluated. The pipeline has clips, which have one label each; timelines add recordings.
+are listed and evaluated. The pipeline has clips, each labelled as a whole; timelines add recordings.
 """
 
 from pathlib import Path

@@ -27,7 +27,7 @@ ADVICE = [
     "before you change the split",
     "what to do next",
     "Would more labels help?",
-    "label that may be wrong",
+    "clearly disagrees with 1 label",
 ]
 
 
