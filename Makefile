@@ -1,22 +1,4 @@
-# make demo: from rendered clips to a model, and with it the timeline of a new recording.
-# make clean: deletes the folders of the demos in data/ and results/, and leaves those of other datasets.
-# make test: the quick tests, of every package. Both create .venv first.
-# make test-slow: whole workflows, earlier releases, several processes; tests/slow.txt lists them.
-# make test-thorough: costly cases, such as the middle releases and a dry run of every command in the manual.
-# make test-slurm: those that need SLURM; its daemons are installed where apt-get can, and run for the tests alone.
-# make test-backends: the tests of the backends that need an environment of their own (6 GB).
-# make test-conda: the conda environments, created from conda-forge in .venv-conda, with Detectron2 and MMPose.
-# make test-hub: the tests with pretrained models, which are downloaded from huggingface.co.
-# make test-browser: the tests of the report in Chromium, which is installed where apt-get can.
-# make test-rtsp: streams of GStreamer's RTSP server, which is installed where apt-get can.
-# make test-gpu: those that need a GPU; without one they are skipped. make test-simulated-gpu: the same on a CPU.
-# make test-windows: Python for Windows under Wine uses models that were made here. make test-macos: as on a Mac.
-# make test-journeys: README's eval_hmdb51 from a fresh clone; its halves are test-workstation and test-cluster.
-# make test-release: all tests that .ci/run leaves out, side by side. A release must pass both.
-# make test-snakemake: a tiny workflow with the oldest and the newest Snakemake that pyproject.toml accepts.
-# make test-oldest: a tiny project and a prediction with the oldest version of each package but torch; on Python 3.11.
-# make coverage: which lines the tests run; make docs: the pages of docs/ as a site, in site/.
-# make lock: the pinned versions of all environments (requirements.txt, and those in .ci/) from the bounds in pyproject.toml.
+# `make help` prints the lines that begin with ##. CONTRIBUTING.md describes the other targets.
 
 PYTHON ?= python3
 BIN := .venv/bin
@@ -43,11 +25,12 @@ MARKED = -m $(1) $(sort $(shell grep -rlw --include 'test_*.py' 'mark\.$(1)' tes
 # Some containers set it. Every process would compile its modules again: three seconds of a training are torch's.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo coverage lint lint-systems format schema lock docs clean conda-environments release-environments
+.PHONY: demo help coverage lint lint-systems format schema lock docs clean conda-environments release-environments
 .PHONY: test test-slow test-snakemake test-journeys test-workstation test-cluster test-release
 .PHONY: test-slurm test-backends test-conda test-hub test-browser test-gpu test-simulated-gpu test-s3
 .PHONY: test-windows test-macos test-oldest test-thorough test-rtsp
 
+## demo: renders clips, trains a model on them, and draws the timeline of a new recording
 demo: .venv/run
 	@$(BIN)/cocon run eval_demo model_demo
 	@echo
@@ -57,13 +40,19 @@ demo: .venv/run
 	@echo
 	@awk -F, '{ printf "%7s %7s  %-19s %s\n", $$2, $$3, $$4, $$5 }' results/demo/timeline.csv
 
+help:
+	@awk -F ': ' '/^## / { printf "make %-13s %s\n", substr($$1, 4), $$2 }' Makefile
+	@echo "Each installs what it needs. CONTRIBUTING.md describes all targets."
+
 # Test files run in parallel, with one thread each. The ten slowest tests are listed.
 PARALLEL := OMP_NUM_THREADS=1 $(BIN)/python -m pytest -n auto --maxprocesses 4 --dist loadfile \
 	--no-loadscope-reorder --durations 10
 
+## test: runs the quick tests of every package, and one small workflow
 test: .venv/dev
 	$(PARALLEL) --part=quick
 
+## test-slow: runs the other tests that every change must pass
 test-slow: .venv/dev
 	$(PARALLEL) --part=slow
 
@@ -94,7 +83,7 @@ test-browser: .venv/dev
 
 test-rtsp: .venv/dev
 	@$(INSTALL_GSTREAMER)
-	COCON_TESTS_GSTREAMER=/usr/bin/python3 $(BIN)/python -m pytest tests/inference/streams/test_rtsp.py
+	COCON_TESTS_GSTREAMER=/usr/bin/python3 $(BIN)/python -m pytest $(call MARKED,rtsp)
 
 test-gpu: .venv/dev
 	$(BIN)/python -m pytest -m gpu
@@ -121,6 +110,7 @@ test-windows: .venv/dev .venv-windows/ready
 test-macos: .venv/dev
 	$(BIN)/python -m pytest $(call MARKED,macos)
 
+## test-release: runs all tests that .ci/run leaves out
 test-release:
 	@.ci/release
 
@@ -153,6 +143,7 @@ coverage: .venv/dev
 	@rm -rf .coverage
 	$(PARALLEL) $(TESTS) --cov
 
+## lint: checks the style, the types and the rules of the workflow
 # One finding of Snakemake's linter is exempted by naming a container: that every rule should have an environment.
 # Rules run the `cocon` that is installed beside Snakemake, since the Snakefile imports the same package.
 lint: .venv/dev
@@ -167,6 +158,7 @@ lint-systems: .venv/dev
 	$(BIN)/mypy --config-file .ci/mypy-systems.ini --platform win32 --cache-dir .mypy_cache/win32
 	$(BIN)/mypy --config-file .ci/mypy-systems.ini --platform darwin --cache-dir .mypy_cache/darwin
 
+## format: corrects what the linters can correct
 format: .venv/dev
 	$(BIN)/ruff check --fix .
 	$(BIN)/ruff format .
@@ -191,6 +183,7 @@ lock: .venv-lock/ready
 	@echo '$(S3_SERVER)' > .venv-lock/server.in
 	$(COMPILE) pyproject.toml .venv-lock/server.in --extra s3 --constraint $(SHARED) --output-file .ci/requirements-s3.txt
 
+## docs: builds the manual as a site, in site/
 # Fails on a link that leads nowhere, also to a heading. (With --quiet it would not: warnings are not counted then.)
 docs: .venv-docs/ready .venv/run
 	$(DOCS)/mkdocs build --strict
@@ -308,5 +301,6 @@ conda-environments: .venv-conda/cocon.txt .venv-conda/weights.txt
 		|| { echo "Python 3.11 to 3.14 is needed; try: make $(MAKECMDGOALS) PYTHON=python3.11"; exit 1; }
 	@$(PYTHON) -m venv $(firstword $(subst /, ,$@))
 
+## clean: deletes the data and the results of the demos, and nothing else
 clean:
 	rm -rf results/demo results/demo_large data/demo data/demo_large $(RECORDING)

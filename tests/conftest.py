@@ -96,6 +96,16 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     items.sort(key=lambda item: item.get_closest_marker("e2e") is None)
 
 
+def pytest_sessionfinish(session: pytest.Session) -> None:
+    """A run that has skipped all its tests has tested nothing, so it fails like one that found none."""
+    reporter = session.config.pluginmanager.get_plugin("terminalreporter")
+    if hasattr(session.config, "workerinput") or session.exitstatus != pytest.ExitCode.OK or not reporter:
+        return
+    if "skipped" in reporter.stats and "passed" not in reporter.stats:
+        reporter.write_line("\nAll tests were skipped, for the reasons below.", red=True)
+        session.exitstatus = pytest.ExitCode.NO_TESTS_COLLECTED
+
+
 # Read when Triton is imported, which torchvision does: without a GPU its kernels run in its interpreter.
 if not torch.cuda.is_available():
     os.environ["TRITON_INTERPRET"] = "1"

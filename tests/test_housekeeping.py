@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 import yaml
 
+from tests import warm
 from tests.conftest import SLOW, TESTS, part_of
 from tests.test_documents import targets
 
@@ -78,6 +79,23 @@ def test_a_target_collects_every_file_that_has_its_mark(repository: Path) -> Non
         *_, line = subprocess.check_output(command, cwd=repository, text=True).splitlines()
         marked = sorted(name for name, text in sources.items() if re.search(rf"mark\.{mark}\b", text))
         assert line.split()[3:] == ["-m", mark, *marked]
+
+
+def test_make_help_lists_the_usual_targets(repository: Path) -> None:
+    printed = subprocess.check_output(["make", "--no-print-directory", "help"], cwd=repository, text=True)
+    listed = set(re.findall(r"^make (\S+) +\w", printed, re.M))
+    assert {"demo", "test", "lint", "clean"} <= listed <= targets(repository)
+
+
+@pytest.mark.parametrize(("second", "status"), [("pytest.skip()", 5), ("pass", 0)])
+def test_a_run_fails_if_it_skips_all_its_tests(tmp_path: Path, second: str, status: int) -> None:
+    (tmp_path / "conftest.py").write_text("from tests.conftest import pytest_sessionfinish")
+    tests = f"import pytest\ndef test_first(): pytest.skip()\ndef test_second(): {second}"
+    (tmp_path / "test_two.py").write_text(tests)
+    command = warm.python("-m", "pytest", "--disable-plugin-autoload")
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
+    assert done.returncode == status, done.stdout
+    assert ("All tests were skipped" in done.stdout) == bool(status)
 
 
 def test_every_package_has_quick_tests() -> None:

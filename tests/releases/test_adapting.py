@@ -18,27 +18,27 @@ pytestmark = pytest.mark.usefixtures("warm_python")
 
 
 def write_negatives(source: str) -> None:
-    """Write a folder's videos into ``there`` as another camera: with inverted colours, and upside down."""
+    """Write a folder's videos into ``negatives`` as another camera: with inverted colours, and upside down."""
     for path in Path(source).rglob("*.mp4"):
         capture = cv2.VideoCapture(str(path))
         frames = []
         while (frame := capture.read()[1]) is not None:
             frames.append(255 - frame[::-1])
-        negative = "there" / path.relative_to(source).with_suffix(".mov")
+        negative = "negatives" / path.relative_to(source).with_suffix(".mov")
         negative.parent.mkdir(parents=True, exist_ok=True)
         write_losslessly(negative, np.array(frames), capture.get(cv2.CAP_PROP_FPS))
 
 
-@pytest.mark.parametrize("release", oldest_and_newest(["0.5.0", "0.13.0", "0.15.0"]))
+@pytest.mark.parametrize("release", oldest_and_newest(["0.5.0", "0.13.0", "0.15.0", "0.17.0"]))
 def test_a_model_of_clips_learns_the_labels_of_another_camera(
     release: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(unpacked(release, tmp_path))
     write_negatives("clips")
-    assert cocon("adapt", "there", "--model", "results/clips", "--output", "adapted", "--threads", 1) == 0
+    assert cocon("adapt", "negatives", "--model", "results/clips", "--output", "adapted", "--threads", 1) == 0
     assert read_config(Path("adapted")).adaptation.labelled_clips >= 8
     with load("adapted") as adapted:
-        assert adapted.evaluate("there")["accuracy"] == 1
+        assert adapted.evaluate("negatives")["accuracy"] == 1
 
 
 @pytest.mark.parametrize("release", [pytest.param("0.7.0", marks=pytest.mark.thorough), "0.12.0"])
@@ -47,8 +47,8 @@ def test_a_model_of_recordings_is_centred_on_another_camera_and_not_on_its_own(
 ) -> None:
     monkeypatch.chdir(unpacked(release, tmp_path))
     write_negatives("rec")
-    video = min(Path("there").glob("*.mov"))
-    with load("results/rec") as model, model.adapt("there") as adapted, adapted.adapt("rec") as back:
+    video = min(Path("negatives").glob("*.mov"))
+    with load("results/rec") as model, model.adapt("negatives") as adapted, adapted.adapt("rec") as back:
         first_scores = model.annotate(video, timeline=True)[0].over_time
         adapted_scores = adapted.annotate(video, timeline=True)[0].over_time
         assert np.abs(first_scores.probabilities - adapted_scores.probabilities).max() > 0.05

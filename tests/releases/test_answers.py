@@ -93,6 +93,7 @@ def test_fine_tuned_classifiers_give_the_same_labels(tmp_path: Path) -> None:
             ("0.14.0", "predict clips/squat clips/wave/1.mp4 --model results/clips/model", "labels.csv"),
             ("0.15.0", "predict clips/ --model results/clips/model", "labels.csv"),
             ("0.16.0", "predict clips/ --model results/clips/model", "labels.csv"),
+            ("0.17.0", "predict clips/ --model results/clips/model", "labels.csv"),
         ]
     ),
 )
@@ -100,6 +101,13 @@ def test_a_model_gives_the_same_table(tmp_path: Path, release: str, command: str
     folder = unpacked(release, tmp_path)
     cocon(folder, f"{command} --output today.csv")
     assert_the_same_table(folder / "today.csv", folder / then, "score")
+
+
+def test_an_adapted_model_gives_the_same_labels(tmp_path: Path) -> None:
+    """One clip is only just unlike the others, so its warning may depend on the processor."""
+    folder = unpacked("0.17.0", tmp_path)
+    cocon(folder, "predict there/ --model adapted --output today.csv")
+    assert_the_same_table(folder / "today.csv", folder / "adapted.csv", "score", but="reason")
 
 
 def test_a_model_of_paired_clips_with_a_plugin_gives_the_same_labels(tmp_path: Path) -> None:

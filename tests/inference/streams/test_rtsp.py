@@ -14,6 +14,8 @@ from cocon.errors import DatasetError
 from cocon.inference.streams.stream import Source, Stream, WindowSettings
 from tests.inference.streams.camera_server import SECRET
 
+pytestmark = pytest.mark.rtsp
+
 PYTHON = os.environ.get("COCON_TESTS_GSTREAMER", "")
 H264 = "openh264enc gop-size=12 ! rtph264pay"
 JPEG = "jpegenc ! rtpjpegpay"
