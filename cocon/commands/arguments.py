@@ -79,7 +79,7 @@ def videos_of(args: argparse.Namespace, signals: bool = False) -> list[Video]:
     return videos
 
 
-def add_shards(parser: argparse.ArgumentParser, *, required: bool = True, help: str = _SHARDS) -> None:
+def add_shards(parser: argparse._ActionsContainer, *, required: bool = True, help: str = _SHARDS) -> None:
     """Declare ``--shards`` and ``--shard-count``."""
     parser.add_argument("--shards", type=Path, required=required, help=help)
     parser.add_argument(
@@ -106,9 +106,8 @@ def add_batch_size(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--batch-size", type=int, default=16, help="windows per forward pass of our encoders")
 
 
-def add_inference(parser: argparse.ArgumentParser) -> None:
-    """Declare ``--batch-size``, ``--workers``, ``--device`` and ``--threads``, to encode shards."""
-    add_batch_size(parser)
+def add_workers(parser: argparse._ActionsContainer) -> None:
+    """Declare ``--workers``, for commands that encode shards."""
     parser.add_argument(
         "--workers",
         type=_workers,
@@ -117,7 +116,6 @@ def add_inference(parser: argparse.ArgumentParser) -> None:
         help="processes that decode; 0: this process; auto (the default): on a GPU one fewer than the "
         "threads, else 0",
     )
-    add_device(parser)
 
 
 def add_interpreters(parser: argparse.ArgumentParser) -> None:

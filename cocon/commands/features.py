@@ -13,7 +13,7 @@ from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cocon.commands.arguments import add_inference, add_shards, parse_inputs
+from cocon.commands.arguments import add_batch_size, add_device, add_shards, add_workers, parse_inputs
 from cocon.config.load import parse_settings
 from cocon.config.schema import Clip
 from cocon.data.signal_clips import open_view
@@ -60,7 +60,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--fill-caches", nargs="+", default=[], help=argparse.SUPPRESS)
     add("--settings", default="{}", help="JSON or a file: clip, mirror, learn_direction")
     add("--amp", choices=("auto", "off"), default="auto", help="auto: half precision on a GPU")
-    add_inference(parser)
+    add_batch_size(parser)
+    add_workers(parser)
+    add_device(parser)
 
 
 def run(args: argparse.Namespace) -> None:

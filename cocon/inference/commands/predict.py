@@ -18,11 +18,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cocon.commands.arguments import (
+    add_batch_size,
     add_columns,
-    add_inference,
+    add_device,
     add_interpreters,
     add_shards,
     add_views,
+    add_workers,
     columns_of,
     videos_of,
     views_of,
@@ -76,7 +78,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     about = (
         "score from 0 to 1 below which the label is 'none of the classes'; default: no threshold for whole"
     )
-    about += " videos, and the model's own for timelines"
+    about += " videos, and the model's own for timelines and for several labels per clip"
     add("--threshold", type=float, help=about)
     about = ".csv; .npz to keep all scores; .mp4 for one video with its labels drawn in; for timelines also"
     about += " .json (Label Studio), and of one video .eaf (ELAN), .vtt and .html; may be repeated."
@@ -100,11 +102,15 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_columns(parser)
     add_views(parser)
     add_interpreters(parser)
-    add_inference(parser)
-    add = parser.add_argument_group("with fine-tuned classifiers in place of a model").add_argument
+    add_batch_size(parser)
+    add_device(parser)
+    finetuned = parser.add_argument_group("with fine-tuned classifiers in place of a model")
+    add = finetuned.add_argument
     add("--classifiers", nargs="+", metavar="VIEW=FILE", help="classifiers written by `cocon finetune`")
     add("--settings", default="{}", help="ensemble, the weights of the views: JSON or a file")
-    add_shards(parser, required=False, help="in place of videos: a folder with one folder of shards per view")
+    about = "in place of videos: a folder with one folder of shards per view"
+    add_shards(finetuned, required=False, help=about)
+    add_workers(finetuned)
 
 
 def run(args: argparse.Namespace) -> None:
