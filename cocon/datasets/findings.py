@@ -100,6 +100,8 @@ def check_videos(
     ]
     if not (settings.observed and is_untrimmed(settings)):  # their ranges are not used as clips
         findings += _divided_recordings(duplicates)
+    if settings.kind == "folder" and settings.form == CLIPS:
+        findings += _divided_groups(settings, [video for video in videos if video.label])
     for finding in findings:
         log.warning(f"dataset '{name}': {finding.sentence}")
     fileless = without_file([video for video in videos if not video.there])  # the listing saw the others
@@ -306,7 +308,7 @@ def _table_notes(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
         unread = unread_columns(settings) if settings.form == CLIPS else ""
         sentences = (
             unread,
-            *doubtful_labels(_labels_of(settings, videos)),
+            *doubtful_labels(_labels_of(settings, videos), multi_label=settings.is_multi_label),
             *notes_on_reading(settings, videos),
         )
         yield from (Finding(sentence, serious=False) for sentence in sentences if sentence)

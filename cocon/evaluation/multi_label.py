@@ -19,7 +19,6 @@ from cocon.features.clips.table import Features, in_all
 from cocon.files import atomic_path, prepare_for_spreadsheets, write_csv, write_json
 from cocon.files.checked import as_type, read_npz, read_object, reading
 from cocon.registry.pretrainings import RANDOM
-from cocon.text.words import listed
 
 
 @dataclass(frozen=True)
@@ -121,8 +120,7 @@ class MultiLabelResult:
         warnings = [too_few_groups(metrics.groups, "test clips")]
         if metrics.map.low <= metrics.chance:
             warnings.append("The mAP is not clearly better than chance.")
-        if untested := [name for name, label in metrics.classes.items() if not label.n]:
-            warnings.append(f"No test clip has {listed(untested)}, which the means leave out.")
+        warnings.append(metrics.note_on_untested)
         return list(filter(None, warnings))
 
 

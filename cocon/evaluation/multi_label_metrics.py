@@ -13,7 +13,7 @@ from cocon.classifiers.clips.multi_label import average_precisions
 from cocon.errors import DatasetError
 from cocon.evaluation.intervals import jackknife_interval
 from cocon.text.terminal import printable
-from cocon.text.words import counted
+from cocon.text.words import counted, listed
 
 
 @dataclass(frozen=True)
@@ -117,6 +117,12 @@ class MultiLabelMetrics:
         """The main figures in a phrase."""
         figures = f"mAP {_per_cent(self.map.value)} % and macro F1 {_per_cent(self.macro_f1.value)} %"
         return f"{figures} on {counted(self.n, 'clip')}"
+
+    @property
+    def note_on_untested(self) -> str:
+        """A sentence on the labels that no video has, or ""."""
+        untested = [name for name, label in self.classes.items() if not label.n]
+        return f"No test clip has {listed(untested)}, which the means leave out." if untested else ""
 
     def lines(self) -> list[str]:
         """Return the main figures with their intervals, a line for each."""

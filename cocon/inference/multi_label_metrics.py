@@ -96,7 +96,7 @@ class ScoredLabelSets:
 
     def describe(self) -> str:
         """Format the figures for the terminal."""
-        lines = [aligned(self.metrics.table()), *self.metrics.lines()]
+        lines = [aligned(self.metrics.table()), *self.metrics.lines(), self.metrics.note_on_untested]
         if self.metrics.groups < self.metrics.n:
             lines.append(too_few_groups(self.metrics.groups, "videos"))
         if self.learned and self.others:

@@ -141,7 +141,9 @@ def test_the_report_shows_disputed_labels_and_frozen_views(capsys: pytest.Captur
     clips = {f"{n}": ("ab"[n % 2], "train" if n < 30 else "test", scene(n, n, 4)) for n in range(36)}
     clips["0"] = ("b", *clips["0"][1:])
     rows = np.tile(np.eye(2), (18, 4)) + np.random.default_rng(0).normal(0, 0.1, (36, 8))
-    assert "The model clearly disagrees with 1 label, which the report shows." in evaluated(clips, rows, capsys)
+    assert "The model clearly disagrees with 1 label, which the report shows." in evaluated(
+        clips, rows, capsys
+    )
     page = shown(labels, Inputs(Path()))
     assert page.texts(".caption")[0].startswith("labelled b, predicted a")
     assert len(page.all("img")) == 4

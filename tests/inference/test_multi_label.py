@@ -4,6 +4,7 @@ import csv
 import pickle
 import shutil
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -14,6 +15,8 @@ from cocon.datasets.label_sets import NONE
 from cocon.errors import ConfigError
 from cocon.files import read_json
 from cocon.inference.outputs.labelled_video.captions import Captions
+from cocon.inference.outputs.remarks import log_warnings
+from cocon.inference.outputs.result import UNFAMILIAR
 from cocon.inference.views.extraction import Extractor
 from tests.inference.persons.test_per_person import bright_tiles
 from tests.inference.project import cocon as command
@@ -69,7 +72,7 @@ def test_the_run_reports_each_label(fitted: cocon.VideoClassifier) -> None:
         (cell, "1") for cell in CELLS
     }
     report = (results / "report.html").read_text()
-    assert "mAP on 6 clips: 100.0 % (95 % interval 61.0 to 100.0)" in report
+    assert "mAP on 6 clips: 100.0\xa0% (95\xa0% interval 61.0 to 100.0)" in report
     assert "<red>" not in report
     assert "cannot be" not in report
     assert fitted.metrics_[0]["map"]["value"] == 1
@@ -123,12 +126,16 @@ def test_each_label_is_explained_against_its_threshold(fitted: cocon.VideoClassi
     explanations = fitted.explain("new/0.mp4")
     assert [one.label for one in explanations] == result.labels
     for one in explanations:
-        threshold = result.label_thresholds[one.label]
-        odds_ratio = one.score / (1 - one.score) / (threshold / (1 - threshold))
+        assert one.threshold == result.label_thresholds[one.label]
+        odds_ratio = one.score / (1 - one.score) / (one.threshold / (1 - one.threshold))
         assert sum(one.views.values()) == pytest.approx(np.log(odds_ratio), abs=1e-4)
 
 
-def test_what_needs_one_label_says_so(fitted: cocon.VideoClassifier) -> None:
+def test_what_needs_one_label_says_so(
+    fitted: cocon.VideoClassifier, caplog: pytest.LogCaptureFixture
+) -> None:
+    log_warnings([replace(fitted.annotate("new/0.mp4")[0], reason=UNFAMILIAR)])
+    assert caplog.messages[-1].endswith("even a high score may be wrong")
     with pytest.raises(ConfigError, match="several labels per clip cannot be adapted"):
         fitted.adapt("new")
     with pytest.raises(ConfigError, match="no clips are suggested"):

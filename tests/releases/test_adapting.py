@@ -18,7 +18,7 @@ pytestmark = pytest.mark.usefixtures("warm_python")
 
 
 def write_negatives(source: str) -> None:
-    """Write a folder's videos into ``negatives`` as another camera: with inverted colours, and upside down."""
+    """Write a folder's videos into ``negatives`` as another camera: in inverted colours, upside down."""
     for path in Path(source).rglob("*.mp4"):
         capture = cv2.VideoCapture(str(path))
         frames = []

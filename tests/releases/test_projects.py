@@ -181,7 +181,8 @@ def test_a_new_video_is_extracted_like_its_neighbours(
     with (grown.folder / grown.videos / f"{added}.mp4").open("ab") as file:
         file.write(b"\0\0\0\x08free")  # an empty box: an exact copy would get its original's frames
     results = grown.folder / "results" / grown.name
-    fewer_views = {"0.1.0": ["rgb", "pose"]} | dict.fromkeys(["0.15.0", "0.16.0", "0.17.0"], ["rgb", "flow"])
+    fewer_views = {later: ["rgb", "flow"] for later in RELEASES[RELEASES.index("0.15.0") :]}
+    fewer_views["0.1.0"] = ["rgb", "pose"]
     views = fewer_views.get(release, ["rgb", "flow", "mask", "pose"])
     shards = {view: sorted((results / "shards" / view).glob("*.h5")) for view in views}
     before = {view: Shard(files[-1]).parameters for view, files in shards.items()}

@@ -89,7 +89,7 @@ def list_videos(settings: FolderDataset) -> list[Video]:
     if settings.table:
         rows = rows_of_reference(settings.table, rows, settings.columns, ranges)
     if settings.is_multi_label:
-        rows = _with_label_sets(settings, rows)
+        rows = _with_label_sets(settings, columns, rows)
     if settings.table and settings.use_unlabelled:
         columns, rows = with_unlabelled(settings, columns, rows, ranges, place_of)
     split_columns = columns_of_splits(settings, columns)
@@ -112,9 +112,10 @@ def list_videos(settings: FolderDataset) -> list[Video]:
     return [replace(video, splits=stand_in.splits) for video, stand_in in zip(videos, dealt, strict=True)]
 
 
-def _with_label_sets(settings: FolderDataset, rows: Sequence[Row]) -> list[Row]:
+def _with_label_sets(settings: FolderDataset, columns: Sequence[str], rows: Sequence[Row]) -> list[Row]:
     """Return the rows with their labels as a manifest holds them. Raises DatasetError for two spellings."""
-    cells = manifest_cells((row["label"] for _, row in rows), settings.columns)
+    # A class that has a column of its own is a single one, whatever its name holds.
+    cells = manifest_cells((row["label"] for _, row in rows), settings.columns, classes=columns)
     spellings = {label: {"label": label} for label in labels_in(*cells.values())}
     spell_alike(list(spellings.items()), "label", settings.table or settings.videos)
     for written, cell in cells.items():
@@ -289,6 +290,8 @@ def _name_video_and_label(table: Table, columns: Columns) -> None:
     if others:
         for key in ("video", "label"):
             options = " or ".join(to_type(key, other) for other in others[:3])
+            if key == "label" and len(others) > 1:
+                options += ", or several of these if a clip has a label in each"
             table.need(key, hint=f"it needs video,label; or add {options}")
 
 

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.columns import EMPTY
-from cocon.datasets.label_sets import NONE
+from cocon.datasets.label_sets import NONE, labels_in
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.folder import open_labels, select_columns
 from cocon.datasets.own.labels import combined_labels
@@ -48,7 +48,7 @@ def sign_of_several_labels(settings: FolderDataset) -> str:
 
 
 def notes_on_reading(settings: FolderDataset, videos: Sequence[Video]) -> Iterator[str]:
-    """Yield a warning if empty cells are ambiguous, and for each key of ``columns`` that has no effect."""
+    """Yield a warning if cells are ambiguous, and for each key of ``columns`` that has no effect."""
     columns = settings.columns
     if settings.untrimmed and columns.separator:
         yield "--column separator is ignored: it applies only to clips"
@@ -62,3 +62,17 @@ def notes_on_reading(settings: FolderDataset, videos: Sequence[Video]) -> Iterat
             f"an empty cell is read as not labelled yet, for {counted(len(empty), 'clip')} from "
             f"{empty[0].origin} on; if it means none of the labels, add --column empty=none"
         )
+    if settings.is_multi_label:
+        yield from _labels_among_groups(videos)
+
+
+def _labels_among_groups(videos: Sequence[Video]) -> Iterator[str]:
+    """Yield a warning if a list without quotation marks seems to have run into the column of groups."""
+    names = {label for label in labels_in(*(video.label for video in videos)) if not label.isdecimal()}
+    for video in videos:
+        if video.group in names and video.group not in (video.id, *labels_in(video.label)):
+            yield (
+                f"{video.origin}: the group '{video.group}' is also a label; if it is meant as one, "
+                "separate the labels by semicolons"
+            )
+            return

@@ -41,12 +41,13 @@ def combined_labels(labels: Iterable[str]) -> dict[str, list[str]]:
     return combined
 
 
-def doubtful_labels(labels: Iterable[str]) -> Iterator[str]:
+def doubtful_labels(labels: Iterable[str], *, multi_label: bool = False) -> Iterator[str]:
     """Yield warnings about classes that may be none, given the labels of all clips."""
     counts = Counter(filter(None, labels))
     classes = set(counts)
     if empty := sorted(classes & (EMPTY | {"NA", "N/A", "n/a", "null", "NULL"})):
-        yield f"the label '{empty[0]}' is a class; if it stands for no label, empty its cells"
+        remedy = "write none" if multi_label else "empty its cells"
+        yield f"the label '{empty[0]}' is a class; if it stands for no label, {remedy}"
     single = sum(count == 1 for count in counts.values())
     are_mostly_single = single > max(2, len(counts) / 2)
     are_numbers = len(classes) > 2 and all(map(_NUMBERS.fullmatch, classes))
@@ -58,6 +59,9 @@ def doubtful_labels(labels: Iterable[str]) -> Iterator[str]:
         return
     if are_mostly_single:
         yield f"{single:,} of {len(counts):,} classes have only one clip, too few to learn and to test"
+    elif multi_label and single:
+        rare = sorted(label for label, count in counts.items() if count == 1)
+        yield f"only one clip has {listed(rare, 3)}, too few to learn; is it misspelled?"
     if combined := _possibly_combined(classes):
         separator = _SEPARATOR.search(combined[0])
         option = shlex.quote(f"separator={separator[0].strip() or ';' if separator else 'space'}")
@@ -68,15 +72,16 @@ def doubtful_labels(labels: Iterable[str]) -> Iterator[str]:
 
 
 def _possibly_combined(classes: set[str]) -> list[str]:
-    """Return the classes that are made of other classes, or of parts that all recur in others."""
+    """Return the classes that are made of other classes, or of a few parts that recur in others."""
     parts = {name: {part.strip() for part in _SEPARATOR.split(name)} for name in classes}
     part_counts = Counter(part for of_class in parts.values() for part in of_class)
+    vocabulary = {word for name in classes for word in name.split()}
     combined = list(combined_labels(classes))
     for name in sorted(classes - set(combined)):
         words = name.split()
         has_recurring_parts = len(parts[name]) > 1 and all(part_counts[part] > 1 for part in parts[name])
-        is_of_classes = len(words) > 1 and classes.issuperset(words)
-        if has_recurring_parts or is_of_classes or _SEVERAL_NUMBERS.fullmatch(name):
+        is_of_labels = len(words) > 1 and (classes.issuperset(words) or len(vocabulary) < len(classes))
+        if has_recurring_parts or is_of_labels or _SEVERAL_NUMBERS.fullmatch(name):
             combined.append(name)
     return combined
 
@@ -102,8 +107,8 @@ def check_one_label(videos: Sequence[Video], *, literal: bool) -> None:
                 message += f"; so {'are' if more > 1 else 'is'} {more:,} more"
             raise DatasetError(
                 message,
-                "keep one label, or write in the settings of the dataset 'multi_label: true' to learn each "
-                "of them, or 'literal_labels: true' to make each combination a class",
+                "keep one label; to learn each of them, add --column 'separator=;'; to make each combination "
+                "a class, write 'literal_labels: true' in the settings of the dataset",
             )
         other = first_by_id.setdefault(video.id, video)
         if other.label != video.label and other.location == video.location:

@@ -24,11 +24,14 @@ def manifest_cells(cells: Iterable[str], columns: Columns, classes: Collection[s
     Args:
         cells: all cells of the column, which together show what separates labels.
         columns: what the user says about the separator and about empty cells.
-        classes: labels that are known to be single ones.
+        classes: labels that are known to be single ones, although they may hold a separator.
     """
     filled = set(cells) - {""}
     separators = _separators(filled.union(classes), columns)
-    parts_by_cell = {cell: [cell] if cell in classes else _parts(cell, separators) for cell in filled}
+    parts_by_cell = {}
+    for cell in filled:
+        is_of_classes = cell == NONE or all(part in classes for part in cell.split(SEPARATOR))
+        parts_by_cell[cell] = labels_in(cell) if is_of_classes else _parts(cell, separators)
     if _are_indicator_vectors(parts_by_cell.values()):
         for cell, flags in parts_by_cell.items():
             parts_by_cell[cell] = [str(position) for position, flag in enumerate(flags) if flag == "1"]
@@ -66,18 +69,24 @@ def merge_repeated(videos: Sequence[Video]) -> list[Video]:
     """Return one video for all rows of a clip, with all their labels.
 
     Raises:
-        DatasetError: the rows of a clip have different splits or groups.
+        DatasetError: the rows of a clip have different splits or groups, or one denies its labels.
     """
     merged: dict[tuple[str, str], Video] = {}
     for video in videos:
         key = video.id, str(video.location)
         first = merged.setdefault(key, video)
         has_other_split = any(video.splits.values()) and video.splits != first.splits
+        first_line = first.origin.rpartition(", ")[2]
         if has_other_split or video.group not in (first.group, video.id):
             raise DatasetError(
                 f"{video.origin}: {video.id} has another {'split' if has_other_split else 'group'} than in "
-                f"{first.origin.rpartition(', ')[2]}",
+                f"{first_line}",
                 "write the same in all rows of a clip",
+            )
+        if NONE in (first.label, video.label) and labels_in(first.label, video.label):
+            raise DatasetError(
+                f"{video.origin}: {video.id} has a label in one row, and none in another ({first_line})",
+                "delete the wrong row",
             )
         if video.label:
             merged[key] = replace(first, label=cell_of(labels_in(first.label, video.label)))

@@ -80,9 +80,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     about += " videos, and the model's own for timelines and for several labels per clip"
     add("--threshold", type=float, help=about)
-    about = ".csv; .npz to keep all scores; .mp4 for one video with its labels drawn in; for timelines also"
-    about += " .json (Label Studio), and of one video .eaf (ELAN), .vtt and .html; may be repeated."
-    about += " Default: the terminal"
+    about = ".csv; .npz to keep all scores; .mp4 for one video with its labels drawn in; .html for --explain;"
+    about += " for timelines also .json (Label Studio), and of one video .eaf (ELAN), .vtt and .html;"
+    about += " may be repeated. Default: the terminal"
     add("--output", type=output_file, action="append", default=[], metavar="FILE", help=about)
     about = "also print the accuracy: the true labels are the videos' folders, or a table's column label"
     about += "; training videos among them are counted, and the others are also scored alone"

@@ -69,15 +69,15 @@ def _by_views(predictor: Predictor, windows: Windows, result: Result, label: str
     column = predictor.classes.index(label)
     if classifier and predictor.label_thresholds:
         runner_up = None
+        threshold = result.threshold_of(label)
         # The threshold is divided among the views as the bias is: by their weights.
-        needed = _logit(np.array(result.threshold_of(label))) / sum(
-            map(classifier.weights.__getitem__, parts)
-        )
+        needed = _logit(np.array(threshold)) / sum(classifier.weights[view] for view in parts)
         views = {
             view: float(part[0, column] - needed * classifier.weights[view]) for view, part in parts.items()
         }
         lead = sum(views.values())
     else:
+        threshold = None
         runner_up = max((name for name in result.scores if name != label), key=result.scores.__getitem__)
         rival = predictor.classes.index(runner_up)
         views = {view: float(part[0, column] - part[0, rival]) for view, part in parts.items()}
@@ -89,7 +89,8 @@ def _by_views(predictor: Predictor, windows: Windows, result: Result, label: str
     remarks = result.remarks
     if not result.labels:
         remarks.insert(0, "it got no label, and this one is the likeliest")
-    return Explanation(result.video, label, result.scores[label], runner_up, lead, views, remarks)
+    score = result.scores[label]
+    return Explanation(result.video, label, score, runner_up, lead, views, remarks, threshold=threshold)
 
 
 def _why_not_covered(predictor: Predictor, video: Video, windows: Windows) -> str:

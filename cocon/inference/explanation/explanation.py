@@ -21,6 +21,7 @@ PAGE = ".html"
 _SIDE = 320
 _HEAT_COLOUR = np.array([255, 60, 0])
 _MAX_OPACITY = 0.6
+_SATURATION = 0.35
 #: Smaller drops of the log-odds stay pale and short, so that noise does not look like evidence.
 _FULL_SCALE = 0.5
 
@@ -50,6 +51,7 @@ class Explanation:
         heat_map: by how much the label's log-odds fall if a cell of the picture is covered, (5, 5), from the
             top left. None if the clip cannot be covered.
         pictures: an RGB frame of each moment, without any black bars, which the cells divide evenly.
+        threshold: the score that the label needs, if it has no runner-up.
     """
 
     video: str
@@ -62,6 +64,7 @@ class Explanation:
     moments: Sequence[Moment] = ()
     heat_map: np.ndarray | None = field(default=None, repr=False)
     pictures: Sequence[np.ndarray] = field(default=(), repr=False)
+    threshold: float | None = None
 
 
 class Explanations(list[Explanation]):
@@ -85,12 +88,13 @@ class Explanations(list[Explanation]):
 
 
 def _heated(picture_HWC: np.ndarray, heat_map: np.ndarray) -> str:
-    """Return a picture in grey below the heat map, as base64-encoded JPEG."""
+    """Return a picture in muted colours below the heat map, as base64-encoded JPEG."""
     scale = _SIDE / max(picture_HWC.shape[:2])
     size = [max(1, round(side * scale)) for side in picture_HWC.shape[1::-1]]
-    grey_HW1 = cv2.resize(picture_HWC, size, interpolation=cv2.INTER_AREA).mean(2, keepdims=True)
+    small_HWC = cv2.resize(picture_HWC, size, interpolation=cv2.INTER_AREA)
+    muted_HWC = _SATURATION * small_HWC + (1 - _SATURATION) * small_HWC.mean(2, keepdims=True)
     heat = heat_map.clip(0) / max(heat_map.max(), _FULL_SCALE)
     opacity_HW1 = _MAX_OPACITY * cv2.resize(heat, size, interpolation=cv2.INTER_LINEAR)[..., None]
-    blended_HWC = (1 - opacity_HW1) * grey_HW1 + opacity_HW1 * _HEAT_COLOUR
+    blended_HWC = (1 - opacity_HW1) * muted_HWC + opacity_HW1 * _HEAT_COLOUR
     _, jpeg = cv2.imencode(".jpg", blended_HWC[..., ::-1].astype(np.uint8), [cv2.IMWRITE_JPEG_QUALITY, 80])
     return base64.b64encode(jpeg.tobytes()).decode()

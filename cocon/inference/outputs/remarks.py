@@ -48,8 +48,9 @@ def _about_unfamiliar(unfamiliar: Sequence[str], answered: Sequence[Result]) -> 
         noun = "persons" if are_per_person(answered) else "videos"
         subject = f"{len(unfamiliar):,} of {len(answered):,} {noun} are"
     sentence = f"{subject} unlike the training clips, so even a high score may be wrong"
-    # Adapting reads whole frames, which would not help the crops of persons.
-    if are_per_person(answered) or len(unfamiliar) < _SHARE_ELSEWHERE * len(answered):
+    # Adapting reads whole frames, which would not help the crops of persons, and needs one class per clip.
+    is_adaptable = not (are_per_person(answered) or answered[0].is_multi_label)
+    if not is_adaptable or len(unfamiliar) < _SHARE_ELSEWHERE * len(answered):
         return sentence
     return (
         f"{sentence}; for another camera or place, run `cocon adapt VIDEOS --model MODEL --output NEW_MODEL`"

@@ -7,6 +7,7 @@ from typing import Any, Self
 
 from cocon.datasets.manifest import Video
 from cocon.inference.persons.person import Person
+from cocon.inference.timeline import MultiLabelScores
 from cocon.shards.format import FileState
 from cocon.signals.clock import SignalFile
 from cocon.text.words import clauses_of
@@ -82,6 +83,11 @@ class Result:
         ranked = sorted(self.scores, key=self.scores.__getitem__, reverse=True)
         candidates = ranked if self.label_thresholds else ranked[:1]
         return [label for label in candidates if self.scores[label] >= self.threshold_of(label)]
+
+    @property
+    def is_multi_label(self) -> bool:
+        """Whether it is of a model that may give a video several labels."""
+        return bool(self.label_thresholds) or isinstance(self.over_time, MultiLabelScores)
 
     def threshold_of(self, label: Any) -> float:
         """Return the score that a whole video needs for a label."""

@@ -60,7 +60,7 @@ def to_arrays(results: Sequence[Result], timeline: bool) -> dict[str, np.ndarray
         video["scores"] = list(result.scores.items())  # as keys, labels would lose their type
         video["cells"] = dict(result.cells)
         video["file_size"] = result.file_size
-        if result.label_thresholds or isinstance(result.over_time, MultiLabelScores):
+        if result.is_multi_label:
             version = _MULTI_LABEL_VERSION
             video["label_thresholds"] = list(result.label_thresholds.items())
         if person := result.person:

@@ -30,7 +30,9 @@ def changes_since_last_run(comparison: Comparison) -> list[str]:
     if gone := comparison.gone:
         phrases.append(f"{counted(len(gone), noun)} gone: {named(known.id for known in gone)}")
     classes = set(map(_label, comparison.today.last))
-    renamed = renamed_classes(((_label(then), _label(now)) for then, now in pairs), classes)
+    renamed = {}
+    if not settings.is_multi_label:  # a combination of labels is no class
+        renamed = renamed_classes(((_label(then), _label(now)) for then, now in pairs), classes)
     phrases += [f"the class '{label}' is now '{new_label}'" for label, new_label in renamed.items()]
 
     changes = list(_of_files(pairs, renamed))

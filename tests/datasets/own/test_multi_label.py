@@ -9,6 +9,7 @@ from scipy.sparse import csr_array
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.arrays import label_sets_per_video
+from cocon.datasets.findings import check_videos
 from cocon.datasets.label_sets import NONE, labels_in
 from cocon.datasets.own.label_survey import notes_on_reading, sign_of_several_labels
 from cocon.datasets.own.labels import doubtful_labels
@@ -66,6 +67,11 @@ def test_labels_are_read_as_people_write_them(tmp_path: Path, table: str) -> Non
             {"label": ["verb", "noun"]},
             ["cut;onion", "cut", ""],
         ),
+        (
+            "video,sit down,talk\na.mp4,1,1\nb.mp4,1,0\nc.mp4,0,0",
+            {"separator": "space"},
+            ["sit down;talk", "sit down", NONE],
+        ),
         ("video,label\na.mp4,a;b\nb.mp4,", {"empty": "none"}, ["a;b", NONE, ""]),
     ],
 )
@@ -108,6 +114,7 @@ def test_a_table_of_single_classes_stays_one(tmp_path: Path, table: str, expecte
             "video,label,split\na.mp4,walk,train\na.mp4,talk,test",
             "line 3: a has another split than in line 2",
         ),
+        ("video,label\na.mp4,none\na.mp4,walk", "line 3: a has a label in one row, and none in another"),
         ("video,walk,talk\n" + 5 * "a.mp4,1,1\n" + "b.mp4,1,?", "line 7: the class 'talk' has '\\?'"),
     ],
 )
@@ -155,6 +162,7 @@ def test_the_reading_is_told(tmp_path: Path, keys: dict[str, Any], note: str) ->
     ("given", "warning"),
     [
         (2 * ["walk", "talk", "walk talk"], "add --column separator=space"),
+        (2 * ["walk", "walk talk", "talk wave", "walk talk wave"], "add --column separator=space"),
         (2 * ["walk,talk", "sit,talk", "sit,eat", "walk,eat"], "add --column separator=,"),
         (2 * ["1.00", "1.14", "1.27"], "no quantity is predicted"),
         (2 * ["0.9 0.1", "0.2 0.8", "0.5 0.5"], "no quantity is predicted"),
@@ -167,8 +175,34 @@ def test_labels_that_may_be_no_classes_get_a_warning(given: list[str], warning: 
     assert warning in said
 
 
+def test_slips_among_several_labels_get_a_warning(tmp_path: Path) -> None:
+    placeholder, rare = doubtful_labels([*2 * ["walk", "talk", "n/a"], "tlak"], multi_label=True)
+    assert placeholder.endswith("if it stands for no label, write none")
+    assert rare.startswith("only one clip has 'tlak'")
+    settings = dataset(
+        tmp_path, "video,label,group,note\na.mp4,talk,Ann\nb.mp4,walk, talk,Ben", multi_label=True
+    )
+    (said,) = notes_on_reading(settings, list_videos(settings))
+    assert "line 3: the group 'talk' is also a label" in said
+
+
+def test_a_group_on_both_sides_is_named_before_anything_is_computed(
+    tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
+    table = "video,label,split,group\na.mp4,walk,train,Ann\nb.mp4,talk,train,Ben\nc.mp4,walk,test,Ann"
+    settings = dataset(tmp_path, table)
+    check_videos("mine", settings, list_videos(settings), 0.0)
+    assert "1 group is in train and test, 'Ann' (1 train, 1 test)" in caplog.text
+
+
 @pytest.mark.parametrize(
-    "classes", [["0.0", "1.0", "2.0"], ["jump", "high jump", "long jump"], ["I/O", "on/off"]]
+    "classes",
+    [
+        ["0.0", "1.0", "2.0"],
+        ["jump", "high jump", "long jump"],
+        ["sit", "sit down", "lie down"],
+        ["I/O", "on/off"],
+    ],
 )
 def test_ordinary_classes_get_none(classes: list[str]) -> None:
     assert not list(doubtful_labels(2 * classes))
