@@ -21,17 +21,16 @@ from tests import warm
 REPOSITORY = Path(__file__).parent.parent
 TESTS = REPOSITORY / "tests"
 RULE_FILES = [*(REPOSITORY / "workflow" / "rules").glob("*.smk"), *map(Path, rule_files())]
-SLOW = [line for line in (TESTS / "slow.txt").read_text().splitlines() if line and line[0] != "#"]
+QUICK = [line for line in (TESTS / "quick.txt").read_text().splitlines() if line and line[0] != "#"]
 
 
 def part_of(file: Path) -> str:
-    """Whether a test file is quick or slow; the last line of slow.txt that covers it decides."""
-    lines = [line for line in SLOW if file.is_relative_to(TESTS / line.removeprefix("!"))]
-    return "slow" if lines and not lines[-1].startswith("!") else "quick"
+    """Whether a test file is quick or slow."""
+    return "quick" if any(file.is_relative_to(TESTS / line) for line in QUICK) else "slow"
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--part", choices=["quick", "slow"], help="only these test files, see tests/slow.txt")
+    parser.addoption("--part", choices=["quick", "slow"], help="only these test files, see tests/quick.txt")
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:

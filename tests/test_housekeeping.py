@@ -13,7 +13,7 @@ import pytest
 import yaml
 
 from tests import warm
-from tests.conftest import SLOW, TESTS, part_of
+from tests.conftest import QUICK, TESTS, part_of
 from tests.test_documents import targets
 
 INSTALLATIONS = {".venv/dev", ".venv-conda/backends.txt", "release-environments"}
@@ -99,7 +99,7 @@ def test_a_run_fails_if_it_skips_all_its_tests(tmp_path: Path, second: str, stat
 
 
 def test_every_package_has_quick_tests() -> None:
-    assert [line for line in SLOW if not (TESTS / line.removeprefix("!")).exists()] == []
+    assert [line for line in QUICK if not (TESTS / line).exists()] == []
     quick = {file.parent for file in TESTS.rglob("test_*.py") if part_of(file) == "quick"}
     for package in [*TESTS.parent.glob("cocon/[a-z]*/"), *TESTS.parent.glob("view_extractors/[a-z]*/")]:
         folder = TESTS / str(package.relative_to(TESTS.parent)).removeprefix("cocon/")

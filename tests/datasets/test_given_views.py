@@ -20,7 +20,10 @@ from cocon.errors import ConfigError
         ((None, 30), "only videos"),
     ],
 )
-def test_wrong_arguments_get_a_sentence(arguments, sentence: str) -> None:
+def test_wrong_arguments_get_a_sentence(
+    arguments, sentence: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
     with pytest.raises(ConfigError, match=sentence):
         GivenViews.of(*arguments).on_top_of({})
 

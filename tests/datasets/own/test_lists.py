@@ -42,5 +42,8 @@ def test_a_line_without_a_label_is_named(tmp_path):
 
 
 def test_several_numbers_in_a_cell_are_doubted():
-    doubts = list(doubtful_labels({"0", "0 2", "level 2"}))
-    assert doubts == ["cells with several labels are classes of their own: '0 2'"]
+    doubts = list(doubtful_labels(2 * ["0", "0 2", "level 2"]))
+    assert doubts == [
+        "cells with several labels are classes of their own: '0 2'; "
+        "to learn the single labels, add --column separator=space"
+    ]
