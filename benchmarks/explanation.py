@@ -33,10 +33,11 @@ from cocon.inference.saved_model.load import Model
 from cocon.inference.views.extraction import Machine
 
 _RANDOM_FIFTHS = 3
-_MARKED_FOR_TRAINING = 200
-#: A mark is a chequered patch of one colour and white. It has this share of the picture's width and height.
-_MARK_SIZE = 0.15
-_MARKS = {"green": (0, 255, 0), "magenta": (255, 0, 255)}
+_MARKED_FOR_TRAINING = 100
+#: A mark has this share of the picture's width and height.
+_MARK_SIZE = 0.18
+_MARKS = ("chequered", "striped")
+_SQUARE = 12  # px
 
 
 def cpu_seconds() -> float:
@@ -78,30 +79,33 @@ def covering(predictor: Predictor, videos: Sequence[Video]) -> dict[str, float]:
 def marked(video: Video, number: int, folder: Path) -> tuple[Video, int]:
     """Write a clip with the mark and the corner of this number. Return it, and the cell of the mark."""
     clip = Occluder.of(video)
-    label = list(_MARKS)[number % 2]
+    label = _MARKS[number % 2]
     is_low, is_right = divmod(number // 2 % 4, 2)
     x, y, width, height = clip.picture
     frames_THWC = clip.frames_THWC[:, y : y + height, x : x + width]
     turned_THWC = frames_THWC[:, :: -1 if is_low else 1, :: -1 if is_right else 1]
     rows, columns = np.indices((round(_MARK_SIZE * height), round(_MARK_SIZE * width)))
-    is_white = (rows // 12 + columns // 12) % 2 == 1
-    turned_THWC[:, rows, columns] = np.where(is_white[..., None], 255, _MARKS[label])
+    if label == "chequered":
+        is_white = (rows // _SQUARE + columns // _SQUARE) % 2 == 1
+        turned_THWC[:, rows, columns] = np.where(is_white[..., None], 255, (0, 0, 0))
+    else:
+        is_yellow = (rows + columns) // _SQUARE % 2 == 1
+        turned_THWC[:, rows, columns] = np.where(is_yellow[..., None], (255, 255, 0), (255, 0, 0))
     path = folder / f"{number}.mov"
     write_losslessly(path, frames_THWC, clip.fps)
-    return Video(video.id, path, label, video.group, {}), (GRID - 1) * (GRID * is_low + is_right)
+    return Video(str(number), path, label, video.group, {}), (GRID - 1) * (GRID * is_low + is_right)
 
 
 def fitted_on_marks(labeller: Labeller, videos: Sequence[Video]) -> Labeller:
     """Return a labeller of the same views, which has learned the labels of marked clips."""
-    classes = tuple(_MARKS)
-    labels = {video.id: classes.index(video.label) for video in videos}
+    labels = {video.id: _MARKS.index(video.label) for video in videos}
     x = concatenated(*(windows.mean() for windows in labeller.features.of_videos(videos, labeller.views)))
     pooling = labeller.features.clip.pooling
     features = {view: Features.of_vectors(list(labels), x_ND, view, "", pooling) for view, x_ND in x.items()}
     classifier = TrainingSet(features, labels, {video.id: video.group for video in videos}).classifier(2)
     views = list(classifier.weights)
     return replace(
-        labeller, classes=classes, views=views, probabilities=classifier.probabilities, classifier=classifier
+        labeller, classes=_MARKS, views=views, probabilities=classifier.probabilities, classifier=classifier
     )
 
 
@@ -109,9 +113,11 @@ def marking(predictor: Predictor, train: Sequence[Video], test: Sequence[Video])
     """Return how often the mark's class is predicted, and how often the map's peak lies on the mark."""
     outcomes = []
     with tempfile.TemporaryDirectory() as folder:
-        training = [marked(video, number, Path(folder))[0] for number, video in enumerate(train)]
+        # Each clip is learned with both marks. Otherwise the differences between films would hide them.
+        twice = [video for video in train for _ in _MARKS]
+        training = [marked(video, number, Path(folder))[0] for number, video in enumerate(twice)]
         predictor = replace(predictor, scorer=fitted_on_marks(predictor.labeller, training))
-        for number, original in enumerate(test, len(train)):
+        for number, original in enumerate(test, len(training)):
             video, cell = marked(original, number, Path(folder))
             ((result, (explanation,)),) = explain(predictor, [video])
             assert explanation.heat_map is not None

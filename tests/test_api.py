@@ -242,8 +242,8 @@ def test_mistakes_get_a_sentence() -> None:
         model.fit("new", ["a", "b", "c"])
     with pytest.raises(ConfigError, match="training needs the paths of videos"):
         model.fit(np.zeros((2, 3)), ["a", "b"])
-    with pytest.raises(ConfigError, match="several labels per video"):
-        model.fit("new", np.eye(2))
+    with pytest.raises(ConfigError, match="a matrix of labels may only hold 0 and 1"):
+        model.fit("new", np.eye(2) / 2)
     with pytest.raises(ConfigError, match="the labels 1 and '1' are equal as strings"):
         model.fit("new", [1, "1"])
     with pytest.raises(ConfigError, match="a table must be given with a folder"):

@@ -20,7 +20,7 @@ def terminal(user: User) -> Iterator[str]:
     """The output of the run. A first attempt, with a build of torch without CUDA, stops at once."""
     user.environment["CUDA_VISIBLE_DEVICES"] = "0"
     user.configure({"jobs.extract.check_backends": False})  # the cluster's journey has this check
-    user.follow_readme("pip install -e '.[all]'")
+    user.type("pip install -e '.[all]'")
     installed = set(user.packages.glob("*.dist-info"))
 
     refusal = user.type(COMMAND, fails=True, JOURNEY_CPU_BUILD=str(user.venv))

@@ -270,7 +270,7 @@ def edited(folder: Path, checksum: bool, **changes: object) -> None:
 @pytest.mark.parametrize(
     ("damage", "message"),
     [
-        (lambda f: edited(f, False, version=11), r"later release of cocon \(format 11, this one reads 10\)"),
+        (lambda f: edited(f, False, version=12), r"later release of cocon \(format 12, this one reads 11\)"),
         (lambda f: edited(f, True, sound=True), "later release of cocon .*sound"),
         (lambda f: edited(f, False, classes=CLASSES[::-1]), "model.json is damaged or was edited"),
         (lambda f: edited(f, False, format="other"), "is not a model of cocon"),
