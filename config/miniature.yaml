@@ -24,24 +24,17 @@ datasets:
   hmdb51_by_kinetics: {classes: *jhmdb, recipe: miniature_every_frame, shards: 8}
 
   # For the paper's ablation, which has two views.
-  ucf101_ten: &two_views {kind: ucf101, classes: *ten, recipe: miniature_longer, shards: 8, splits: ["1"],
+  ucf101_ten: {kind: ucf101, classes: *ten, recipe: miniature_longer, shards: 8, splits: ["1"],
     views: [rgb, flow], shards_of: ucf101, videos: data/ucf101/videos, lists: data/ucf101/lists}
-  # For variants of the cooperation. All start from the first stage that eval_hmdb51 has trained.
-  ucf101_variants: {<<: *two_views, recipe: miniature, start_from: results/miniature/ucf101/pretrain/stage1}
 
-# Command:   snakemake --cores 8 ablation_ten --configfile config/miniature.yaml; likewise ablation_variants
+# Command:   snakemake --cores 8 ablation_ten --configfile config/miniature.yaml
 # Expected:  see docs/results.md
 ablations:
   ten:
     dataset: ucf101_ten
     seeds: 1
-    pretrainings: [random, cpc, cocon, cocon_centred, cmc_sync]
-    protocols: [linear, retrieval, finetune]
-  variants:
-    dataset: ucf101_variants
-    seeds: 3
-    pretrainings: [cocon, cocon_nce]
-    sweep: {pretraining.loss.centred: [false, true], pretraining.loss.sync: [l1, squared]}
+    pretrainings: [random, cpc, cocon, cocon_centred]
+    protocols: [linear, retrieval]
 
 recipes:
   miniature: &miniature
