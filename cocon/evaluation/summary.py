@@ -89,6 +89,20 @@ class Summary:
         return dataset.title if dataset.download else ""
 
     @property
+    def scope(self) -> list[str]:
+        """Sentences on a public data set: that only some classes were chosen, and what was pretrained on."""
+        if not self.setting or not self.public:
+            return []
+        sentences = []
+        if self.setting.is_part:
+            sentences.append(f"Only some chosen classes of {self.public} are tested.")
+        pretrained_on = self.setting.pretrained_on
+        is_pretrained = any(row.task.pretraining != RANDOM for row in self.results)
+        if is_pretrained and pretrained_on != self.setting.kind and pretrained_on in SOURCES:
+            sentences.append(f"The encoders were pretrained on {source(pretrained_on).title}.")
+        return sentences
+
+    @property
     def reported(self) -> list[Result]:
         """The rows of the headline and the tables.
 

@@ -250,6 +250,27 @@ def test_published_figures_stand_beside_ours(capsys: pytest.CaptureFixture[str])
     assert [row["published"] for row in rows if row["ours"]] == ["0.824"]
 
 
+@pytest.mark.parametrize(
+    ("pretraining", "keys", "scope"),
+    [
+        ("cocon", "kind: hmdb51, pretrained_on: hmdb51", []),
+        ("cocon", "kind: folder, pretrained_on: folder", []),
+        ("random", "kind: hmdb51, pretrained_on: ucf101", []),
+        (
+            "cocon",
+            "kind: hmdb51, pretrained_on: ucf101, is_part: true",
+            ["Only some chosen classes of HMDB51 are tested.", "The encoders were pretrained on UCF101."],
+        ),
+    ],
+)
+def test_the_scope_names_chosen_classes_and_another_source(
+    pretraining: str, keys: str, scope: list[str], capsys: pytest.CaptureFixture[str]
+) -> None:
+    setting = f"{{{keys}, layers: [2, 2, 2, 2], pixels: 128, views: 4}}"
+    printed(capsys, "--setting", setting, results=[_result(pretraining, "ensemble", "finetune", 0.7, "1")])
+    assert read_summary(SUMMARY).scope == scope
+
+
 def test_a_part_gets_no_published_figures_and_other_classes_a_note(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
