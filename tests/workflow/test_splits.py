@@ -100,6 +100,13 @@ def test_encoders_of_all_videos_are_trained_once(together: Workflow) -> None:
     assert '--seen \'{"1":[16,16],"2":[16,16]}\'' in shown
 
 
+def test_untrained_encoders_have_seen_no_test_video(tmp_path: Path) -> None:
+    project = prepared(tmp_path)
+    recipe = RECIPE | {"evaluation": {"pretrainings": ["random"], "protocols": ["linear"]}}
+    project.configure(document_with(recipe, {"shards": 2, "pretrain_split": "all"}, views=["rgb", "flow"]))
+    assert "--seen '{}'" in project.shown(TARGET)
+
+
 @pytest.mark.parametrize(
     ("rows", "plan"),
     [

@@ -160,7 +160,9 @@ def seen(project: Project, dataset: str, encoders: Iterable[tuple[str, str]]) ->
     if project.paths.given_encoders(dataset):
         return project.lists.seen(dataset)
     source = project.config.trained_on(dataset)
-    trainings = _trainings(project, source, list(encoders))
+    trainings = list(_trainings(project, source, list(encoders)))
+    if not trainings:
+        return {}
     return project.lists.seen(dataset, formerly_trained(project, source, trainings))
 
 
