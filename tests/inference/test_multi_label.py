@@ -103,6 +103,14 @@ def test_evaluation(fitted: cocon.VideoClassifier, table: str, capsys: pytest.Ca
     assert "(macro): 90.0 %" in capsys.readouterr().out
 
 
+def test_a_label_that_no_video_has_is_named(
+    fitted: cocon.VideoClassifier, capsys: pytest.CaptureFixture[str]
+) -> None:
+    Path("new.csv").write_text("video,label\n1.mp4,warm\n2.mp4,none")
+    assert command("predict", "new.csv", "--model", fitted.folder_, "--evaluate") == 0
+    assert "No test clip has '<red>', which the means leave out." in capsys.readouterr().out
+
+
 def test_the_segments_of_labels_overlap(fitted: cocon.VideoClassifier) -> None:
     video = write_video(Path("long.mp4"), [1] * 30 + [0] * 30 + [2] * 30)
     results = fitted.annotate(video, timeline=True)

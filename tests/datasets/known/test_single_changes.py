@@ -19,6 +19,18 @@ def compared(user: SmallProject) -> Comparison:
     return Comparison.of(user.section, listing_of(user.section))
 
 
+@pytest.mark.parametrize(
+    ("multi_label", "change"), [(False, "the class 'run' is now 'jog'"), (True, "with a different label")]
+)
+def test_only_single_classes_are_renamed(tmp_path: Path, multi_label: bool, change: str) -> None:
+    user = SmallProject(tmp_path, OWN_TABLE, multi_label=multi_label)
+    for take in user.takes:
+        take.label = take.label.replace("run", "jog")
+    user.write_table()
+    (phrase,) = changes_since_last_run(compared(user))
+    assert change in phrase
+
+
 def test_the_changes_of_recordings_count_files(tmp_path: Path) -> None:
     user = SmallProject(tmp_path, RECORDINGS)
     assert changes_since_last_run(compared(user)) == []

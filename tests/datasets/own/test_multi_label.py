@@ -175,6 +175,12 @@ def test_labels_that_may_be_no_classes_get_a_warning(given: list[str], warning: 
     assert warning in said
 
 
+def test_unknown_columns_may_each_hold_a_label(tmp_path: Path) -> None:
+    with pytest.raises(DatasetError) as raised:
+        labels(dataset(tmp_path, "video,verb,noun\na.mp4,cut,bread\nb.mp4,wash,cup"))
+    assert raised.value.hint.endswith("label=noun, or several of these if a clip has a label in each")
+
+
 def test_slips_among_several_labels_get_a_warning(tmp_path: Path) -> None:
     placeholder, rare = doubtful_labels([*2 * ["walk", "talk", "n/a"], "tlak"], multi_label=True)
     assert placeholder.endswith("if it stands for no label, write none")
