@@ -23,18 +23,20 @@ datasets:
   ucf101_by_kinetics: {classes: *ten, recipe: miniature, shards: 8}
   hmdb51_by_kinetics: {classes: *jhmdb, recipe: miniature_every_frame, shards: 8}
 
-  # For the paper's ablation, which has two views.
-  ucf101_ten: {kind: ucf101, classes: *ten, recipe: miniature_longer, shards: 8, splits: ["1"],
+  # For the paper's ablation, which pretrains two views and fine-tunes rgb.
+  ucf101_ten: &two_views {kind: ucf101, classes: *ten, recipe: miniature_longer, shards: 8, splits: ["1"],
     views: [rgb, flow], shards_of: ucf101, videos: data/ucf101/videos, lists: data/ucf101/lists}
+  ucf101_ten_rgb: {<<: *two_views, views: [rgb], pretrain_on: ucf101_ten}
 
-# Command:   snakemake --cores 8 ablation_ten --configfile config/miniature.yaml
+# Command:   snakemake --cores 8 ablation_ten ablation_ten_finetuned --configfile config/miniature.yaml
 # Expected:  see docs/results.md
 ablations:
-  ten:
+  ten: &table
     dataset: ucf101_ten
     seeds: 1
-    pretrainings: [random, cpc, cocon, cocon_centred]
+    pretrainings: [random, cpc, cocon, cocon_centred, cmc_sync]
     protocols: [linear, retrieval]
+  ten_finetuned: {<<: *table, dataset: ucf101_ten_rgb, protocols: [finetune]}
 
 recipes:
   miniature: &miniature
