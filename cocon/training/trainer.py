@@ -354,11 +354,18 @@ class Trainer(Loop[Clips]):
 
     def after_epoch(self, row: Row) -> None:
         """Warn of the views that have collapsed in this epoch. After the last one, the findings do."""
-        before = collapsed_views(self.rows[-2]) if len(self.rows) > 1 else []
-        views = [view for view in collapsed_views(row) if view not in before]
+        before = self._collapsed_after_warmup(self.rows[-2]) if len(self.rows) > 1 else []
+        views = [view for view in self._collapsed_after_warmup(row) if view not in before]
         if views and row["epoch"] < self.epochs:
             warning = f"{collapse_warning(views)}; if they stay so, {advice(self.loss.preset)}"
             self.reporter.warn(as_news(row["epoch"], self.epochs, warning))
+
+    def _collapsed_after_warmup(self, row: Row) -> list[str]:
+        """Return the collapsed views of an epoch; none in the warm-up, when the encoders are still random.
+
+        Random features of brief motions ignore the clip almost as those of blank frames do.
+        """
+        return collapsed_views(row) if row["epoch"] > self.schedule.warmup_epochs else []
 
     def _terms_at_chance(self) -> Row:
         """Return the terms at chance. They change only as a queue fills."""

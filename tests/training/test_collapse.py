@@ -158,6 +158,15 @@ def test_blank_frames_are_named_after_the_first_epoch(
     assert "rgb have collapsed" in rows[-1]["findings"][-2]
 
 
+def test_a_collapse_is_not_named_before_the_warmup_is_over(
+    job: Job, dataset: Path, tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
+    write_stills(tmp_path, "rgb", lambda: np.full((40, 40, 3), 120, np.uint8), like=dataset)
+    run(job(shards=tmp_path, stage1={"epochs": 3, "batch_size": 16}, warmup_epochs=1))
+    [warning] = news_of(caplog)
+    assert warning.startswith("after epoch 2 of 3, the features of rgb have collapsed")
+
+
 def test_sync_alone_is_named_in_the_epoch_of_its_collapse(
     together: Job, dataset: Path, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
