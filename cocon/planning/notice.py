@@ -85,6 +85,8 @@ class Notice:
         title = self._title_of_part(self.dataset)
         if source_name != self.dataset and self.verb not in PARTIAL_TARGETS:
             title += f", pretrained on {self._title_of_part(source_name)}"
+        if self.verb == "ablation":
+            title = f"Ablation on {self.dataset}: {title}"
         rows = {
             "download": self._download(),
             "disk": self._disk(),
@@ -238,7 +240,7 @@ class Notice:
     def _time(self) -> str:
         if self.verb == "ablation" or (self.cores and self._hours is None):
             command = with_settings_files(f"cocon plan {self.dataset} --cpus N --gpus N")
-            return f"`{command}` measures that of eval_{self.dataset}"
+            return f"not estimated; `{command}` measures that of eval_{self.dataset}"
         speed = f" ({GPU_TFLOPS:g} TFLOP/s a GPU)" if self._has_gpu else ""
         if self._hours is None:
             return f"{self._time_on_cluster()}, at typical speeds{speed}"
@@ -270,11 +272,14 @@ class Notice:
         planned = [jobs for stage in stages for jobs in stage]
         if not planned:
             return []
-        content = dict.fromkeys(word for jobs in planned for word in _content_of(jobs))
+        content = ", ".join(dict.fromkeys(word for jobs in planned for word in _content_of(jobs)))
+        if title == _STAGE_TITLES["finetune"]:  # a key of its own chooses these, which is easily overlooked
+            pretrainings = self.config.recipe_of(self.dataset).evaluation.finetune_pretrainings
+            content += f" of {', '.join(pretrainings)}"
         count = counted(sum(jobs.count for jobs in planned), "job")
         is_timed = self._hours is not None or self.cores is None
         time = roughly(3600 * total_hours(stages, self.cores, self.gpus)) if is_timed else ""
-        return [title, ", ".join(content), count, time]
+        return [title, content, count, time]
 
     def _time_on_cluster(self) -> str:
         """Return the time of each stage's longest job in turn, and the work of all jobs."""

@@ -137,7 +137,14 @@ def test_the_stages_are_those_of_the_target(config: Config) -> None:
     stages += ["evaluate features", "fine-tune", "summary and report"]
     for target, count in (("extract_hmdb51", 3), ("pretrain_ucf101", 5), ("eval_hmdb51", 8)):
         assert re.findall("|".join(stages), said(config, target).partition("stages:")[2]) == stages[:count]
-    assert re.search(r"fine-tune +rgb, flow, mask, pose +24 jobs +\d+ days", said(config, "eval_hmdb51"))
+    fine_tuning = r"fine-tune +rgb, flow, mask, pose of random, cocon +24 jobs +\d+ days"
+    assert re.search(fine_tuning, said(config, "eval_hmdb51"))
+
+
+def test_an_ablation_is_named_as_one_and_gets_no_time(config: Config) -> None:
+    notice = said(config, "ablation_ucf101")
+    assert notice.startswith("Ablation on ucf101: UCF101")
+    assert "time:     not estimated; " in notice
 
 
 def test_chosen_classes_shorten_everything_but_the_download(config: Config) -> None:

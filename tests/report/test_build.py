@@ -103,6 +103,14 @@ def with_sentences(results: Path) -> dict[str, Node]:
     return {section.get("id"): section for section in page.all("section") if section.all(".missing")}
 
 
+def test_an_evaluation_without_retrieval_says_so_once(copy: Path) -> None:
+    inputs = Inputs(copy, settings=SETTINGS)
+    inputs.summary.results[:] = [row for row in inputs.summary.results if row.task.protocol != "retrieval"]
+    page = parsed(render(inputs))
+    assert page.texts(".missing") == ["Retrieval is not among the protocols of this evaluation."]
+    assert not page.all(".queries")
+
+
 def test_damaged_frames_in_a_shard_that_opens_cost_their_pictures(copy: Path) -> None:
     with h5py.File(copy / "shards/rgb/00000.h5") as shard:
         start, size = shard["frames/data"].id.get_offset(), len(shard["frames/data"])

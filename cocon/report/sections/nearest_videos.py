@@ -13,6 +13,10 @@ _HEIGHT = 120
 
 def section(inputs: Inputs, missing: Missing) -> Values:
     """Return the neighbours of the same few queries, one per class, in every view and the ensemble."""
+    protocols = {row.task.protocol for row in inputs.summary.results}
+    if protocols and "retrieval" not in protocols:
+        missing.append("Retrieval is not among the protocols of this evaluation.")
+        return {}
     shards = shown_by(inputs.shards)
     thumbnails: list[str] = []
 
