@@ -25,6 +25,7 @@ from cocon.workflow.jobs import Job
 from cocon.workflow.project import Project
 from cocon.workflow.records.moved import without_frames
 from cocon.workflow.stages import given_encoders
+from cocon.workflow.stages.downloads import is_awaited
 
 MARKER = Path(".snakemake/settings_changed")
 _TRIGGERS_OF_PROFILES = {RerunTrigger.MTIME, RerunTrigger.PARAMS, RerunTrigger.INPUT}
@@ -102,7 +103,10 @@ class Reruns:
         self._forced_rules, self._forced_files = planning.forced_rules_and_files(self._workflow)
         self._project.is_forced = self.is_forced
         planning.list_changes_by(self._workflow.dag, self._has_changed)
-        for dataset in self._project.config.datasets:
+        config = self._project.config
+        for dataset in config.datasets:
+            if dataset in config.variants and is_awaited(config, config.original_of(dataset)):
+                continue  # the path of its table depends on lists that come with the download
             if self.is_forced(["index_for_pretraining"], [self._project.paths.training_videos(dataset)]):
                 self._project.lists.use_current_roles(dataset)
 

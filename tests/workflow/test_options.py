@@ -39,6 +39,13 @@ def shard_files(workflow: Workflow) -> list[Path]:
     return [path for path in workflow.folder.glob("results/hmdb51/shards/*/*") if path.stat().st_size]
 
 
+def test_a_sweep_is_planned_before_the_download(fresh: Workflow) -> None:
+    ablation = "{dataset: hmdb51, pretrainings: [cocon], sweep: {pretraining.loss.centred: [false, true]}}"
+    (fresh.folder / "sweep.yaml").write_text(f"ablations: {{centring: {ablation}}}")
+    for target in ("eval_hmdb51", "ablation_centring"):
+        assert fresh.plan(target, "--configfile", str(fresh.folder / "sweep.yaml"))["get"] == 1
+
+
 def test_each_command_before_the_download_and_after_it(fresh: Workflow) -> None:
     assert fresh.plan(*FORCERUN)["get"] == fresh.plan(*UNTIL)["get"] == 1
     assert re.search("`cocon run get_hmdb51 .*--cores .*` gets them", fresh.fail(*TOUCH))
