@@ -27,6 +27,8 @@ datasets:
   ucf101_ten: &two_views {kind: ucf101, classes: *ten, recipe: miniature_longer, shards: 8, splits: ["1"],
     views: [rgb, flow], shards_of: ucf101, videos: data/ucf101/videos, lists: data/ucf101/lists}
   ucf101_ten_rgb: {<<: *two_views, views: [rgb], pretrain_on: ucf101_ten}
+  # A short stage 2, after ablation_ten has trained stage 1.
+  ucf101_short: {<<: *two_views, recipe: miniature, start_from: results/miniature/ucf101_ten/pretrain/stage1}
 
 # Command:   snakemake --cores 8 ablation_ten ablation_ten_finetuned --configfile config/miniature.yaml
 # Expected:  see docs/results.md
@@ -37,6 +39,12 @@ ablations:
     pretrainings: [random, cpc, cocon, cocon_centred, cmc_sync]
     protocols: [linear, retrieval]
   ten_finetuned: {<<: *table, dataset: ucf101_ten_rgb, protocols: [finetune]}
+  variants:
+    dataset: ucf101_short
+    seeds: 3
+    pretrainings: [cocon, cocon_nce]
+    protocols: [linear]
+    sweep: {pretraining.loss.centred: [false, true], pretraining.loss.sync: [l1, squared]}
 
 recipes:
   miniature: &miniature
