@@ -275,8 +275,9 @@ def test_the_shipped_ablation_shares_the_encoders_and_renders_its_own_people_onc
     assert (plan["render"], plan["render_demo_large"]) == (1, 1)
     assert "render_demo_validation" not in plan
     assert (plan["extract"], plan["extract_persons"]) == (2 * 2 + 2 * 8, 2 + 8)
-    assert (plan["pretrain_stage1"], plan["pretrain_stage2"]) == (3 * 4, 3 * len(PRESETS))
-    assert plan["features"] == 2 * 3 * (1 + len(PRESETS)) * 4
+    losses = PRESETS.keys() - {"cocon_centred"}  # finished ablations would train it unasked
+    assert (plan["pretrain_stage1"], plan["pretrain_stage2"]) == (3 * 4, 3 * len(losses))
+    assert plan["features"] == 2 * 3 * (1 + len(losses)) * 4
     config = load_config(REPOSITORY / "config.yaml")
     tested = {
         name: {v.group for v in list_videos(config.datasets[name]) if v.splits["1"] == "test"}
