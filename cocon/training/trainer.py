@@ -361,7 +361,7 @@ class Trainer(Loop[Clips]):
             self.reporter.warn(as_news(row["epoch"], self.epochs, warning))
 
     def _collapsed_after_warmup(self, row: Row) -> list[str]:
-        """Return the collapsed views of an epoch; none in the warm-up, when the encoders are still random.
+        """Return the collapsed views of an epoch; none in the warm-up, when they have hardly learned.
 
         Random features of brief motions ignore the clip almost as those of blank frames do.
         """
