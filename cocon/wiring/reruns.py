@@ -22,10 +22,9 @@ from cocon.text.terminal import printable
 from cocon.wiring.patches import options, planning
 from cocon.workflow.checks.stored_frames import check_extractions
 from cocon.workflow.jobs import Job
-from cocon.workflow.project import Project
+from cocon.workflow.project import Paths, Project
 from cocon.workflow.records.moved import without_frames
 from cocon.workflow.stages import given_encoders
-from cocon.workflow.stages.downloads import is_awaited
 
 MARKER = Path(".snakemake/settings_changed")
 _TRIGGERS_OF_PROFILES = {RerunTrigger.MTIME, RerunTrigger.PARAMS, RerunTrigger.INPUT}
@@ -103,11 +102,10 @@ class Reruns:
         self._forced_rules, self._forced_files = planning.forced_rules_and_files(self._workflow)
         self._project.is_forced = self.is_forced
         planning.list_changes_by(self._workflow.dag, self._has_changed)
-        config = self._project.config
-        for dataset in config.datasets:
-            if dataset in config.variants and is_awaited(config, config.original_of(dataset)):
-                continue  # the path of its table depends on lists that come with the download
-            if self.is_forced(["index_for_pretraining"], [self._project.paths.training_videos(dataset)]):
+        # Not the project's paths: to find whose table a variant shares, they would list its videos.
+        paths = Paths(self._project.config)
+        for dataset in self._project.config.datasets:
+            if self.is_forced(["index_for_pretraining"], [paths.training_videos(dataset)]):
                 self._project.lists.use_current_roles(dataset)
 
     def is_forced(self, rule_names: Collection[str], files: Collection[str]) -> bool:

@@ -46,6 +46,15 @@ def test_a_sweep_is_planned_before_the_download(fresh: Workflow) -> None:
         assert fresh.plan(target, "--configfile", str(fresh.folder / "sweep.yaml"))["get"] == 1
 
 
+def test_a_sweep_without_its_videos_stops_no_other_target(fresh: Workflow) -> None:
+    dataset = "{kind: folder, recipe: tiny, shards: 1, videos: unplugged}"
+    ablation = "{dataset: mine, pretrainings: [cocon], sweep: {pretraining.loss.centred: [false, true]}}"
+    settings = fresh.folder / "sweep.yaml"
+    settings.write_text(f"datasets: {{mine: {dataset}}}\nablations: {{centring: {ablation}}}")
+    assert fresh.plan("eval_hmdb51", "--configfile", str(settings))["get"] == 1
+    assert "there is no folder unplugged" in fresh.fail("ablation_centring", "--configfile", str(settings))
+
+
 def test_each_command_before_the_download_and_after_it(fresh: Workflow) -> None:
     assert fresh.plan(*FORCERUN)["get"] == fresh.plan(*UNTIL)["get"] == 1
     assert re.search("`cocon run get_hmdb51 .*--cores .*` gets them", fresh.fail(*TOUCH))
