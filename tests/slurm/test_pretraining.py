@@ -3,7 +3,6 @@
 import json
 import re
 import shutil
-import time
 from pathlib import Path
 from typing import Any
 
@@ -55,16 +54,17 @@ def test_jobs_are_not_forgotten_while_squeue_fails(blobs, cluster: Cluster) -> N
     run = blobs("outage", batch_size=8)
     process = run.start("results/blobs/pretrain/random/rgb.safetensors")
     wait_until(lambda: run.sent("initialise"), "the job", 300)
-    squeue, calls = cluster.folder / "bin" / "squeue", run.folder / "calls"
+    squeue = cluster.folder / "bin" / "squeue"
+    log = run.folder / "snakemake.log"
     works = squeue.read_text()
     try:
-        squeue.write_text(f"#!/bin/sh\necho >> {calls}\nexit 1\n")
-        wait_until(calls.exists, "a look at the jobs", 300)
-        time.sleep(2)
-        assert len(calls.read_text()) < 5, "the executor's own attempts would be over"
+        squeue.write_text("#!/bin/sh\nexit 1\n")
+        # This comes after the executor's own attempts, at whose end it would drop the job.
+        wait_until(lambda: "waits until SLURM answers again" in log.read_text(), "the warning", 300)
     finally:
         squeue.write_text(works)
     run.finish(process)
+    assert len(run.sent("initialise")) == 1
 
 
 def curve(run) -> list[dict[str, Any]]:
