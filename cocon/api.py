@@ -56,7 +56,7 @@ from cocon.inference.predictor import Predictor
 from cocon.inference.readings import reading_for
 from cocon.inference.retrieval import search as searching
 from cocon.inference.retrieval.hits import Hits
-from cocon.inference.saved_model.config import read_config, write_config
+from cocon.inference.saved_model.config import ModelConfig, read_config, write_config
 from cocon.inference.saved_model.copy import ModelCopy
 from cocon.inference.saved_model.load import Model, model_folder
 from cocon.inference.streams.stream import Source, Window
@@ -70,6 +70,7 @@ from cocon.registry.views import ENSEMBLE
 from cocon.text.terminal import printable
 from cocon.timelines.prediction.scores import Segment, check_decoding
 from cocon.timelines.prediction.true_events import true_events
+from cocon.workflow.records.times import ResultTimes
 from cocon.workflow.setup.fit import origin_of, trained
 
 log = logging.getLogger(__name__)
@@ -220,7 +221,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             if model_views:
                 parameters["model_views"] = list(model_views)
             if parameters != config.estimator:
-                write_config(folder, config.model_copy(update={"estimator": parameters}))
+                _rewrite_config(folder, config.model_copy(update={"estimator": parameters}))
             backends = {extraction.get("backend") for extraction in config.extraction.values()}
             used = {backend: python for backend, python in interpreters.items() if backend in backends}
             return self._open(folder, labels, used)
@@ -978,6 +979,15 @@ def _training_data(
         names = map(_text, per_video(groups, "groups", len(listed)))
         listed = [replace(video, group=name) for video, name in zip(listed, names, strict=True)]
     return listed, list({str(label): label for label in labels if label is not None}.values())
+
+
+def _rewrite_config(folder: Path, config: ModelConfig) -> None:
+    """Change the settings of a project's model, so that its next run does not take that for a user's edit."""
+    results, dataset = folder.parents[1], folder.parent.name
+    times = ResultTimes(results)
+    with times.kept(folder):
+        write_config(folder, config)
+    times.save([dataset])
 
 
 def _text(value: Any) -> str:

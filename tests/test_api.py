@@ -97,6 +97,17 @@ def test_every_public_docstring_has_an_example_that_holds() -> None:
     assert Path("run/videos.csv").read_text() == Path("run/fit.csv").read_text(), "the split of cocon run"
 
 
+@pytest.mark.e2e
+def test_a_repeated_fit_finds_its_model_up_to_date(capfd: pytest.CaptureFixture[str]) -> None:
+    classifier = cocon.VideoClassifier("run", published_models=[], verbose=False)
+    classifier.fit("videos/")
+    capfd.readouterr()
+    classifier.set_params(verbose=True).fit("videos/")
+    said = capfd.readouterr().err
+    assert "all results are up to date" in said
+    assert f"The commands above work in {Path('run').absolute()}." in said
+
+
 @pytest.fixture(scope="module")
 def model() -> Iterator[cocon.VideoClassifier]:
     """Fitted in a pipeline, on a column of numbers."""

@@ -241,17 +241,18 @@ class ResultTimes:
 
     @contextmanager
     def kept(self, file: Path) -> Iterator[None]:
-        """Let an output keep the time that it counts with, although a block corrects it."""
+        """Let a file or folder keep the time that it counts with, although a block corrects it."""
         path = os.path.normpath(file)
         verdict = self._verdict(path)
         yield
         if verdict and verdict.state is State.INTACT:
-            content = verdict.content._replace(hashes={"": hash_of(path)}, former=verdict.content.history)
-            self._verdicts[path] = _Verdict(State.INTACT, content)
             # Its size and time may be the same, so it must be read again.
             self._hashes.clear()
+            content = verdict.content._replace(hashes=self._hashes_of(path), former=verdict.content.history)
+            self._verdicts[path] = _Verdict(State.INTACT, content)
             output = self._outputs[path]
-            self._notes[output.dataset].pop(output.name, None)
+            for member in content.hashes:
+                self._notes[output.dataset].pop(output.name + member, None)
 
     def accept_edits(self, paths: Iterable[str]) -> None:
         """Let edited outputs count as results from now on, since a job has used them."""

@@ -92,7 +92,10 @@ def trained(
             log.warning("no accuracy is measured: no labelled video can be held out")
         _run(["run", *targets, "--configfile", SETTINGS, "--cores", str(cores or "all")], workdir, tell)
         interpreters = {str(name): workdir / python for name, python in config.interpreters.items()}
-        yield workdir / config.results / NAME / "model", interpreters
+        model = workdir / config.results / NAME / "model"
+        tell(f"\nThe commands above work in {workdir}.")
+        tell(f"In Python, cocon.load({str(model)!r}) opens the model.")
+        yield model, interpreters
 
 
 def origin_of(model: Path, dataset: str) -> dict[str, Any]:
