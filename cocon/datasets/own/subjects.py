@@ -45,6 +45,8 @@ def subjects_in(
     videos: Sequence[Video],
     tell: Callable[[str], object],
     download: bool = True,
+    *,
+    is_fit: bool = False,
 ) -> Subjects | None:
     """Return whether a few frames show persons, or None if the views or a named backend have decided.
 
@@ -55,6 +57,7 @@ def subjects_in(
         videos: its videos.
         tell: is given one line: what the videos show, and how to overrule it.
         download: whether the person detector may be fetched. Without it, persons are assumed.
+        is_fit: whether the user has called Python's ``fit``, which has no ``--subjects``.
     """
     mask = config.recipes[recipe].extraction.mask
     pose = config.recipes[recipe].extraction.pose
@@ -66,8 +69,12 @@ def subjects_in(
     if not any(is_video(video.path) for video in searched):  # the run reports that
         return None
     subjects, finding = _found_in(searched, config, download)
-    opposite = "other" if subjects == "persons" else "persons"
-    tell(f"{finding}. To choose otherwise, delete {name}.yaml and add --subjects {opposite}")
+    opposite, backend = ("other", "motion") if subjects == "persons" else ("persons", "selfie")
+    if is_fit:
+        remedy = f"set recipes.{recipe}.extraction.mask.backend to {backend} in `settings`"
+    else:
+        remedy = f"delete {name}.yaml and add --subjects {opposite}"
+    tell(f"{finding}. To choose otherwise, {remedy}")
     return subjects
 
 

@@ -76,6 +76,7 @@ def refuse_motifs(name: str) -> NoReturn:
 class Chooser:
     """Makes the choices for a new project, and notes each with its reason in ``new``.
 
+    With ``is_fit``, advice names the arguments of Python's ``fit`` in the place of options.
     The other attributes are the arguments of :func:`~cocon.workflow.setup.new_project.start_project`.
     """
 
@@ -84,6 +85,7 @@ class Chooser:
     settings: Path
     tell: Callable[[str], object]
     download: bool
+    is_fit: bool
 
     @property
     def results(self) -> Path:
@@ -154,7 +156,8 @@ class Chooser:
         if not section.is_multi_label and (sign := sign_of_several_labels(section)):
             reason = f"{sign}, so a clip may have several labels, or none."
             self.new.choose_for_dataset(reason, multi_label=True)
-            self.tell(f"{reason} If that is a mistake, correct the table and delete {self.settings.name}.")
+            deletion = "" if self.is_fit else f" and delete {self.settings.name}"
+            self.tell(f"{reason} If that is a mistake, correct the table{deletion}.")
 
     def _uses_whole_folder(self, given: Given) -> bool:
         return given.is_folder and is_chosen("use_unlabelled", self.results)
@@ -173,8 +176,10 @@ class Chooser:
             return reason, all_models
         if not are_used:
             return reason, models
+        option = f"--published-models {','.join(all_models)}"
+        argument = f"published_models={list(all_models)}"
         self.tell(
-            f"Without a GPU, V-JEPA 2 is left out; --published-models {','.join(all_models)} adds it, for "
+            f"Without a GPU, V-JEPA 2 is left out; {argument if self.is_fit else option} adds it, for "
             f"{PINNED[VIDEO_MODEL].size / 1e9:.1f} GB and about {cost_of([VIDEO_MODEL])} CPU minutes per "
             "minute of video"
         )
@@ -266,6 +271,7 @@ class Chooser:
             videos=listing.stored,
             tell=tell_and_note,
             download=self.download,
+            is_fit=self.is_fit,
         )
 
     def _recipe_as_begun(self) -> Recipe:

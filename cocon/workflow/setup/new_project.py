@@ -126,7 +126,7 @@ def start_project(
         if is_chosen("timestamps", results) and are_named_by_time(new.section):
             new.choose_for_dataset("The images are named by their timestamps.", timestamps=True)
         for form in all_forms():
-            chooser = code_or(form.chooser, Chooser)(config, new, settings, tell, download)
+            chooser = code_or(form.chooser, Chooser)(config, new, settings, tell, download, overwrite)
             with reading_of(new.section).applied():
                 if chooser.choose_listing(given):
                     break

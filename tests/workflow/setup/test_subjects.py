@@ -81,6 +81,16 @@ def test_without_the_detector_persons_are_assumed(animal: Path, offline: list[st
     assert line.endswith("--subjects other")
 
 
+def test_fit_is_advised_of_its_own_arguments(animal: Path, offline: list[str], tmp_path: Path) -> None:
+    said: list[str] = []
+    config = configured(device="cpu")
+    start_project(config, "x", animal.parent, tmp_path / "fit.yaml", said.append, overwrite=True)
+    advice = "\n".join(said)
+    assert "set recipes.small.extraction.mask.backend to motion in `settings`" in advice
+    assert "published_models=['xclip', 'mobilenet', 'vjepa2'] adds it" in advice
+    assert " --" not in advice
+
+
 def test_a_detector_that_does_not_run_is_no_error(animal: Path) -> None:
     settings, (line,) = decided([animal], configured(interpreters={"movenet": "/bin/false"}))
     assert settings == {}
