@@ -360,3 +360,11 @@ def test_the_missing_module_is_named(
     assert found.startswith(f"this test needs the package some-package{message}")
     assert advice == hint
     sys.modules.pop("some_package", None)
+
+
+def test_a_script_beside_the_clone_imports_the_package(tmp_path: Path) -> None:
+    (tmp_path / "cocon").mkdir()
+    script = tmp_path / "script.py"
+    script.write_text("import cocon; print(cocon.__version__)")
+    result = subprocess.run([sys.executable, "-E", script], capture_output=True, text=True)
+    assert result.stdout == f"{__version__}\n", result.stderr

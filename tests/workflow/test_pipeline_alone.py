@@ -16,11 +16,6 @@ from tests.workflow.test_hmdb51 import archives
 
 pytestmark = pytest.mark.e2e
 
-#: An editable installation would find the deleted packages in the original.
-_WITHOUT_ORIGINAL = """import sys
-sys.meta_path[:] = [finder for finder in sys.meta_path if "__editable__" not in finder.__module__]
-"""
-
 
 @pytest.fixture(scope="module")
 def copy(repository: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
@@ -32,7 +27,6 @@ def copy(repository: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
         shutil.rmtree(folder / "cocon" / package)
     (folder / "cocon" / "api.py").unlink()
     (folder / "cocon" / "timelines" / "__pycache__").mkdir(parents=True)  # as `git rm` leaves it
-    (folder / "sitecustomize.py").write_text(_WITHOUT_ORIGINAL)
     return folder
 
 
