@@ -283,7 +283,7 @@ def _error(fault: str, targets: Sequence[str]) -> CoConError:
         if f"No rule to produce {target.rstrip('/')} " in fault:
             return ConfigError(
                 f"there is no folder and no target '{target}'",
-                "give a table as `cocon run FOLDER --table FILE`; a dataset of your own needs its settings: "
-                "--configfile FILE",
+                "name a folder with videos, or eval_demo to render some; a table goes after --table, and the "
+                "settings of a dataset of your own after --configfile",
             )
     return CoConError(fault)
