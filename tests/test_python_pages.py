@@ -1,5 +1,6 @@
 """The manual's blocks of Python that need pretrained models, as they stand. Only the recipes are tiny."""
 
+import shutil
 from pathlib import Path
 from typing import Any
 
@@ -7,6 +8,7 @@ import pytest
 import torch
 import yaml
 
+import cocon
 from cocon import plugins
 from cocon.config.schema import Network
 from cocon.models.network import ViewNetwork
@@ -36,6 +38,9 @@ def videos(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, warm_python: None) -
 
 
 def test_the_readme(repository: Path) -> None:
+    write_video(Path("match.mp4"), [0] * 50 + [1] * 20)
+    shutil.copy("run/config.yaml", ".")
+    cocon.VideoClassifier(workdir=".").fit("videos/")
     names: dict[str, Any] = {}
     exec(python_of(repository / "README.md"), names)
     assert names["labels"].tolist() == CLASSES
