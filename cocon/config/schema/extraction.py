@@ -121,6 +121,11 @@ class Extraction(Extensible):
             return section
         return section.model_copy(update={"short_side": self.rgb.short_side})
 
+    @property
+    def idle(self) -> dict[str, str]:
+        """The former rule for borders, where none are cut."""
+        return {} if self.cut_borders else {"legacy_borders": "cut_borders is false"}
+
     def in_use(self, views: Iterable[str]) -> dict[str, Any]:
         """Return the settings that the shards of these views depend on, as a JSON document."""
         sections = [view_named(view).like for view in views]
