@@ -10,7 +10,6 @@ from cocon.errors import ConfigError
 from cocon.inference.predictor import Predictor
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.extraction import Machine
-from cocon.inference.views.published import published_features
 from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 
 
@@ -39,6 +38,8 @@ def open_predictor(
     elif model and not args.labels:
         predictor = Predictor.of_model(model, timeline=timeline, fast=args.fast)
     else:
+        from cocon.inference.views.published import published_features
+
         features = model.features if model else published_features([DEFAULT_TEXT_MODEL], machine)
         predictor = Predictor.of_names(args.labels, features, timeline=timeline)
     if predictor.label_thresholds:
