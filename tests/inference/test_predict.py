@@ -186,7 +186,9 @@ def test_a_timeline_in_all_formats_and_again_from_its_scores(capfd: pytest.Captu
     assert 'src="./../match.mp4"' in Path("out/x.html").read_text()
     out, err = capfd.readouterr()
     assert re.findall(r"  (count|\d)  ", out) == ["count", "0", "1", "1"]
-    assert all(line.startswith("wrote ") for line in err.splitlines()), "no statistics of the extraction"
+    *written, heading = err.splitlines()
+    assert all(line.startswith("wrote ") for line in written), "no statistics of the extraction"
+    assert heading == "summary of each class, in seconds; latency is when it first begins"
     Path("match.mp4").unlink()
     assert cocon("predict", "out/x.npz", "--timeline", "--threshold", 0, "--output", "again.csv") == 0
     assert Path("again.csv").read_bytes() == Path("out/x.csv").read_bytes()

@@ -404,6 +404,7 @@ def _deliver(args: argparse.Namespace, results: Results, true: TrueLabels) -> No
         columns = fixed_columns(results, bins)
         summary = [{column: row[column] for column in columns} for row in rows]
         if not lists_rows:
+            log.info("summary of each class, in seconds; latency is when it first begins")
             say(as_text(summary))
         elif sys.stdout.isatty():
             say(f"\n{as_text(summary)}")
