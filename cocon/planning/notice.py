@@ -35,6 +35,7 @@ from cocon.workflow.stages.extraction import backend_of, weights_of
 
 #: A run does not start without room for this share of the estimated results.
 _REQUIRED_SHARE = 0.5
+_MORE_ROOM = "make room, or use another disk: `--config results=FOLDER`, and a link in place of data/"
 #: From this many hours on, a smaller target is suggested.
 _LONG_RUN_HOURS = 36
 #: Continues a row of the notice below the beginning of its text.
@@ -117,7 +118,7 @@ class Notice:
                     f"{self.dataset} needs about {size_in_words(whole[folder])} "
                     f"on the disk of {folder.resolve()}, "
                     f"where {size_in_words(free)} are free",
-                    "make room, or use another disk: `--config results=FOLDER`, and a link in place of data/",
+                    _MORE_ROOM,
                 )
 
     @cached_property
@@ -213,11 +214,15 @@ class Notice:
         return bytes_by_disk
 
     def _disk(self) -> str:
-        return "; ".join(
-            f"about {size_in_words(needed)} in {folder.resolve()}, "
-            f"where {size_in_words(shutil.disk_usage(folder).free)} are free"
-            for folder, needed in self._bytes_by_disk(1.0).items()
-        )
+        disks = []
+        warning = ""
+        for folder, needed in self._bytes_by_disk(1.0).items():
+            free = shutil.disk_usage(folder).free
+            need = f"about {size_in_words(needed)} in {folder.resolve()}"
+            disks.append(f"{need}, where {size_in_words(free)} are free")
+            if needed > free:
+                warning = f"{_NEXT_LINE}warning: that may not fit; {_MORE_ROOM}"
+        return "; ".join(disks) + warning
 
     def _device(self) -> str:
         if self.cores is None:

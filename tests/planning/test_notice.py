@@ -99,6 +99,16 @@ def test_too_little_disk_stops_a_run(config: Config, monkeypatch: pytest.MonkeyP
         Notice(config, "eval", "hmdb51", 8, 0).check_room()
 
 
+@pytest.mark.parametrize(("free", "warns"), [(50e9, True), (500e9, False)])
+def test_a_disk_that_may_be_too_small_gets_a_warning(
+    config: Config, monkeypatch: pytest.MonkeyPatch, free: float, warns: bool
+) -> None:
+    monkeypatch.setattr(shutil, "disk_usage", lambda folder: SimpleNamespace(free=free))
+    notice = Notice(config, "eval", "hmdb51", 8, 0)
+    notice.check_room()
+    assert ("warning: that may not fit; make room" in "\n".join(notice.lines())) == warns
+
+
 def test_own_archives_need_room_for_their_content_only(config: Config) -> None:
     with Path("mine.rar").open("wb") as file:
         file.truncate(200_000_000)
