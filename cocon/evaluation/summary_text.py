@@ -54,11 +54,19 @@ def format_summary(summary: Summary, *, brief: bool = False) -> str:
         lines = []
     lines += [f"Warning: {warning}" for warning in summary.warnings]
     if summary.label_issues and not summary.public:
-        lines.append(
-            f"The model clearly disagrees with {counted(summary.label_issues, 'label')}, which the report "
-            "shows. That also happens if all labels are right, since its own mistakes look the same."
-        )
+        lines.append(_about_label_issues(summary))
     return "\n\n".join(filter(None, [*paragraphs, wrapped(lines, width)]))
+
+
+def _about_label_issues(summary: Summary) -> str:
+    """Return how many labels the audit doubts, and what that is worth."""
+    labels = counted(summary.label_issues, "label")
+    if summary.setting and summary.setting.kind == "demo":
+        return f"The demo's labels are right, so where the report doubts {labels}, the model is wrong."
+    return (
+        f"The model clearly disagrees with {labels}, which the report shows. That also happens if all "
+        "labels are right, since its own mistakes look the same."
+    )
 
 
 def _result_lines(summary: Summary, brief: bool) -> list[str]:
