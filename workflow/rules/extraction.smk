@@ -117,7 +117,7 @@ rule download:
         source=bind_wildcards(extraction.source_of),
         record=record_of(extraction.download),
     message:
-        "Downloading the pretrained model {wildcards.view}"
+        "Getting the pretrained model {wildcards.view}, unless it is cached"
     shell:
         "cocon download {params.options:q} --output {output:q} -- {params.source:q} > {log:q} 2>&1"
         " && {params.record}"

@@ -93,7 +93,7 @@ def trained(
         _run(["run", *targets, "--configfile", SETTINGS, "--cores", str(cores or "all")], workdir, tell)
         interpreters = {str(name): workdir / python for name, python in config.interpreters.items()}
         model = workdir / config.results / NAME / "model"
-        tell(f"\nThe commands above work in {workdir}.")
+        tell(f"\nRelative paths in these messages start in {workdir}.")
         tell(f"In Python, cocon.load({str(model)!r}) opens the model.")
         yield model, interpreters
 

@@ -163,8 +163,9 @@ def start_project(
     description = _describe(new)
     if overrides:
         new.choose("These come from the call of `fit`.", overrides)
+    state = "written anew" if overwrite and settings.exists() else "new"
     write_text(settings, new.text(is_kept=not overwrite))
-    tell(f"{settings}: new, with {description}")
+    tell(f"{settings}: {state}, with {description}")
     return targets
 
 
