@@ -186,14 +186,23 @@ def test_a_timeline_in_all_formats_and_again_from_its_scores(capfd: pytest.Captu
     assert 'src="./../match.mp4"' in Path("out/x.html").read_text()
     out, err = capfd.readouterr()
     assert re.findall(r"  (count|\d)  ", out) == ["count", "0", "1", "1"]
-    *written, heading = err.splitlines()
-    assert all(line.startswith("wrote ") for line in written), "no statistics of the extraction"
-    assert heading == "summary of each class, in seconds; latency is when it first begins"
+    assert all(line.startswith("wrote ") for line in err.splitlines()), "no statistics of the extraction"
     Path("match.mp4").unlink()
     assert cocon("predict", "out/x.npz", "--timeline", "--threshold", 0, "--output", "again.csv") == 0
     assert Path("again.csv").read_bytes() == Path("out/x.csv").read_bytes()
     assert cocon("predict", "out/x.npz", "--timeline", "--threshold", 1, *outputs[:2]) == 0
     assert [row["label"] for row in read_csv(Path("out/x.csv"))] == ["none of the classes"]
+
+
+def test_a_terminal_says_what_the_summary_is(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    write_video(Path("match.mp4"), [2] * 30 + [1] * 30)
+    monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
+    assert cocon("predict", "match.mp4", "--model", "model", "--timeline", "--output", "x.csv") == 0
+    heading, columns, *_ = capsys.readouterr().out.strip().splitlines()
+    assert heading.startswith("Summary of each class, in seconds; the latency is ")
+    assert "latency" in columns.split()
 
 
 @pytest.mark.parametrize("with_model", [True, False])

@@ -403,11 +403,11 @@ def _deliver(args: argparse.Namespace, results: Results, true: TrueLabels) -> No
     if rows:
         columns = fixed_columns(results, bins)
         summary = [{column: row[column] for column in columns} for row in rows]
-        if not lists_rows:
-            log.info("summary of each class, in seconds; latency is when it first begins")
+        if sys.stdout.isatty():
+            say("\nSummary of each class, in seconds; the latency is when it first begins:")
             say(as_text(summary))
-        elif sys.stdout.isatty():
-            say(f"\n{as_text(summary)}")
+        elif not lists_rows:
+            say(as_text(summary))
         else:  # a program that reads the rows gets one table
             for line in as_text(summary).splitlines():
                 log.info("%s", line)
