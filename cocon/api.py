@@ -983,7 +983,8 @@ def _training_data(
 
 def _rewrite_config(folder: Path, config: ModelConfig) -> None:
     """Change the settings of a project's model, so that its next run does not take that for a user's edit."""
-    results, dataset = folder.parents[1], folder.parent.name
+    results = folder.parents[1]
+    dataset = folder.parent.name
     times = ResultTimes(results)
     with times.kept(folder):
         write_config(folder, config)
