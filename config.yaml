@@ -57,7 +57,7 @@ ablations:
   demo_validation: {dataset: demo_validation, seeds: 3}
 
 # ------------------------------------------------------------------------------------------ recipes
-release: 0.18.0  # the release of these recipes; an existing project keeps those that it was made with (docs/upgrade.md)
+release: 0.19.0  # the release of these recipes; an existing project keeps those that it was made with (docs/upgrade.md)
 recipes:
   # ---- For a few dozen to a few hundred videos, small enough for two cores: contrastive and cooperative losses
   # between the views, as docs/method.md describes.

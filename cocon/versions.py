@@ -7,7 +7,7 @@ not continued. Finished results note their version and stay: nothing is computed
 from cocon.registry.backends import BACKENDS
 from cocon.registry.views import view_named
 
-__version__ = "0.18.0"
+__version__ = "0.19.0"
 
 STAGES: dict[str, int] = {
     "get": 1,
