@@ -14,7 +14,7 @@ from cocon.datasets.own.equal_files import left_out_copies
 from cocon.datasets.own.layout import LAYOUTS
 from cocon.datasets.registry import listing_of
 from cocon.errors import CoConError
-from cocon.files import prepare_for_spreadsheets, write_csv
+from cocon.files import write_csv
 from cocon.files.videos import videos_below
 from cocon.registry.forms import CLIPS
 from cocon.registry.views import view_named
@@ -55,7 +55,6 @@ def account_for_files(config: Config, name: str) -> str:
         table.unlink(missing_ok=True)
         if unused:
             write_csv(table, (entry._asdict() for entry in unused.values()), list(_Unused._fields))
-            prepare_for_spreadsheets(table)
             heading += f" (all are in {table})"
     files_by_reason = defaultdict(list)
     for entry in unused.values():

@@ -9,7 +9,7 @@ from cocon.config.schema import Columns, Config, FolderDataset
 from cocon.datasets.own.split_lists import rows_of_list, splits_of_lists
 from cocon.datasets.own.unlabelled import uses_unlabelled
 from cocon.errors import DatasetError
-from cocon.files import prepare_for_spreadsheets, write_csv
+from cocon.files import write_csv
 from cocon.text.repeated_options import Use, warn_of_replaced
 from cocon.text.terminal import say
 from cocon.workflow.setup.recipe_choice import RECIPE
@@ -66,5 +66,4 @@ def _joined(
     if choices.dry_run and is_begun:  # a dry run must not change the project's table
         joined = ".snakemake" / joined
     write_csv(joined, rows, list(dict.fromkeys(column for row in rows for column in row)))
-    prepare_for_spreadsheets(joined)
     return joined

@@ -16,7 +16,7 @@ from cocon.evaluation.intervals import too_few_groups
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.multi_label_metrics import Figure, MultiLabelMetrics
 from cocon.features.clips.table import Features, in_all
-from cocon.files import atomic_path, prepare_for_spreadsheets, write_csv, write_json
+from cocon.files import atomic_path, write_csv, write_json
 from cocon.files.checked import as_type, read_npz, read_object, reading
 from cocon.registry.pretrainings import RANDOM
 
@@ -140,7 +140,6 @@ def write_label_predictions(path: Path, tests: Sequence[LabelScores], videos: Se
             }
             rows.append(row | {f"score of {name}": f"{score:.4f}" for name, score in scores.items()})
     write_csv(path, rows, list(dict.fromkeys(column for row in rows for column in row)))
-    prepare_for_spreadsheets(path)
 
 
 def _of_model(tests: Sequence[LabelScores]) -> list[LabelScores]:

@@ -6,7 +6,7 @@ from pathlib import Path
 from cocon.datasets.manifest import Video
 from cocon.evaluation.by_class import answers_by_clip
 from cocon.evaluation.scores import ClassScores
-from cocon.files import prepare_for_spreadsheets, write_csv
+from cocon.files import write_csv
 
 _COLUMNS = ["split", "id", "path", "true_label", "label", "score", "correct"]
 
@@ -34,4 +34,3 @@ def write_predictions(path: Path, tests: Sequence[ClassScores], videos: Sequence
             }
             rows.append(row)
     write_csv(path, rows, _COLUMNS)
-    prepare_for_spreadsheets(path)

@@ -136,10 +136,11 @@ def _write_csv(path: Path, embeddings: Embeddings) -> None:
             "end": f"{end:.9g}",
             **embeddings.videos[video]._asdict(),
             # nine digits give back the same float32
-            **{column: f"{value:.9g}" for column, value in zip(columns, vector, strict=True)},
+            **{column: float(f"{value:.9g}") for column, value in zip(columns, vector, strict=True)},
         }
         for video, start, end, vector in zip(
             embeddings.ids, embeddings.start, embeddings.end, embeddings.multi_view, strict=True
         )
     )
-    write_csv(path, rows, ["id", "start", "end", "status", "reason", *columns])
+    # Programs read this file, and many would take a byte order mark for a part of the first title.
+    write_csv(path, rows, ["id", "start", "end", "status", "reason", *columns], byte_order_mark=False)

@@ -15,12 +15,7 @@ from cocon.files.atomic import (
 )
 from cocon.files.hashes import fingerprint, sha256_of
 from cocon.files.locks import file_lock
-from cocon.files.spreadsheets import (
-    add_byte_order_mark,
-    from_spreadsheet_cell,
-    prepare_for_spreadsheets,
-    spreadsheet_cell,
-)
+from cocon.files.spreadsheets import add_byte_order_mark, from_spreadsheet_cell, spreadsheet_cell
 from cocon.files.text import read_json, write_csv, write_json, write_text
 from cocon.files.videos import VIDEO_SUFFIXES, video_id, videos_below
 from cocon.system import sync_folder
@@ -39,7 +34,6 @@ __all__ = [
     "no_room",
     "output_file",
     "output_folder",
-    "prepare_for_spreadsheets",
     "read_json",
     "sha256_of",
     "spreadsheet_cell",

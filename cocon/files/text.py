@@ -3,10 +3,12 @@
 import csv
 import json
 from collections.abc import Iterable, Mapping
+from numbers import Number
 from pathlib import Path
 from typing import Any
 
 from cocon.files.atomic import atomic_text
+from cocon.files.spreadsheets import add_byte_order_mark, spreadsheet_cell
 
 
 def write_text(path: Path, text: str) -> None:
@@ -25,9 +27,28 @@ def read_json(path: Path) -> Any:
     return json.loads(Path(path).read_text(encoding="utf-8", errors="surrogateescape"))
 
 
-def write_csv(path: Path, rows: Iterable[Mapping[str, Any]], columns: list[str]) -> None:
-    """Write ``rows`` as CSV with the given columns, atomically; missing values stay empty."""
+def write_csv(
+    path: Path, rows: Iterable[Mapping[str, Any]], columns: list[str], *, byte_order_mark: bool = True
+) -> None:
+    """Write CSV atomically, so that spreadsheets show its text as it is, and run none as a formula.
+
+    Args:
+        path: the file.
+        rows: their values by column. Missing ones stay empty, and those of other columns are left out.
+        columns: the header.
+        byte_order_mark: whether to mark the file as UTF-8, if it has characters outside ASCII.
+    """
     with atomic_text(path) as handle:
-        writer = csv.DictWriter(handle, columns, restval="", extrasaction="ignore")
-        writer.writeheader()
-        writer.writerows(rows)
+        writer = csv.writer(handle)
+        writer.writerow(map(_cell, columns))
+        for row in rows:
+            writer.writerow(_cell(row.get(column)) for column in columns)
+    if byte_order_mark:
+        add_byte_order_mark(path)
+
+
+def _cell(value: Any) -> Any:
+    """Escape all but numbers, of which one such as -1e-05 looks like a formula."""
+    if value is None or isinstance(value, Number):
+        return value
+    return spreadsheet_cell(str(value))

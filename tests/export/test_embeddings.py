@@ -58,6 +58,16 @@ def test_csv_gives_back_the_same_numbers(embeddings: Embeddings, tmp_path: Path)
     assert float(rows[1]["end"]) == 2.25
 
 
+def test_csv_has_no_formula_and_its_numbers_stay_numbers(tmp_path: Path) -> None:
+    name = "=\u00e4.mp4"
+    vector = {"rgb": np.array([[-(2.0**-14)]], np.float32)}
+    embeddings = Embeddings([name], np.zeros(1), np.ones(1), vector, {name: VideoStatus("ok", "")})
+    write_embeddings(tmp_path / "x.csv", embeddings, {})
+    header, row = (tmp_path / "x.csv").read_text(encoding="utf-8").splitlines()
+    assert header == "id,start,end,status,reason,rgb_0"
+    assert row == f"'{name},0,1,ok,,-6.10351562e-05"
+
+
 def test_one_view_has_no_multi_view_array(embeddings: Embeddings, tmp_path: Path) -> None:
     del embeddings.views["flow"]
     write_embeddings(tmp_path / "x.npz", embeddings, {})

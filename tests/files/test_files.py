@@ -11,7 +11,6 @@ from cocon.files import (
     check_output,
     fingerprint,
     no_room,
-    prepare_for_spreadsheets,
     read_json,
     write_csv,
     write_json,
@@ -46,10 +45,10 @@ def test_spreadsheets_show_the_text_of_users(tmp_path: Path) -> None:
     path = tmp_path / "x.csv"
     rows = [{"label": "=1+1", "n": -0.5}, {"label": "@home"}, {"label": "-- x"}, {"label": "a=b"}]
     write_csv(path, rows, ["label", "n"])
-    prepare_for_spreadsheets(path)
     assert path.read_bytes() == b"label,n\r\n'=1+1,-0.5\r\n'@home,\r\n'-- x,\r\na=b,\r\n"
+    write_csv(path, [{"=a": Path("=b.mp4"), "n": -1e-5}], ["=a", "n"])
+    assert path.read_bytes() == b"'=a,n\r\n'=b.mp4,-1e-05\r\n"
     write_csv(path, [{"label": "k\u00e4mpfen"}], ["label"])
-    prepare_for_spreadsheets(path)
     assert path.read_bytes() == b"\xef\xbb\xbflabel\r\n" + "k\u00e4mpfen\r\n".encode()
 
 

@@ -15,7 +15,7 @@ from cocon.datasets.label_sets import labels_in, rarest_labels
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
 from cocon.datasets.own.levels import FolderLevels, Place, group_in_name
 from cocon.errors import DatasetError
-from cocon.files import prepare_for_spreadsheets, write_csv
+from cocon.files import write_csv
 from cocon.files.absent_videos import is_absent
 from cocon.files.videos import left_out_in_words, video_id, videos_below
 from cocon.signals.recordings import signal_at, signals_below
@@ -109,7 +109,6 @@ class FolderTable:
                 start, end = row.span or ("", "")
                 cells |= {"start": start, "end": "" if end == math.inf else end}
         write_csv(path, rows, list(rows[0]))
-        prepare_for_spreadsheets(path)
 
     def understood(self, folder: Path) -> str:
         """Describe in one line how the folder was read."""

@@ -6,7 +6,7 @@ from pathlib import Path, PurePosixPath
 from typing import Self
 
 from cocon.datasets.manifest import Video, splits_of
-from cocon.files import prepare_for_spreadsheets, write_csv
+from cocon.files import write_csv
 from cocon.files.videos import video_id
 from cocon.video import Footage
 
@@ -56,7 +56,6 @@ class LabelTable:
         """Write it as CSV, the rows to label first."""
         others = [row for name, row in self.rows.items() if name not in self.suggested]
         write_csv(path, [*self.suggested.values(), *others], self.columns)
-        prepare_for_spreadsheets(path)
 
 
 def name_of(video: Video) -> str:

@@ -31,7 +31,7 @@ from cocon.commands.arguments import (
     warn_if_given,
 )
 from cocon.errors import ConfigError
-from cocon.files import output_file, prepare_for_spreadsheets, sha256_of, write_csv
+from cocon.files import output_file, sha256_of, write_csv
 from cocon.files.videos import is_camera, is_stream
 from cocon.inference.commands.arguments import machine_of
 from cocon.inference.commands.embed import IncompleteError
@@ -449,4 +449,3 @@ def _from_shards(args: argparse.Namespace) -> None:
     for path in args.output:
         with replacing(path):
             write_csv(path, rows, list(rows[0]))
-            prepare_for_spreadsheets(path)

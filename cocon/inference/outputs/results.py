@@ -7,7 +7,7 @@ from typing import Any, Self, overload
 
 from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError, DatasetError
-from cocon.files import prepare_for_spreadsheets, write_csv
+from cocon.files import write_csv
 from cocon.files.written import refuse_corrected, replacing
 from cocon.inference.outputs.labelled_video.write import check_labelled_video, write_labelled_video
 from cocon.inference.outputs.result import Result, are_per_person
@@ -226,7 +226,6 @@ def as_text(rows: Sequence[Row]) -> str:
 def write_table(path: Path, rows: Sequence[Row], columns: Sequence[str] = ()) -> None:
     """Write CSV that spreadsheets read; ``columns`` are needed only if there may be no row."""
     write_csv(path, map(format_cells, rows), list(columns or rows[0]))
-    prepare_for_spreadsheets(path)
 
 
 def format_cells(row: Row) -> dict[str, str]:
