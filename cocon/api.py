@@ -471,6 +471,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             for result, of_video in explain(Predictor.of_model(model, fast=fast), listed):
                 if not result.usable:
                     _warn_if_unreadable({result.video: result.reason})
+                    explanations.unreadable[result.video] = result.reason
                 for one in of_video:
                     runner_up = self._labels.get(one.runner_up)
                     explanations.append(replace(one, label=self._labels[one.label], runner_up=runner_up))

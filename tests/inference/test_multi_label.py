@@ -139,6 +139,19 @@ def test_each_label_is_explained_against_its_threshold(fitted: cocon.VideoClassi
         assert sum(one.views.values()) == pytest.approx(np.log(odds_ratio), abs=1e-4)
 
 
+def test_a_threshold_of_zero_is_no_rival(
+    fitted: cocon.VideoClassifier, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("cocon.inference.explanation.explain._MAX_SECONDS", 0)
+    (result,) = fitted.annotate("new/0.mp4")
+    options = ["--model", str(fitted.folder_), "--explain", "--threshold", "0"]
+    assert command("predict", "new/0.mp4", *options) == 0
+    page = Path("explanation.html").read_text()
+    assert page.count("a threshold of 0 has no log-odds") == len(result.scores)
+    for threshold in result.label_thresholds.values():
+        assert f"the threshold of {threshold:.3f}" in page
+
+
 def test_what_needs_one_label_says_so(
     fitted: cocon.VideoClassifier, caplog: pytest.LogCaptureFixture
 ) -> None:

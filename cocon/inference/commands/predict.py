@@ -194,7 +194,8 @@ def _from_videos(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels
     from cocon.datasets.given_views import GivenViews
     from cocon.datasets.inputs import videos_from
     from cocon.datasets.preview import preview
-    from cocon.inference.commands.opening import classifiers_of, model_of, open_predictor
+    from cocon.inference.commands.opening import model_of, open_predictor
+    from cocon.inference.explanation.resumed_pages import explained
     from cocon.inference.observed import own_files, with_signals
     from cocon.inference.outputs.results import Results, check_format
     from cocon.inference.outputs.resume import resumed
@@ -234,16 +235,11 @@ def _from_videos(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels
         with own_files(videos):
             evaluate, true = _evaluation(args, videos, predictor, model) if args.evaluate else (None, {})
         if args.explain:
-            results = _explained(predictor, videos, args.threshold, pages)
-            yield results, true
+            with explained(predictor, videos, args.threshold, pages, _job(args, model, videos)) as scored:
+                results = _decoded(args, Results(scored, timeline=False))
+                yield results, true
         elif output:
-            job = [model and model.config.checksum, args.labels, args.timeline, args.fast]
-            job += filter(None, map(Reading.parameters, videos[0].readings.values()))
-            if args.per_person:
-                job.append("per person")
-            if args.classifiers:
-                files, weights = classifiers_of(args)
-                job += [{view: sha256_of(file) for view, file in files.items()}, weights]
+            job = _job(args, model, videos)
             with (
                 kept_beside(output, job) as kept,
                 resumed(videos, predictor.resuming_from(kept).results_by_video, output, job) as scored,
@@ -260,33 +256,32 @@ def _from_videos(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels
             say(evaluate(results) if args.output and not args.timeline else f"\n{evaluate(results)}")
 
 
+def _job(args: argparse.Namespace, model: Model | None, videos: Sequence[Video]) -> list[object]:
+    """Return all that the scores depend on besides a video, so that no other command resumes from them."""
+    from cocon.inference.commands.opening import classifiers_of
+    from cocon.video.reading import Reading
+
+    job: list[object] = [model and model.config.checksum, args.labels, args.timeline, args.fast]
+    job += filter(None, map(Reading.parameters, videos[0].readings.values()))
+    if args.per_person:
+        job.append("per person")
+    if args.classifiers:
+        files, weights = classifiers_of(args)
+        job += [{view: sha256_of(file) for view, file in files.items()}, weights]
+    return job
+
+
 def _take_pages(args: argparse.Namespace) -> list[Path]:
     """Remove the pages of ``--explain`` from the outputs, and return them."""
+    from cocon.inference.outputs.results import WHOLE_VIDEO_SUFFIXES
+
     pages = [path for path in args.output if path.suffix.lower() == _DEFAULT_PAGE.suffix]
     args.output = [path for path in args.output if path not in pages]
+    for path in args.output:
+        if path.suffix.lower() not in WHOLE_VIDEO_SUFFIXES:
+            hint = f"use .html for the explanations; for the labels {', '.join(WHOLE_VIDEO_SUFFIXES)}"
+            raise ConfigError(f"{path}: unknown format", hint)
     return pages or [output_file(str(_DEFAULT_PAGE))]
-
-
-def _explained(
-    predictor: Predictor, videos: Sequence[Video], threshold: float | None, pages: Sequence[Path]
-) -> Results:
-    """Return the results of the videos, and write the pages that explain them."""
-    from cocon.inference.explanation.explain import explain
-    from cocon.inference.explanation.explanation import Explanations
-    from cocon.inference.outputs.results import Results
-
-    results = []
-    explanations = Explanations()
-    try:
-        for result, of_video in explain(predictor, videos, threshold):
-            results.append(result)
-            explanations += of_video
-    finally:  # a stop keeps the finished ones, under a name that says so
-        for page in pages if explanations else ():
-            path = page if len(results) == len(videos) else page.with_suffix(f".partial{page.suffix}")
-            explanations.save(path)
-            log.info("wrote %s", path)
-    return Results(results, timeline=False)
 
 
 def _decoded(args: argparse.Namespace, results: Results) -> Results:

@@ -23,8 +23,8 @@ from cocon.text.terminal import printable
 
 log = logging.getLogger(__name__)
 
-#: A longer video is not covered, since its frames are held in memory.
-_MAX_SECONDS = 30
+#: A longer video is not covered, since its frames would have to be too small to fit into memory.
+_MAX_SECONDS = 120
 #: Copies of a clip are predicted together as long as they have no more bytes.
 _BATCH_BYTES = 1 << 28
 #: The smallest probability that float32 tells from 1 when it is subtracted, and from 0.
@@ -59,7 +59,7 @@ def explain(
             log.warning("%s: %s", printable(video.id), remark)
             yield result, [replace(one, remarks=[*one.remarks, remark]) for one in explanations]
         else:
-            yield result, list(_with_occlusion(predictor, video, explanations))
+            yield result, list(_with_occlusion(predictor, video, windows, explanations))
 
 
 def _by_views(predictor: Predictor, windows: Windows, result: Result, label: str) -> Explanation:
@@ -67,9 +67,13 @@ def _by_views(predictor: Predictor, windows: Windows, result: Result, label: str
     classifier = predictor.labeller.classifier
     parts = classifier.contributions(windows.mean()) if classifier else {}
     column = predictor.classes.index(label)
+    remarks = result.remarks
     if classifier and predictor.label_thresholds:
         runner_up = None
         threshold = result.threshold_of(label)
+        if threshold in (0, 1):
+            remarks.append(f"a threshold of {threshold:g} has no log-odds, so the model's own is shown")
+            threshold = result.label_thresholds[label]
         # The threshold is divided among the views as the bias is: by their weights.
         needed = _logit(np.array(threshold)) / sum(classifier.weights[view] for view in parts)
         views = {
@@ -86,11 +90,12 @@ def _by_views(predictor: Predictor, windows: Windows, result: Result, label: str
             lead = float(np.log(result.scores[label] / max(result.scores[runner_up], _NEAR_ZERO)))
         if len(predictor.labeller.views) == 1:
             views = dict.fromkeys(predictor.labeller.views, lead)
-    remarks = result.remarks
     if not result.labels:
         remarks.insert(0, "it got no label, and this one is the likeliest")
     score = result.scores[label]
-    return Explanation(result.video, label, score, runner_up, lead, views, remarks, threshold=threshold)
+    why = Explanation(result.video, label, score, runner_up, lead, views, remarks, threshold=threshold)
+    averages_probabilities = classifier and runner_up is not None and not classifier.joint
+    return replace(why, unit="probability") if averages_probabilities else why
 
 
 def _why_not_covered(predictor: Predictor, video: Video, windows: Windows) -> str:
@@ -101,17 +106,22 @@ def _why_not_covered(predictor: Predictor, video: Video, windows: Windows) -> st
         return "precomputed views cannot be covered"
     if video.span and predictor.other_inputs:
         return "it is a range of a video with other modalities"
-    if windows.frames[-1, 1] - windows.frames[0, 0] > _MAX_SECONDS:
+    if np.ptp(windows.span) > _MAX_SECONDS:
         return f"it lasts more than {_MAX_SECONDS} s; name a range of it, as in a.mp4@12-15"
     return ""
 
 
 def _with_occlusion(
-    predictor: Predictor, video: Video, explanations: Sequence[Explanation]
+    predictor: Predictor, video: Video, windows: Windows, explanations: Sequence[Explanation]
 ) -> Iterator[Explanation]:
     """Add the moments and the heat map to the explanations of one video, which share its copies."""
-    stored_fps = max(parameters.get("fps", 0) for parameters in predictor.features.extraction.values())
-    clip = Occluder.of(video, stored_fps)
+    extractions = predictor.features.extraction.values()
+    clip = Occluder.of(
+        video,
+        seconds=float(np.ptp(windows.span)),
+        stored_fps=max(parameters.get("fps", 0) for parameters in extractions),
+        fill_gaps=any(parameters.get("fill_gaps") for parameters in extractions),
+    )
     covered = (clip.without_cells([cell]) for cell in range(GRID**2))
     frozen = map(clip.without_moment, clip.moments)
     # The whole clip is predicted again, since its copies may be smaller than its file.

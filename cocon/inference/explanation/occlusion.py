@@ -3,7 +3,7 @@
 Source: Zeiler and Fergus 2014, arXiv 1311.2901. Axes: T frames of H x W px with C channels.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 from typing import Self
@@ -23,6 +23,8 @@ MOMENTS = 6
 #: Frames are read at no higher rate and size, which bounds the memory.
 _MAX_FPS = 30.0
 _MAX_SIDE = 3 * EARLY_SIDE // 2
+#: The frames of a longer clip are smaller, so that it takes no more memory.
+_SECONDS_AT_FULL_SIZE = 30.0
 
 
 @dataclass(frozen=True)
@@ -31,29 +33,41 @@ class Occluder:
 
     Attributes:
         frames_THWC: its RGB frames, ``uint8``.
-        fps: their rate.
-        start: the time of the first in its file, in seconds.
+        fps: their mean rate.
+        times: when each is shown in its file, and when the last one ends: T + 1 seconds.
         picture: the part of the frames between any black bars, which the cells divide.
     """
 
     frames_THWC: np.ndarray
     fps: float
-    start: float
+    times: Sequence[float]
     picture: Region
 
     @classmethod
-    def of(cls, video: Video, stored_fps: float = 0.0) -> Self:
-        """Decode a video for a model that keeps ``stored_fps`` frames a second, or with 0 all."""
+    def of(cls, video: Video, seconds: float = 0.0, stored_fps: float = 0.0, fill_gaps: bool = False) -> Self:
+        """Decode a video for a model.
+
+        Args:
+            video: the clip.
+            seconds: about how long it is; 0 keeps the size of a short clip's frames.
+            stored_fps: how many frames a second the model keeps; with 0, all.
+            fill_gaps: whether the model repeats a frame where the camera has dropped some.
+        """
         max_fps = stored_fps and max(stored_fps, _MAX_FPS)
+        share_of_pixels = _SECONDS_AT_FULL_SIZE / max(seconds, _SECONDS_AT_FULL_SIZE)
+        short_side = round(_MAX_SIDE * share_of_pixels**0.5)
         reading = video.readings.get("") or current_reading()
-        with reading.applied(), open_video(video.path, video.span, as_displayed=True) as reader:
-            frames_THWC = np.array(
-                [instant.frame for instant in reader.instants(max_fps, short_side=_MAX_SIDE)]
-            )
+        with (
+            reading.applied(),
+            open_video(video.path, video.span, as_displayed=True, fill_gaps=fill_gaps) as reader,
+        ):
+            instants = list(reader.instants(max_fps, short_side=short_side))
             fps = reader.fps or USUAL_FPS
+            times = [*(instant.time for instant in instants), reader.end]
+        frames_THWC = np.array([instant.frame for instant in instants])
         height, width = frames_THWC.shape[1:3]
         picture = picture_in(frames_THWC) or Region(0, 0, width, height)
-        return cls(frames_THWC, min(fps, max_fps or fps), video.span.start if video.span else 0.0, picture)
+        return cls(frames_THWC, min(fps, max_fps or fps), times, picture)
 
     @property
     def moments(self) -> list[range]:
@@ -64,7 +78,7 @@ class Occluder:
 
     def span_of(self, moment: range) -> Span:
         """Return the seconds of a moment in the video's file."""
-        return Span(self.start + moment.start / self.fps, self.start + moment.stop / self.fps)
+        return Span(self.times[moment.start], self.times[moment.stop])
 
     def picture_of(self, moment: range) -> np.ndarray:
         """Return a copy of the picture in the middle of a moment."""

@@ -28,6 +28,8 @@ _SINGLE_VIDEO_WRITERS: dict[str, Callable[..., None]] = {
 }
 _LABEL_STUDIO = ".json"
 _LABELLED_VIDEO = ".mp4"
+#: The formats that hold labels of whole videos, and timelines too.
+WHOLE_VIDEO_SUFFIXES = (".csv", KEPT, _LABELLED_VIDEO)
 #: People correct files of these formats and train on them, so their edits must not be overwritten.
 _EDITABLE_SUFFIXES = (".csv", ".vtt", ".eaf", _LABEL_STUDIO)
 
@@ -180,7 +182,7 @@ def check_format(
     """
     suffix = path.suffix.lower()
     timeline_suffixes = [*_SINGLE_VIDEO_WRITERS, _LABEL_STUDIO]
-    is_known = suffix in (".csv", KEPT, _LABELLED_VIDEO) or (timeline and suffix in timeline_suffixes)
+    is_known = suffix in WHOLE_VIDEO_SUFFIXES or (timeline and suffix in timeline_suffixes)
     if not is_known:
         hint = f"use .csv, {KEPT} or {_LABELLED_VIDEO}; for a timeline also {', '.join(timeline_suffixes)}"
         raise ConfigError(f"{path}: unknown format", hint)

@@ -7,7 +7,7 @@ import logging
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 from zipfile import BadZipFile
 
 import numpy as np
@@ -25,6 +25,69 @@ log = logging.getLogger(__name__)
 _NO_DAMAGE = {UNFAMILIAR, UNLIKE_ADAPTATION, MORE_PERSONS, NO_PERSON, OVERLAPPED}
 
 
+class Finished(NamedTuple):
+    """The results of a video, its own or one per person, and any text that the command has made of it."""
+
+    results: list[Result]
+    text: str = ""
+
+
+class Journal:
+    """The finished videos of a command, which ``.<output>.partial`` keeps for its next run.
+
+    Args:
+        videos: the videos whose results are wanted.
+        output: the file that the command writes.
+        job: JSON-like; all that the results depend on besides the video.
+    """
+
+    def __init__(self, videos: Sequence[Video], output: Path, job: Any) -> None:
+        self._videos = videos
+        self._path = output.with_name(f".{output.name}.partial")
+        self._keys = {video.id: _key(video, job) for video in videos}
+        self._by_key = dict(_entries(self._path))
+
+    def finished(self) -> list[Finished]:
+        """Return the videos that this run or an earlier one has finished, in order."""
+        entries = []
+        for video in self._videos:
+            if entry := self._by_key.get(self._keys[video.id]):
+                # The table's own columns may have been edited since.
+                results = [replace(one, cells=video.cells, signals=video.signals) for one in entry.results]
+                entries.append(entry._replace(results=results))
+        return entries
+
+    def complete(self, compute: Callable[[Sequence[Video]], Iterable[Finished]]) -> None:
+        """Give the unfinished videos to ``compute``, and note each as soon as it is yielded."""
+        pending = [video for video in self._videos if self._keys[video.id] not in self._by_key]
+        if done_count := len(self._videos) - len(pending):
+            log.info("resuming: %d of %d videos are done", done_count, len(self._videos))
+        self._path.parent.mkdir(parents=True, exist_ok=True)
+        try:
+            with self._path.open("a", encoding="ascii") as file:
+                for video, entry in zip(pending, compute(pending), strict=True):
+                    key = self._keys[video.id]
+                    self._by_key[key] = entry
+                    if all(result.usable for result in entry.results):  # an unreadable video is tried again
+                        with full_disk_named(self._path):
+                            file.write(_line(key, entry))
+                            file.flush()
+        finally:
+            if self._path.exists() and not self._path.stat().st_size:
+                self._path.unlink()
+
+    def clear(self) -> None:
+        """Remove the file, once the outputs are written.
+
+        If some videos were unreadable or damaged, it keeps the others, so that only those are computed again.
+        """
+        undamaged = [key for key in self._keys.values() if all(map(_is_undamaged, self._by_key[key].results))]
+        if 0 < len(undamaged) < len(self._videos):
+            write_text(self._path, "".join(_line(key, self._by_key[key]) for key in undamaged))
+        else:
+            self._path.unlink(missing_ok=True)
+
+
 @contextlib.contextmanager
 def resumed(
     videos: Sequence[Video],
@@ -32,46 +95,14 @@ def resumed(
     output: Path,
     job: Any,
 ) -> Iterator[list[Result]]:
-    """Provide the results of every video, computing only those that an earlier run has not finished.
+    """Provide the results of every video to the block that writes them, by way of a :class:`Journal`.
 
-    The journal ``.<output>.partial`` is removed when the block succeeds. If some videos were unreadable or
-    damaged, it keeps the others, so that the same command computes only those again.
-
-    Args:
-        videos: the videos whose results are wanted.
-        compute: yields the results of each video that it is given, in order: its own, or one per person.
-        output: the file that the block writes.
-        job: JSON-like; all that the scores depend on besides the video.
+    ``compute`` yields the results of each video that it is given, in order.
     """
-    journal = output.with_name(f".{output.name}.partial")
-    keys = {video.id: _key(video, job) for video in videos}
-    done = dict(_entries(journal))
-    pending = [video for video in videos if keys[video.id] not in done]
-    if len(pending) < len(videos):
-        log.info("resuming: %d of %d videos are done", len(videos) - len(pending), len(videos))
-    journal.parent.mkdir(parents=True, exist_ok=True)
-    try:
-        with journal.open("a", encoding="ascii") as file:
-            for video, results in zip(pending, compute(pending), strict=True):
-                done[keys[video.id]] = results
-                if all(result.usable for result in results):  # an unreadable video is tried again
-                    with full_disk_named(journal):
-                        file.write(_line(keys[video.id], results))
-                        file.flush()
-    finally:
-        if journal.exists() and not journal.stat().st_size:
-            journal.unlink()
-    # The table's own columns may have been edited since.
-    yield [
-        replace(result, cells=video.cells, signals=video.signals)
-        for video in videos
-        for result in done[keys[video.id]]
-    ]
-    undamaged = [key for key in keys.values() if all(map(_is_undamaged, done[key]))]
-    if 0 < len(undamaged) < len(videos):
-        write_text(journal, "".join(_line(key, done[key]) for key in undamaged))
-    else:
-        journal.unlink(missing_ok=True)
+    journal = Journal(videos, output, job)
+    journal.complete(lambda pending: map(Finished, compute(pending)))
+    yield [result for entry in journal.finished() for result in entry.results]
+    journal.clear()
 
 
 def _is_undamaged(result: Result) -> bool:
@@ -99,19 +130,23 @@ def _key(video: Video, job: Any) -> str:
     )
 
 
-def _line(key: str, results: Sequence[Result]) -> str:
+def _line(key: str, entry: Finished) -> str:
     """Encode a journal entry. It starts with a line break, because the previous one may be cut short."""
+    arrays = to_arrays(entry.results, timeline=entry.results[0].over_time is not None)
+    if entry.text:
+        arrays["text"] = np.array(entry.text)
     memory = io.BytesIO()
-    np.savez_compressed(memory, allow_pickle=False, **to_arrays(results, results[0].over_time is not None))
+    np.savez_compressed(memory, allow_pickle=False, **arrays)
     return f"\n{key} {base64.b64encode(memory.getvalue()).decode()}"
 
 
-def _entries(journal: Path) -> Iterator[tuple[str, list[Result]]]:
-    """Yield the keys and results in a journal, skipping damaged lines."""
+def _entries(journal: Path) -> Iterator[tuple[str, Finished]]:
+    """Yield the keys and entries in a journal, skipping damaged lines."""
     if not journal.is_file():
         return
     for line in journal.read_bytes().splitlines():
         with contextlib.suppress(ValueError, KeyError, EOFError, BadZipFile):
             key, content = line.split()
-            results, _ = from_arrays(np.load(io.BytesIO(base64.b64decode(content))))
-            yield key.decode(), results
+            arrays = np.load(io.BytesIO(base64.b64decode(content)))
+            results, _ = from_arrays(arrays)
+            yield key.decode(), Finished(results, str(arrays.get("text", "")))
