@@ -140,7 +140,7 @@ class Declared:
         self.delay = _delay(container, self.begin) if has_start_time else 0.0
         self.origin = self.begin - self.delay if has_start_time else None
         self.seconds = _declared_seconds(container, stream, self.begin)
-        self.size: int = container.size
+        self.size = known_size(container)
         self.is_cut = self.size < _declared_size(head)
         self.is_contiguous: bool = name.startswith(_CONTIGUOUS)
         self.slots: int = stream.frames if self.is_avi else 0
@@ -186,6 +186,12 @@ class Declared:
         If frames were read beyond the last listed one, the index is missing or incomplete.
         """
         return read.slots < self.slots and (self.is_cut or read.slots > self.listed_slots)
+
+
+def known_size(container: Any) -> int:
+    """Return the bytes of a container's input, or a negative number if they are unknown."""
+    size: int | None = container.size  # None since PyAV 18.1.1, and negative before
+    return -1 if size is None else size
 
 
 def _delay(container: Any, begin: float) -> float:

@@ -178,7 +178,7 @@ def turn_of(frame: Any) -> Turn:
             is_transposed = abs(a) + abs(d) < abs(b) + abs(c)
             return Turn(True, b < 0, c < 0) if is_transposed else Turn(False, d < 0, a < 0)
     except ValueError:
-        # Before version 19, PyAV lists no side data if it does not know one kind, such as EXIF.
+        # Before 18.1.1, PyAV lists no side data if it does not know one kind, such as EXIF.
         quarters = round(frame.rotation / 90) % 4
         return Turn(quarters in (1, 3), quarters in (1, 2), quarters in (2, 3))
     return _UPRIGHT

@@ -6,13 +6,10 @@ Timestamps are exact, but a camera's clock may be wrong. Arrivals follow the tru
 import math
 from typing import NamedTuple
 
-from cocon.inference.streams.connection import Received
+from cocon.inference.streams.connection import GAP_INTERVALS, GAP_SECONDS, JUMP, Received
 
 #: No more frames than these are kept of a second.
 MAX_RATE = 120
-#: A pause between frames is a gap if it exceeds both these seconds and so many of the usual intervals.
-_GAP_SECONDS = 1.0
-_GAP_INTERVALS = 3
 #: The usual interval begins with this value, and is the mean over about so many seconds.
 _FIRST_INTERVAL = 0.1
 _MEMORY = 10.0
@@ -89,7 +86,7 @@ class _Drift:
             self._changes.append(change)
             total = sum(self._changes)
             is_catching_up = change * total < 0
-            self.is_too_large = len(self._changes) > 1 and abs(total) > _GAP_SECONDS and not is_catching_up
+            self.is_too_large = len(self._changes) > 1 and abs(total) > GAP_SECONDS and not is_catching_up
 
 
 class FrameClock:
@@ -126,7 +123,7 @@ class FrameClock:
             self._first_arrival = self._connected_at = received.arrival
             return [Timed(received, 0.0)]
         waited = max(0.0, received.arrival - previous.arrival)
-        if is_new_connection:
+        if is_new_connection or received.left_out == JUMP:
             self._connected_at = received.arrival
             self._held = []
             self._drift = _Drift()
@@ -145,7 +142,7 @@ class FrameClock:
 
     @property
     def _longest_interval(self) -> float:
-        return max(_GAP_SECONDS, _GAP_INTERVALS * self._usual_interval)
+        return max(GAP_SECONDS, GAP_INTERVALS * self._usual_interval)
 
     @property
     def _lateness(self) -> float:

@@ -1,5 +1,6 @@
 """What every kind of live source gives: a connection, which yields frames with their times."""
 
+import math
 import time
 from collections.abc import Callable, Generator, Iterator
 from threading import Event
@@ -16,6 +17,10 @@ FRAME_TIMEOUT = 30.0
 #: Why frames are left out.
 DAMAGED = "frames arrive damaged"
 BACKLOG = "this computer decodes it too slowly"
+JUMP = "its timestamps jump"
+#: A pause between frames is a gap if it exceeds both these seconds and so many of the usual intervals.
+GAP_SECONDS = 1.0
+GAP_INTERVALS = 3
 
 
 class NoStreamError(VideoError):
@@ -48,10 +53,31 @@ Connect = Callable[[int, Event], Connection]
 """Opens a source, given the largest shorter side of its frames in px (0: any), and an event to stop it."""
 
 
+def with_jumps_marked(frames: Iterator[Received]) -> Iterator[Received]:
+    """Note :data:`JUMP` in each frame whose timestamp lies far ahead of the one before.
+
+    In a live playlist, segments may be missing there, or its server has switched to another source.
+    Either way the frame is already there, and waiting for its timestamp would only delay the rest.
+    """
+    previous_stamp = None
+    previous_interval = math.inf
+    for received in frames:
+        if previous_stamp is not None and received.stamp is not None:
+            interval = received.stamp - previous_stamp
+            longest_interval = min(max(GAP_SECONDS, GAP_INTERVALS * previous_interval), FRAME_TIMEOUT)
+            if interval > longest_interval:
+                received = received._replace(left_out=JUMP)
+            previous_interval = interval
+        previous_stamp = received.stamp
+        yield received
+
+
 def in_real_time(frames: Iterator[Received], stop: Event) -> Iterator[Received]:
-    """Hold back each frame until its timestamp is due."""
+    """Hold back each frame until its timestamp is due, except after a :data:`JUMP`."""
     previous = None
     for received in frames:
+        if received.left_out == JUMP:
+            previous = None
         if previous and previous.stamp is not None and received.stamp is not None:
             received = received._replace(arrival=due_after(previous.arrival, received.stamp - previous.stamp))
         if stop.wait(received.arrival - time.monotonic()):

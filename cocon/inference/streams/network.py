@@ -11,9 +11,16 @@ import av
 from cocon.files.addresses import Address
 from cocon.inference.streams import motion_jpeg
 from cocon.inference.streams.body import CHUNK_BYTES, Body
-from cocon.inference.streams.connection import FRAME_TIMEOUT, Connection, NoStreamError, in_real_time
+from cocon.inference.streams.connection import (
+    FRAME_TIMEOUT,
+    Connection,
+    NoStreamError,
+    in_real_time,
+    with_jumps_marked,
+)
 from cocon.inference.streams.failures import explained, lacks_protocol, no_video
 from cocon.inference.streams.packets import Track, decoded, received_ahead
+from cocon.video.declared import known_size
 from cocon.video.opening import VideoError
 from cocon.video.whole import MAX_PIXELS
 
@@ -70,7 +77,7 @@ def network_frames(address: Address, short_side: int, stop: Event) -> Connection
             packets = opened.enter_context(closing(received_ahead(track.packets)))
             if track.is_segmented:  # its packets wait until they are due, which is no backlog
                 taken = ((packet, time.monotonic()) for packet, _ in packets)
-                frames = in_real_time(decoded(track, taken, short_side, stop), stop)
+                frames = in_real_time(with_jumps_marked(decoded(track, taken, short_side, stop)), stop)
             else:
                 frames = decoded(track, packets, short_side, stop)
             for received in frames:
@@ -103,7 +110,7 @@ def _track_by_content(address: Address, opened: ExitStack, stop: Event) -> Track
         if b"<html" in text.lower():
             raise no_video()
         is_playlist = b"#EXTM3U" in text or not first_bytes
-        if address.startswith("http") and (is_playlist or raw.size > 0):
+        if address.startswith("http") and (is_playlist or known_size(raw) > 0):
             raw.close()
             return None
         with suppress(av.FFmpegError):  # JPEGs may yet follow, in a wrapping that FFmpeg does not know
@@ -120,7 +127,7 @@ def _track_by_address(address: Address, opened: ExitStack) -> Track:
     container = opened.enter_context(_open(address.with_secrets, FRAME_TIMEOUT if is_http else _READ_TIMEOUT))
     seconds = (container.duration or 0) / av.time_base
     is_picture = container.format.name.endswith(("_pipe", "image2"))
-    has_end = seconds and container.size < _MAX_BYTES_PER_SECOND * seconds
+    has_end = seconds and known_size(container) < _MAX_BYTES_PER_SECOND * seconds
     if is_http and has_end and not is_picture:
         raise NoStreamError(*_FILE)
     return _track_of(container)

@@ -17,7 +17,8 @@ import pytest
 from cocon.errors import DatasetError
 from cocon.files.addresses import Address
 from cocon.inference.streams import packets
-from cocon.inference.streams.connection import BACKLOG, DAMAGED, Received
+from cocon.inference.streams.clock import FrameClock
+from cocon.inference.streams.connection import BACKLOG, DAMAGED, Received, in_real_time, with_jumps_marked
 from cocon.inference.streams.motion_jpeg import pictures_in
 from cocon.inference.streams.network import network_frames
 from cocon.inference.streams.stream import Source, Stream, WindowSettings
@@ -144,6 +145,29 @@ def test_segments_are_fetched_before_they_are_due_and_expire() -> None:
             time.sleep(0.01)
         server.files["/live.m3u8"] += b"#EXT-X-ENDLIST\n"
         connection.close()
+
+
+@pytest.mark.parametrize(
+    ("interval", "jump", "gaps"),
+    [(0.1, 600, [20]), (0.1, 5, [20]), (0.1, -600, []), (2, 0, [1]), (2, 20, [1, 20])],
+)
+def test_segments_go_on_at_once_after_a_jump(
+    monkeypatch: pytest.MonkeyPatch, interval: float, jump: float, gaps: list[int]
+) -> None:
+    """The first interval of a slow camera is a gap as well, since its rate is not yet known."""
+    now = [0.0]
+
+    def wait(seconds: float) -> None:
+        now[0] += max(seconds, 0)
+
+    monkeypatch.setattr("cocon.inference.streams.connection.time", Mock(monotonic=lambda: now[0]))
+    frames = (Received(np.array(n), n * interval + jump * (n >= 20), now[0]) for n in range(40))
+    clock = FrameClock()
+    paced = in_real_time(with_jumps_marked(frames), Mock(wait=wait))
+    timed = [known for received in paced for known in clock.advance(received)]
+    assert now[0] == pytest.approx((38 if jump else 39) * interval)
+    assert [number for number, known in enumerate(timed) if known.gap is not None] == gaps
+    assert len(timed) == 40
 
 
 def test_a_stream_may_declare_a_huge_length() -> None:
