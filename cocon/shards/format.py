@@ -3,6 +3,7 @@
 ``docs/shard_format.md`` is the specification; the codecs are in :mod:`cocon.shards.codecs`.
 """
 
+import io
 import math
 import os
 import re
@@ -298,6 +299,13 @@ def begins_as_shard(path: Path) -> bool:
         return file.read(len(_MAGIC)) == _MAGIC
 
 
+class _ClosingFile(io.FileIO):
+    """A file that closes without a warning when it is garbage-collected."""
+
+    # In a finaliser that is written in Python, Ctrl-C would be printed as a traceback, and then be ignored.
+    __del__ = io.FileIO.close
+
+
 class ShardFile:
     """An open shard file that threads and forked processes can share, since every read states its position.
 
@@ -312,8 +320,10 @@ class ShardFile:
     def __init__(self, path: Path, identity: tuple[int, ...] = ()) -> None:
         self.path = path
         try:
-            self._descriptor = os.open(path, system.READ_BYTES)
-            state = os.fstat(self._descriptor)
+            self._file = _ClosingFile(path, opener=lambda name, _: os.open(name, system.READ_BYTES))
+            state = os.fstat(self._file.fileno())
+        except IsADirectoryError as error:
+            raise ShardError(f"{path} is a folder") from error
         except OSError as error:
             if isinstance(error, FileNotFoundError) and not identity:
                 raise ShardError(f"there is no shard {path}", "run the extraction first") from error
@@ -323,16 +333,12 @@ class ShardFile:
         if identity and identity != self.identity:
             raise ShardError(f"{path} was replaced after it was opened", "run the command again")
         if not stat.S_ISREG(state.st_mode):
-            raise ShardError(f"{path} is {'a folder' if path.is_dir() else 'not a regular file'}")
-
-    def __del__(self) -> None:
-        if hasattr(self, "_descriptor"):
-            os.close(self._descriptor)
+            raise ShardError(f"{path} is not a regular file")
 
     def read(self, size: int, position: int) -> bytes:
         """Read exactly ``size`` bytes at ``position``, or raise ShardError."""
         try:
-            data = system.read_at(self._descriptor, size, position)
+            data = system.read_at(self._file.fileno(), size, position)
         except OSError as error:
             raise ShardError(
                 f"{self.path} cannot be read ({error.strerror})",
