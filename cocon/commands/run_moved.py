@@ -13,6 +13,7 @@ from cocon.config.reading import read_file
 from cocon.datasets.identity import fingerprint_of
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import CoConError
+from cocon.files.file_managers import is_hidden
 from cocon.files.videos import videos_below
 from cocon.shards.format import FileState
 from cocon.video import Footage
@@ -58,7 +59,7 @@ def folder_in(settings: Path) -> Path | None:
 def _is_gone(path: Path) -> bool:
     """Return whether a path is missing, or is a folder whose files have been moved away."""
     if path.is_dir():
-        return all(entry.name.startswith(".") for entry in path.iterdir())
+        return all(is_hidden(entry.name) for entry in path.iterdir())
     return not path.exists()
 
 

@@ -12,6 +12,7 @@ from cocon.config.schema.clip import STORED
 from cocon.errors import CheckpointError, ConfigError
 from cocon.files import ownership, sha256_of
 from cocon.files.checked import in_short, read_object, reading
+from cocon.files.file_managers import entries_of
 from cocon.files.folders import check_foreign_folders
 from cocon.registry.plugins import load_plugins
 
@@ -74,14 +75,16 @@ class FolderFormat:
 
     def check_replaceable(self, output: Path) -> None:
         """Raise CoConError unless ``output`` is absent, empty, such a folder, or what is left of one."""
-        if not output.exists() or (output.is_dir() and not any(output.iterdir())):
+        if not output.exists() or (output.is_dir() and not entries_of(output)):
             return
         # The name alone says nothing: other programs have a config.json as well.
         is_such_a_folder = self.file in ownership.written_names(output)
         is_remainder = (output / ownership.LIST).exists() and not describes_itself(output)
         if not (is_such_a_folder or is_remainder):
+            # What is in the way may be hidden.
+            content = f": it holds {entries_of(output)[0].name}" if output.is_dir() else ""
             raise ConfigError(
-                f"{output} exists and is not {self.article} {self.noun}", "give another --output"
+                f"{output} exists and is not {self.article} {self.noun}{content}", "give another --output"
             )
         check_foreign_folders(output)
 

@@ -1,6 +1,7 @@
 """Tells our files from a user's in a folder that a command replaces, such as a model or an export.
 
-Such a folder has a hidden list of what we wrote there. Nothing else in it is ever deleted.
+Such a folder has a hidden list of what we wrote there. Nothing else in it is ever deleted, except that the
+files of a file manager go with a folder that is otherwise empty.
 """
 
 import contextlib
@@ -11,6 +12,7 @@ from pathlib import Path
 
 from cocon.errors import OutputError
 from cocon.files import read_json, sha256_of, write_json
+from cocon.files.file_managers import entries_of, is_of_file_manager
 from cocon.files.unlisted import bundled_networks, described_files
 from cocon.files.written import set_aside
 
@@ -87,9 +89,9 @@ def remove_own_files(folder: Path) -> None:
     for path in files:
         path.unlink()
     _remove_empty_parents(files, folder)
-    if set(os.listdir(folder)) <= {LIST}:
+    if set(entries_of(folder)) <= {folder / LIST}:
         (folder / LIST).unlink(missing_ok=True)
-        folder.rmdir()
+        _remove_if_empty(folder)
 
 
 def hand_over(former: Path, successor: Path) -> None:
@@ -115,6 +117,8 @@ def _move(source: Path, folder: Path, name: Path) -> None:
         for path in list(source.iterdir()):
             _move(path, folder, name / path.name)
         source.rmdir()
+    elif os.path.lexists(target) and is_of_file_manager(name.name):
+        source.replace(target)
     elif os.path.lexists(target):
         set_aside(source, beside=target)
     else:
@@ -126,7 +130,14 @@ def _remove_empty_parents(files: Iterable[Path], folder: Path) -> None:
     parents = {parent for path in files for parent in path.parents if folder in parent.parents}
     for parent in sorted(parents, reverse=True):
         with contextlib.suppress(OSError):
-            parent.rmdir()
+            _remove_if_empty(parent)
+
+
+def _remove_if_empty(folder: Path) -> None:
+    if not entries_of(folder):
+        for path in list(folder.iterdir()):
+            path.unlink()
+        folder.rmdir()
 
 
 def _is_real_folder(path: Path) -> bool:

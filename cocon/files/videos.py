@@ -9,6 +9,7 @@ from pathlib import Path, PurePath
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import absent_below, is_absent
 from cocon.files.addresses import SCHEME, without_secrets
+from cocon.files.file_managers import is_hidden
 
 #: The usual suffixes of videos, in lower case.
 VIDEO_SUFFIXES = (
@@ -55,7 +56,7 @@ def videos_below(
         yield from absent_below(folder)
         return
     above |= {os.path.realpath(folder)}
-    entries = [entry for entry in os.scandir(folder) if not entry.name.startswith(".")]
+    entries = [entry for entry in os.scandir(folder) if not is_hidden(entry.name)]
     entries.sort(key=lambda entry: entry.name)
     video_stems = {
         entry.name.rpartition(".")[0] for entry in entries if entry.name.lower().endswith(VIDEO_SUFFIXES)

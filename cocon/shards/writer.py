@@ -20,6 +20,7 @@ from cocon.config import flat
 from cocon.config.schema import Extraction
 from cocon.errors import CoConError, ShardError
 from cocon.files import atomic_path, file_lock, fingerprint, no_room, read_json, write_json, write_text
+from cocon.files.file_managers import is_hidden
 from cocon.registry.views import view_named
 from cocon.shards.assemble import VideoSpool, assemble, read_index
 from cocon.shards.format import UNKNOWN, VERSION, Codec, FileState, VideoInfo, VideoRecord
@@ -129,7 +130,8 @@ class ShardWriter:
         former_work = work_folder(previous_shard(self.path))  # of an interrupted pass, up to release 0.14.0
         if former_work.is_dir() and not self.work.exists():
             former_work.rename(self.work)
-        rows = [VideoInfo(**read_json(row)) for row in sorted((self.work / _ROWS).glob("[!.]*"))]
+        row_files = sorted(path for path in (self.work / _ROWS).glob("*") if not is_hidden(path.name))
+        rows = [VideoInfo(**read_json(row)) for row in row_files]
         if not self._has_same_settings(rows):
             if rows:
                 log.warning(

@@ -7,9 +7,12 @@ from pathlib import Path
 import pytest
 
 from cocon import system
-from cocon.errors import OutputError
+from cocon.errors import ConfigError, OutputError
 from cocon.files import leftovers, ownership
 from cocon.files.folders import check_foreign_folders, replaced_folder
+from cocon.files.videos import videos_below
+from cocon.inference.saved_model.config import FOLDER
+from cocon.workflow.records.outputs import members_of
 
 OURS = ("README.md", "weights", "networks/a/weights")
 
@@ -44,6 +47,25 @@ def test_foreign_files_stay_at_any_depth_and_ours_go(model: Path) -> None:
     assert contents(model) == foreign | new
     assert (model / "empty").is_dir()
     assert os.listdir(model.parent) == ["model"]
+
+
+@pytest.mark.parametrize("name", [".DS_Store", "._weights", "desktop.ini", "Thumbs.db"])
+def test_the_files_of_a_file_manager_are_nobody_s_work(model: Path, name: str) -> None:
+    put(model, (name, f"networks/a/{name}"), "the look")
+    ownership.remove_own_files(model)
+    assert not model.exists()
+
+    put(model, (name,), "the look")
+    FOLDER.check_replaceable(model)
+    assert members_of(str(model)) == []
+    left_out: list[Path] = []
+    assert list(videos_below(model, left_out=left_out)) == left_out == []
+
+    put(model, (".notes",), "mine")
+    with pytest.raises(ConfigError, match=r"is not a model: it holds \.notes"):
+        FOLDER.check_replaceable(model)
+    ownership.remove_own_files(model)
+    assert contents(model) == {name: "the look", ".notes": "mine"}
 
 
 def test_a_file_whose_name_is_needed_and_an_edited_card_get_other_names(model: Path) -> None:

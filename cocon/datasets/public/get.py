@@ -27,6 +27,7 @@ from cocon.datasets.registry import SOURCES, source
 from cocon.errors import AssetError, DatasetError
 from cocon.files import atomic_path, file_lock, fingerprint, read_json, write_json
 from cocon.files.download import Offer, bytes_in, download_any, partial_path
+from cocon.files.file_managers import is_hidden
 from cocon.files.folders import nearest_existing
 from cocon.files.written import set_aside
 
@@ -116,7 +117,7 @@ def is_lacking(settings: Any) -> bool:
 
 
 def _is_empty(folder: Path) -> bool:
-    return not any(folder.glob("[!.]*"))
+    return all(is_hidden(path.name) for path in folder.glob("*"))
 
 
 def _has_all_videos(settings: Any) -> bool:

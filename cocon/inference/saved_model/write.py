@@ -29,6 +29,7 @@ from cocon.export.observed import ObservedSettings
 from cocon.export.parameters import cuts_borders
 from cocon.features.clips.table import Features, in_all, read_features
 from cocon.files import fingerprint, sha256_of, write_text
+from cocon.files.file_managers import entries_of
 from cocon.files.folders import replaced_folder
 from cocon.inference.saved_model.card import model_card
 from cocon.inference.saved_model.config import (
@@ -244,7 +245,7 @@ def write_model(
             subject=subject_of(ingredients.stored, ingredients.clip) if step_result else None,
             observed={name: settings.config_of(name) for name in settings.observed},
             table=settings.table,
-            files={path.name: sha256_of(path) for path in sorted(folder.iterdir())},
+            files={path.name: sha256_of(path) for path in entries_of(folder)},
             made_with=versions | extraction_code(ingredients.extraction, readers=bool(settings.observed)),
         )
         write_config(folder, config)

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from cocon.errors import CoConError
+from cocon.files.file_managers import is_hidden
 from cocon.files.ownership import written_names
 from cocon.files.sampled_hash import whole_hash
 from cocon.files.unlisted import ENCODERS
@@ -120,7 +121,7 @@ def members_of(path: str) -> list[str]:
         return [""]
     files = [Path(path, name) for name in written_names(Path(path))] or Path(path).rglob("*")
     members = (str(file).removeprefix(path) for file in files if file.is_file())
-    return sorted(member for member in members if f"{os.sep}." not in member)
+    return sorted(member for member in members if not any(map(is_hidden, member.split(os.sep))))
 
 
 def hash_of(file: str) -> str:
