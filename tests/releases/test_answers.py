@@ -94,6 +94,9 @@ def test_fine_tuned_classifiers_give_the_same_labels(tmp_path: Path) -> None:
             ("0.15.0", "predict clips/ --model results/clips/model", "labels.csv"),
             ("0.16.0", "predict clips/ --model results/clips/model", "labels.csv"),
             ("0.17.0", "predict clips/ --model results/clips/model", "labels.csv"),
+            ("0.18.0", "predict clips/ --model results/clips/model", "labels.csv"),
+            ("0.18.0", "predict several/ --model results/several/model", "several_predicted.csv"),
+            ("0.18.0", "predict several_scores.npz", "several_predicted.csv"),
         ]
     ),
 )

@@ -153,6 +153,8 @@ def test_nothing_is_to_be_done_without_snakemake_s_folder(
             ("0.15.0", "clips/ --published-models none --subjects other"),
             ("0.16.0", "clips/ --published-models none --subjects other"),
             ("0.17.0", "clips/ --published-models none --subjects other"),
+            ("0.18.0", "clips/ --published-models none --subjects other"),
+            ("0.18.0", "several/ --table several_labels.csv --configfile several_short.yaml"),
         ]
     ),
 )
