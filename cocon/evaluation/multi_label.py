@@ -1,8 +1,9 @@
 """Tests the classifier of several labels on a split, and collects the splits into one result."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
+from statistics import fmean
 from typing import Self
 
 import numpy as np
@@ -94,20 +95,25 @@ class MultiLabelResult:
         metrics: those of the model's encoders.
         weights: the share of each view in the first split.
         untrained_map: the mAP with untrained encoders in their place, if it was measured.
+        thresholds: that of each label in the tests, averaged over the splits; empty before release 0.19.0.
     """
 
     metrics: MultiLabelMetrics
     weights: dict[str, float]
     untrained_map: Figure | None = None
+    thresholds: dict[str, float] = field(default_factory=dict)
 
     @classmethod
     def of(cls, tests: Sequence[LabelScores], videos: Sequence[Video]) -> Self:
         """Score the tests of a pretraining, and any of untrained encoders, by the labels of a manifest."""
         main = _of_model(tests)
         untrained = [test for test in tests if test.task.pretraining != main[0].task.pretraining]
-        return cls(
-            _metrics(main, videos), main[0].weights, _metrics(untrained, videos).map if untrained else None
-        )
+        untrained_map = _metrics(untrained, videos).map if untrained else None
+        metrics = _metrics(main, videos)
+        thresholds = {}
+        for name in metrics.classes:
+            thresholds[name] = fmean(test.thresholds[name] for test in main if name in test.thresholds)
+        return cls(metrics, main[0].weights, untrained_map, thresholds)
 
     def lines(self) -> list[str]:
         """Return the main figures, a line for each."""

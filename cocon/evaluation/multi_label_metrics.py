@@ -3,7 +3,7 @@
 Axes: N videos, C labels.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Self
 
@@ -135,12 +135,19 @@ class MultiLabelMetrics:
             f"F1 of all decisions (micro): {self.micro_f1}",
         ]
 
-    def table(self) -> list[list[str]]:
-        """Return the headings and a row for each label, in per cent; the worst that occurs comes first."""
+    def table(self, thresholds: Mapping[str, float] | None = None) -> list[list[str]]:
+        """Return the headings and a row for each label, in per cent; the worst that occurs comes first.
+
+        Any thresholds of the labels, from 0 to 1, are the last column.
+        """
         rows = [["label", "clips", "AP", "precision", "recall", "F1"]]
+        if thresholds:
+            rows[0].append("threshold")
         for name, label in sorted(self.classes.items(), key=lambda item: (not item[1].n, item[1].f1 or 0)):
             shares = (label.average_precision, label.precision, label.recall, label.f1)
             rows.append([printable(name), f"{label.n:,}", *map(_per_cent, shares)])
+            if thresholds:
+                rows[-1].append(f"{thresholds[name]:.3f}")
         return rows
 
 

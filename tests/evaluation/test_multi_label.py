@@ -1,5 +1,6 @@
 """The classifier of several labels and its figures, on simulated features."""
 
+from dataclasses import replace
 from itertools import compress
 from pathlib import Path
 
@@ -46,6 +47,9 @@ def test_scores_and_thresholds_follow_each_label_s_frequency(tmp_path: Path) -> 
         np.testing.assert_allclose(shares_C, [1, 0.6, 0, 0.08], atol=0.05)
     f1 = [label.f1 for label in MultiLabelResult.of([scores], videos).metrics.classes.values()]
     assert f1 == [1, pytest.approx(0.95, abs=0.04), 0, pytest.approx(0.8, abs=0.12)]
+    at_one = replace(scores, thresholds=dict.fromkeys(scores.thresholds, 1.0))
+    halfway = {name: (threshold + 1) / 2 for name, threshold in scores.thresholds.items()}
+    assert MultiLabelResult.of([scores, at_one], videos).thresholds == pytest.approx(halfway)
 
 
 def test_the_figures_are_scikit_learn_s_of_the_labels_that_occur() -> None:

@@ -73,6 +73,9 @@ def test_the_run_reports_each_label(fitted: cocon.VideoClassifier) -> None:
     }
     report = (results / "report.html").read_text()
     assert "mAP on 6 clips: 100.0\xa0% (95\xa0% interval 61.0 to 100.0)" in report
+    tested = read_json(next(results.glob("evaluation/random/ensemble/*.json")))
+    for threshold in tested["thresholds"].values():
+        assert f'<td class="number">{threshold:.3f}</td></tr>' in report
     assert "<red>" not in report
     assert "cannot be" not in report
     assert fitted.metrics_[0]["map"]["value"] == 1
