@@ -28,7 +28,7 @@ unexport PYTHONDONTWRITEBYTECODE
 .PHONY: demo help coverage lint lint-systems format schema lock docs clean conda-environments release-environments
 .PHONY: test test-slow test-snakemake test-journeys test-workstation test-cluster test-release
 .PHONY: test-slurm test-backends test-conda test-hub test-browser test-gpu test-simulated-gpu test-s3
-.PHONY: test-windows test-macos test-oldest test-thorough test-rtsp
+.PHONY: test-windows test-macos test-oldest test-newest test-thorough test-rtsp
 
 ## demo: renders clips, trains a model on them, and draws the timeline of a new recording
 demo: .venv/run
@@ -134,6 +134,13 @@ test-thorough: .venv/slurm
 test-oldest: .venv/dev .venv/oldest.txt
 	COCON_TESTS_OLDEST="$(CURDIR)/.venv/oldest" $(BIN)/python -m pytest tests/test_oldest_packages.py
 
+# The newest packages change from day to day, so they are installed each time.
+WITH_NEWEST = PYTHONPATH="$(CURDIR)/.venv/newest" COCON_TESTS_NEWEST="$(CURDIR)/.venv/newest"
+test-newest: .venv/dev .venv-lock/ready
+	$(call INSTALL_BESIDE,newest,highest)
+	$(WITH_NEWEST) $(PARALLEL) tests/inference/streams
+	$(WITH_NEWEST) $(PARALLEL) --part=quick --ignore tests/inference/streams
+
 # Shards on S3-compatible storage, against a local server.
 test-s3: .venv/s3
 	$(BIN)/python -m pytest $(call MARKED,s3)
@@ -220,14 +227,19 @@ docs: .venv-docs/ready .venv/run
 	@sh $(MMPOSE) $(BACKENDS)/python
 	@touch $@
 
-# They stand before those of .venv on the path. Its torch stays, since another one would take 5 GB.
+# Installs the packages of a resolution, $(2), into .venv/$(1), which then stands before .venv on the path.
+# The torch of .venv stays, since another one would take 5 GB.
 # Snakemake imports every plugin that it finds, so those of .venv need versions that fit as well.
+define INSTALL_BESIDE
+@rm -rf .venv/$(1)
+$(LOCK)/uv pip compile --quiet --no-annotate --python $(BIN)/python --resolution $(2) \
+	pyproject.toml --extra all --extra slurm --extra s3 | grep -vE '^(torch|triton|nvidia-|cuda-|sympy)' > .venv/$(1).txt.part
+$(LOCK)/uv pip install --quiet --python $(BIN)/python --no-deps --target .venv/$(1) --requirements .venv/$(1).txt.part
+@mv .venv/$(1).txt.part .venv/$(1).txt
+endef
+
 .venv/oldest.txt: .venv-lock/ready pyproject.toml | .venv/dev
-	@rm -rf .venv/oldest
-	$(LOCK)/uv pip compile --quiet --no-annotate --python $(BIN)/python --resolution lowest-direct \
-		pyproject.toml --extra all --extra slurm --extra s3 | grep -vE '^(torch|triton|nvidia-|cuda-|sympy)' > $@.part
-	$(LOCK)/uv pip install --quiet --python $(BIN)/python --no-deps --target .venv/oldest --requirements $@.part
-	@mv $@.part $@
+	$(call INSTALL_BESIDE,oldest,lowest-direct)
 
 # Each conda environment is created again only if its file changes. They share the files of their packages.
 .venv-conda/%: export CONDA_PKGS_DIRS := $(CURDIR)/.venv-conda/packages

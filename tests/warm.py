@@ -28,6 +28,8 @@ from tests import once
 
 #: names the folder of this run of the tests
 FOLDER = "COCON_TESTS_WARM"
+#: the folder of the packages that `make test-newest` puts before the pinned ones
+_NEWEST = os.environ.get("COCON_TESTS_NEWEST", "")
 _MODULES = {
     "cocon": "cocon",
     "view-extractors": "view_extractors",
@@ -97,7 +99,7 @@ def server_in(
 @contextlib.contextmanager
 def programs(project: Path, interpreter: str | Path = sys.executable) -> Iterator[Path]:
     """A folder of programs that run the code in a clone or a folder of packages, until the block ends."""
-    path = os.pathsep.join([str(project), str(Path(__file__).parent.parent)])
+    path = os.pathsep.join(filter(None, [str(project), str(Path(__file__).parent.parent), _NEWEST]))
     with (
         server_in(interpreter, [__file__], _MODULES, PYTHONPATH=path) as found,
         server_in(interpreter, [__file__, "workers"], _WORKERS, PYTHONPATH=path) as of_workers,
