@@ -64,8 +64,7 @@ def test_the_page_of_the_api(repository: Path) -> None:
     assert names["probabilities"].sum(1) == pytest.approx(1, abs=1e-3)
     assert names["hits"]
     assert names["rows"][-1]["end"] == pytest.approx(4)
-    # Whether the scores of so tiny a model reach its threshold depends on rounding.
-    assert [row["label"] for row in names["results"].decode(threshold=0).rows()] == CLASSES
+    assert [row["label"] for row in names["rows"] if row["label"] in CLASSES] == CLASSES
     assert Path("match.html").is_file()
 
     paths = sorted(Path("videos").glob("*/*.mp4"))

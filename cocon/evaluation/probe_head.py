@@ -59,7 +59,8 @@ def start_from_probe(
     )
     head = {
         "norm.running_mean": scaler.mean_D,
-        "norm.running_var": scaler.scale_D**-2,
+        # A constant feature has the scale 0, and no weight.
+        "norm.running_var": np.where(scaler.scale_D > 0, scaler.scale_D, 1) ** -2,
         "linear.weight": weight_DC.T,
         "linear.bias": bias_C.clip(min=_LOWEST_BIAS),
     }

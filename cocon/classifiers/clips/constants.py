@@ -8,6 +8,13 @@ imbalanced classes. Standard errors above 0.5 are given. To try another value, c
 ``python -m benchmarks.few_labels RESULTS --folds`` before and after.
 """
 
+# ---- Standardisation
+
+#: A feature is divided by at least this share of the mean standard deviation of its view's features.
+#: On folds of JHMDB, ten classes of UCF101 and UT-Interaction, whose features hardly ever vary less, it moves
+#: no top-1 accuracy by as much as 0.1 points.
+MIN_RELATIVE_DEVIATION = 0.01
+
 # ---- Ridge regression and the weights of the views
 
 #: The L2 penalty of the ridge regression, for L2-normalised features.

@@ -32,9 +32,8 @@ def fit_logistic(
     # Imported here, so that the tables of an ablation can be made without scikit-learn.
     from sklearn.exceptions import ConvergenceWarning
     from sklearn.linear_model import LogisticRegression
-    from sklearn.preprocessing import StandardScaler
 
-    standard = StandardScaler()
+    scaler = Scaler.fit(x_ND)
     classifier = LogisticRegression(
         C=settings.inverse_regularisation,
         max_iter=settings.max_iterations,
@@ -42,7 +41,7 @@ def fit_logistic(
     )
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always", ConvergenceWarning)
-        classifier.fit(standard.fit_transform(x_ND), labels)
+        classifier.fit(scaler.standard(x_ND), labels)
     if any(issubclass(warning.category, ConvergenceWarning) for warning in caught):
         log.warning("logistic regression did not converge in %d iterations", settings.max_iterations)
     weight_DC = np.zeros((x_ND.shape[1], classes))
@@ -51,7 +50,7 @@ def fit_logistic(
     fitted = classifier.classes_[-len(classifier.coef_) :]  # of two classes, the first has the logit 0
     weight_DC[:, fitted] = classifier.coef_.T
     bias_C[fitted] = classifier.intercept_
-    return Scaler(standard.mean_, 1 / standard.scale_), weight_DC, bias_C
+    return scaler, weight_DC, bias_C
 
 
 def softmax(logits_NC: np.ndarray) -> np.ndarray:

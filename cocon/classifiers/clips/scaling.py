@@ -5,6 +5,7 @@ from typing import NamedTuple, Self
 
 import numpy as np
 
+from cocon.classifiers.clips.constants import MIN_RELATIVE_DEVIATION
 from cocon.config.schema.evaluation import NO_HEADS
 from cocon.training.class_similarity import unit_rows
 
@@ -30,11 +31,17 @@ class Scaler(NamedTuple):
 
     @classmethod
     def fit(cls, x_ND: np.ndarray) -> Self:
-        """Fit a scaler to mean 0 and standard deviation 1. A constant feature becomes 0."""
+        """Fit a scaler to mean 0 and standard deviation 1.
+
+        A constant feature becomes 0. A nearly constant one stays small, since its value in a new video would
+        otherwise outweigh all others.
+        """
         if (lacks_N := lacks_view(x_ND)).any():
             x_ND = np.zeros_like(x_ND) if lacks_N.all() else x_ND[~lacks_N]
         deviation_D = x_ND.std(0, dtype=float)
-        return cls(x_ND.mean(0, dtype=float), 1 / np.where(deviation_D < _CONSTANT, np.inf, deviation_D))
+        floor = MIN_RELATIVE_DEVIATION * deviation_D.mean()
+        divisor_D = np.where(deviation_D < _CONSTANT, np.inf, np.maximum(deviation_D, floor))
+        return cls(x_ND.mean(0, dtype=float), 1 / divisor_D)
 
     @classmethod
     def identity(cls, columns: int) -> Self:
