@@ -19,5 +19,5 @@ def is_hidden(name: str) -> bool:
 
 
 def entries_of(folder: Path) -> list[Path]:
-    """Return the sorted entries of a folder, without those of file managers."""
-    return sorted(path for path in folder.iterdir() if not is_of_file_manager(path.name))
+    """Return the sorted entries of a folder, without the files of file managers."""
+    return sorted(path for path in folder.iterdir() if path.is_dir() or not is_of_file_manager(path.name))

@@ -117,7 +117,7 @@ def _move(source: Path, folder: Path, name: Path) -> None:
         for path in list(source.iterdir()):
             _move(path, folder, name / path.name)
         source.rmdir()
-    elif os.path.lexists(target) and is_of_file_manager(name.name):
+    elif is_of_file_manager(name.name) and source.is_file() and target.is_file():
         source.replace(target)
     elif os.path.lexists(target):
         set_aside(source, beside=target)
