@@ -15,26 +15,20 @@ from typing import Any, ClassVar, Literal, Self, overload
 import numpy as np
 from sklearn.base import BaseEstimator, ClassifierMixin, clone
 from sklearn.utils.metadata_routing import UNUSED
+from sklearn.utils.metaestimators import available_if
 from sklearn.utils.validation import check_is_fitted
 
 from cocon.config import merged
-from cocon.datasets.arrays import (
-    PathLike,
-    Videos,
-    has_rows,
-    label_sets_per_video,
-    listed_videos,
-    per_video,
-    unique_videos,
-)
+from cocon.config.schema import Columns
 from cocon.datasets.given_views import Folders, GivenViews, Rates
-from cocon.datasets.label_sets import SEPARATOR, cell_of, indicators
+from cocon.datasets.inputs import PathLike, Videos, listed_videos, unique_videos
+from cocon.datasets.labels.folders import with_folder_labels
+from cocon.datasets.labels.reader import LabelReader
+from cocon.datasets.labels.sets import SEPARATOR, cell_of, indicators
+from cocon.datasets.labels.values import per_video
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.labels import combined_labels
 from cocon.errors import CheckpointError, ConfigError, DatasetError
 from cocon.inference.adaptation.adapt import adapt_model
-from cocon.inference.adaptation.labels import with_folder_labels
-from cocon.inference.class_names import class_named
 from cocon.inference.embedding import space_of_model
 from cocon.inference.explanation.explain import explain
 from cocon.inference.explanation.explanation import Explanations
@@ -43,11 +37,10 @@ from cocon.inference.live import Answer, WindowLabeller, answers, window_setting
 from cocon.inference.metrics import (
     classification_metrics,
     true_groups,
-    true_labels,
     warn_if_unknown,
     warn_of_learned,
 )
-from cocon.inference.multi_label_metrics import ScoredLabelSets, true_label_sets
+from cocon.inference.multi_label_metrics import ScoredLabelSets
 from cocon.inference.observed import own_files, with_signals
 from cocon.inference.outputs.remarks import log_warnings
 from cocon.inference.outputs.result import Result
@@ -121,6 +114,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
     )
     __metadata_request__predict: ClassVar = dict.fromkeys(("videos", "threshold", "views", "rate"), UNUSED)
     __metadata_request__predict_proba: ClassVar = dict.fromkeys(("videos", "views", "rate"), UNUSED)
+    __metadata_request__decision_function: ClassVar = {"videos": UNUSED}
 
     def __init__(
         self,
@@ -162,12 +156,12 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         A quarter of the groups is held out to measure ``metrics_``; the model then learns from all labels.
 
         Args:
-            videos: without ``y`` a folder with a folder per class, or a table with a column ``label``.
+            videos: without ``y`` a folder with a folder per class, or a table with labels.
             y: a label per video; None or "" for a video that is only pretrained on. For several labels per
-                video, an indicator matrix (N, C), or a list of labels for each.
+                video, an indicator matrix (N, C), or a list or a set of labels for each.
             groups: a person or recording per video; the videos of a group are held out together.
             table: the labels or events of the folder ``videos``, as for ``cocon run FOLDER --table FILE``.
-            columns: where that table has unusual names, as ``--column`` says: ``{"label": "Verhalten"}``.
+            columns: where either table has unusual names, as ``--column`` says: ``{"label": "Verhalten"}``.
             views: folders of second videos, tracks or sensors, as ``--view`` says: ``{"tracks": "dlc/"}``.
                 The folder ``videos`` may also hold tracks or a sensor's files in the place of videos.
             rate: rows per second of files without times: a number, or one by view.
@@ -182,16 +176,11 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             >>> model.fit(paths, [path.parent.name for path in paths]).folder_.name
             'model'
         """
-        if columns and table is None:
-            raise ConfigError(
-                "columns can only be given with a table",
-                'call fit("videos/", table="events.csv", columns=...)',
-            )
+        reader = LabelReader.of_fit(Columns().changed_by(columns))
+        training_videos, labels = _training_data(videos, y, groups, table, reader)
         require_training()
-        training_videos, labels = _training_data(videos, y, groups, table)
-        has_label_rows = has_rows(y)
-        if has_label_rows:
-            columns = {"separator": SEPARATOR}
+        if not isinstance(training_videos, Path):  # their labels are written into a plain table
+            columns = {"separator": SEPARATOR} if reader.several else None
         machine = self._machine({})
         sources = self.published_models
         model_views = [self.model_views] if isinstance(self.model_views, str) else self.model_views
@@ -216,12 +205,15 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             parameters = _as_json(
                 {"labels": non_text_labels, "recipe": self.recipe, "settings": self.settings}
             )
-            if has_label_rows:  # their order, and those that no video has
+            if reader.several:  # their order, and those that no video has
                 parameters["labels"] = _as_json(labels)
             if model_views:
                 parameters["model_views"] = list(model_views)
-            if parameters != config.estimator:
-                _rewrite_config(folder, config.model_copy(update={"estimator": parameters}))
+            noted = config.table
+            if given_columns := reader.columns.model_dump(mode="json", exclude_defaults=True):
+                noted = noted | {"columns": given_columns}
+            if (parameters, noted) != (config.estimator, config.table):
+                _rewrite_config(folder, config.model_copy(update={"estimator": parameters, "table": noted}))
             backends = {extraction.get("backend") for extraction in config.extraction.values()}
             used = {backend: python for backend, python in interpreters.items() if backend in backends}
             return self._open(folder, labels, used)
@@ -255,15 +247,17 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             >>> model.adapt("new/", ["jump", "walk"], output="ward_b_model").folder_.name
             'ward_b_model'
         """
+        reader = self._label_reader()
+        reads_tables = y is None and not self._model.untrimmed
         with (
-            self._given(videos, views, rate) as (model, listed),
+            self._given(videos, views, rate, labels=reader if reads_tables else None) as (model, listed),
             tempfile.TemporaryDirectory(prefix="cocon-adapted-") as temporary,
         ):
             if y is None:
                 listed = with_folder_labels(listed, model.config.classes, quiet=model.untrimmed)
             else:
                 names = {label: name for name, label in self._labels.items()}
-                pairs = zip(listed, per_video(y, "labels", len(listed)), strict=True)
+                pairs = zip(listed, reader.of_values(y, len(listed)), strict=True)
                 listed = [replace(video, label=names.get(label, _text(label))) for video, label in pairs]
             folder = Path(temporary, "model") if output is None else Path(output)
             _warn_if_unreadable(adapt_model(model, unique_videos(listed), folder).unreadable)
@@ -333,6 +327,29 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             rows.append([result.scores.get(labels[column], default) for column in self._columns])
         return np.array(rows, np.float32 if all(result.usable for result in results) else np.float64)
 
+    @available_if(lambda self: self._has_decision_function())  # type: ignore[untyped-decorator]
+    def decision_function(self, videos: AnyVideos) -> np.ndarray:
+        """Return each label's score minus its threshold, (N, C). Only a model of several labels has this.
+
+        scikit-learn's scorers need it, since they take the probabilities of two labels for those of a binary
+        task. An unreadable video gets NaN and a warning.
+
+        Examples:
+            >>> hasattr(cocon.load("run/results/videos/model"), "decision_function")  # one class per clip
+            False
+        """
+        results = self.annotate(videos)
+        labels = self.classes_.tolist()
+        # A column of zeros in training has no threshold, and is never predicted.
+        thresholds_NC = [[result.label_thresholds.get(label, 1.0) for label in labels] for result in results]
+        return np.asarray(self._probabilities(results) - np.array(thresholds_NC))
+
+    def _has_decision_function(self) -> bool:
+        if not (hasattr(self, "classes_") and self._model.config.multi_label):
+            return False
+        # Those scorers would turn the signs round if the first of two labels is 1.
+        return len(self.classes_) != 2 or self.classes_.tolist()[0] != 1
+
     def score(self, X: AnyVideos, y: Iterable[Any], sample_weight: Sequence[float] | None = None) -> float:
         """Return the accuracy; a video that cannot be read counts as wrong.
 
@@ -359,11 +376,11 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
 
     def _are_correct(self, results: Results, y: Iterable[Any]) -> np.ndarray:
         predicted = self._likeliest(self._probabilities(results)).tolist()
+        true = self._label_reader().of_values(y, len(results))
         if self._model.config.multi_label:
             predicted = [cell_of(map(str, result.labels)) if result.usable else None for result in results]
-            true, _ = label_sets_per_video(y, len(results), self.classes_.tolist())
         else:
-            true = self._as_classes(per_video(y, "labels", len(results)))
+            true = self._typed(true)
         return np.array(
             [label is not None and label == right for label, right in zip(predicted, true, strict=True)]
         )
@@ -382,10 +399,10 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         """Score the model on new labelled videos, as ``cocon predict --evaluate`` does.
 
         Args:
-            videos: without ``y`` a folder with a folder per class, or a table with a column ``label``.
-            y: a label per video.
+            videos: without ``y`` a folder with a folder per class, or a table with labels.
+            y: the labels of each video, as for :meth:`fit`.
             table: the events of the folder ``videos``, to score timelines.
-            columns: unusual names in that table, as for :meth:`fit`; None: as in training.
+            columns: unusual names in either table, as for :meth:`fit`; None: as in training.
             unmarked: what the table's unmarked time is, as ``--unmarked`` says; None: as in training.
             views: the folders of extra modalities, as for :meth:`timeline`.
             rate: their rows per second; None: as in training.
@@ -396,7 +413,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             interval respects a table's column ``group``, and ``groups`` is their number.
             With a ``table``, the figures of timelines, as in the last row of ``metrics_``.
             A model of several labels has ``map``, ``macro_f1`` and ``micro_f1`` in the place of accuracies,
-            each with its ``value``, ``low`` and ``high``.
+            each with its ``value``, ``low`` and ``high``; ``map_without_none`` leaves out clips without any.
             ``learned`` counts the videos, or with a ``table`` the seconds, that the model was fitted on, and
             ``others`` has the figures of the rest, or None if nothing is left. Both are None for a model
             from before 0.14.0, which does not know its training videos.
@@ -408,7 +425,9 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             >>> metrics["learned"], metrics["others"]["n"]
             (0, 2)
         """
-        with self._given(videos, views, rate) as (model, listed):
+        reader = self._label_reader(columns)
+        reads_tables = y is None and table is None
+        with self._given(videos, views, rate, labels=reader if reads_tables else None) as (model, listed):
             if table is not None:
                 if y is not None or not isinstance(videos, str | os.PathLike):
                     raise ConfigError(_TABLE, 'call evaluate("new/", table="events.csv")')
@@ -419,28 +438,18 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
                     timelines = _results(Predictor.of_model(model, timeline=True), listed)
                     warn_if_unknown(model.learned)
                     return scored_timelines(annotated, timelines, names, model.learned).as_dict()
-            if model.config.multi_label:
-                return self._scored_label_sets(listed, y, columns).as_dict()
-            labels = true_labels(listed, self._labels) if y is None else per_video(y, "labels", len(listed))
-            true = self._as_classes(labels)
-            results = _results(Predictor.of_model(model), listed, self._labels)
-            _warn_if_unreadable({result.video: result.reason for result in results if not result.usable})
-            predicted = [result.label for result in results]
+            true = reader.of_videos(listed) if y is None else reader.of_values(y, len(listed))
             is_learned = self._learned_among(listed)
+            class_labels = None if model.config.multi_label else self._labels
+            results = _results(Predictor.of_model(model), listed, class_labels)
+            _warn_if_unreadable({result.video: result.reason for result in results if not result.usable})
+            if model.config.multi_label:
+                return ScoredLabelSets.of(listed, true, results, model.config.classes, is_learned).as_dict()
+            predicted = [result.label for result in results]
             groups = true_groups(listed, [None if label is None else str(label) for label in true])
-            return classification_metrics(true, predicted, self.classes_.tolist(), is_learned, groups)
-
-    def _scored_label_sets(
-        self, videos: Sequence[Video], y: Iterable[Any] | None, columns: Mapping[str, Any] | None
-    ) -> ScoredLabelSets:
-        config = self._model.config
-        if y is not None:
-            cells, _ = label_sets_per_video(y, len(videos), self.classes_.tolist())
-            videos = [replace(video, label=cell) for video, cell in zip(videos, cells, strict=True)]
-        true = true_label_sets(videos, config.classes, config.columns.changed_by(columns))
-        results = _results(Predictor.of_model(self._model), videos)
-        _warn_if_unreadable({result.video: result.reason for result in results if not result.usable})
-        return ScoredLabelSets.of(videos, true, results, config.classes, self._learned_among(videos))
+            return classification_metrics(
+                self._typed(true), predicted, self.classes_.tolist(), is_learned, groups
+            )
 
     def explain(
         self,
@@ -709,21 +718,32 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
 
     @contextlib.contextmanager
     def _given(
-        self, videos: AnyVideos, views: Folders | None, rate: Rates | None, keep_frames: bool = False
+        self,
+        videos: AnyVideos,
+        views: Folders | None,
+        rate: Rates | None,
+        keep_frames: bool = False,
+        labels: LabelReader | None = None,
     ) -> Iterator[tuple[Model, list[Video]]]:
         """Yield the model for this thread alone, and the videos with their files of tracks and sensors."""
         config = self._model.config
         with contextlib.ExitStack() as stack:
             with reading_for(config, GivenViews.of(views, rate)).applied():
-                given = as_files(videos, rate, config.reads_signals, keep_frames=keep_frames)
+                given = as_files(videos, rate, config.reads_signals, keep_frames=keep_frames, labels=labels)
                 listed, rate = stack.enter_context(given)
             with self._copy.lock:  # only now, so that a slow upload keeps nobody waiting
                 model = self._model
                 yield model, with_signals(listed, model, GivenViews.of(views, rate))
 
-    def _as_classes(self, labels: Iterable[Any]) -> list[Any]:
-        """Return labels as they are in ``classes_``. One that names no class stays as it is."""
-        return [self._labels.get(class_named(_text(label), self._labels) or "", label) for label in labels]
+    def _label_reader(self, columns: Mapping[str, Any] | None = None) -> LabelReader:
+        """Return the reader of true labels, whose classes are the names of ``classes_``."""
+        reader = self._model.config.label_reader(columns)
+        names = list(self._labels)
+        return replace(reader, classes=[names[column] for column in self._columns])
+
+    def _typed(self, names: Iterable[Any]) -> list[Any]:
+        """Return the names of classes as they are in ``classes_``. Any other label stays as it is."""
+        return [self._labels.get(name, name) for name in names]
 
     def _learned_among(self, videos: Sequence[Video]) -> list[bool] | None:
         """Return whether the model has learned each video; None, with a warning, if it cannot tell."""
@@ -952,34 +972,37 @@ def _results(
 
 
 def _training_data(
-    videos: Videos, y: Iterable[Any] | None, groups: Iterable[Any] | None, table: PathLike | None
+    videos: Videos,
+    y: Iterable[Any] | None,
+    groups: Iterable[Any] | None,
+    table: PathLike | None,
+    reader: LabelReader,
 ) -> tuple[Path | list[Video], list[Any]]:
     """Return a folder or the videos with their labels and groups, and the distinct labels as given."""
+    without_table = ConfigError(
+        "columns can only be named with a table", 'call fit("videos/", table="events.csv", columns=...)'
+    )
     if y is None and isinstance(videos, str | os.PathLike) and os.path.isdir(videos):
         if groups is not None:
             raise ConfigError("groups need labels as well", "call fit(paths, labels, groups=groups)")
+        if reader.columns.names and table is None:
+            raise without_table
         return Path(videos).absolute(), []
     if table is not None:
         raise ConfigError(_TABLE, 'call fit("videos/", table="events.csv")')
     if is_in_memory(videos):
         raise ConfigError("training needs the paths of videos", "write them to files first")
-    listed = listed_videos(videos)
+    listed = listed_videos(videos, labels=reader if y is None else None)
+    if reader.columns.names and (y is not None or not any(video.origin for video in listed)):
+        raise without_table
     labels: list[Any] = []
-    if has_rows(y):
-        cells, labels = label_sets_per_video(y, len(listed))
+    if y is not None:
+        cells, labels = reader.to_learn(y, len(listed))
         listed = [replace(video, label=cell) for video, cell in zip(listed, cells, strict=True)]
-    elif y is not None:
-        labels = per_video(y, "labels", len(listed))
-        listed = [replace(video, label=_text(label)) for video, label in zip(listed, labels, strict=True)]
-    if not has_rows(y) and (combined := combined_labels(video.label for video in listed)):
-        raise DatasetError(
-            f"{next(iter(combined))!r} is several labels",
-            'give y as a list of labels for each video, or call fit("videos/", table="labels.csv")',
-        )
     if groups is not None:
         names = map(_text, per_video(groups, "groups", len(listed)))
         listed = [replace(video, group=name) for video, name in zip(listed, names, strict=True)]
-    return listed, list({str(label): label for label in labels if label is not None}.values())
+    return listed, labels
 
 
 def _rewrite_config(folder: Path, config: ModelConfig) -> None:

@@ -175,8 +175,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     grey_levels: null
     kind: folder  # your own videos and their table
     videos: /path/to/videos  # folder that the paths of the table are relative to [path]
-    # CSV or Excel with the columns video, label, split (or split_1, ...), group; null: the folders are the classes
-    # [path or null]
+    # CSV, Excel or JSON with the columns video, label, split (or split_1, ...), group; null: the folders are the
+    # classes [path or null]
     table: null
     # cross-validation instead of the column split: a number of folds, or leave_one_group_out [integer or
     # leave_one_group_out or null]
@@ -223,8 +223,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
       # the observer whose labels are used for training if several have scored a recording; empty: the one with the most
       # recordings
       reference: ''
-      # the character between the labels of a clip that has several, or the word space; it implies multi_label; empty:
-      # whatever clearly separates them
+      # what stands between the labels of a clip that has several: a character, space, and, or auto for whatever clearly
+      # separates them; any of these implies multi_label
       separator: ''
       # with multi_label, what an empty cell means: that nobody has labelled the clip, or that it has none of the labels
       # [unlabelled or none]

@@ -23,7 +23,8 @@ from sklearn.preprocessing import FunctionTransformer
 
 import cocon
 from cocon import api
-from cocon.datasets.arrays import listed_videos, per_video
+from cocon.datasets.inputs import listed_videos
+from cocon.datasets.labels.values import per_video
 from cocon.errors import CoConError, ConfigError, DatasetError
 from tests import warm
 from tests.inference.project import write_video

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from cocon.config.schema import Config
     from cocon.config.schema.training import Workers
     from cocon.datasets.given_views import GivenViews
+    from cocon.datasets.labels.reader import LabelReader
     from cocon.datasets.manifest import Video
 
 log = logging.getLogger(__name__)
@@ -39,8 +40,8 @@ def add_columns(parser: argparse.ArgumentParser) -> None:
         metavar="KEY=NAME",
         help="for a table with unusual column names: the column or tier with the video, label, start, end, "
         "duration or observer, as label=Verhalten; unit=s, ms, min or frames; reference=NAME, the "
-        "observer to learn from; for several labels per clip, separator=CHARACTER or space, and empty=none. "
-        "May be repeated",
+        "observer to learn from; for several labels per clip, separator=CHARACTER, space or auto, and "
+        "empty=none. May be repeated",
     )
 
 
@@ -68,12 +69,16 @@ def columns_of(args: argparse.Namespace) -> dict[str, Any]:
     return keys
 
 
-def videos_of(args: argparse.Namespace, signals: bool = False) -> list[Video]:
-    """Return the videos of the named files, folders and tables; ``--column`` applies to the tables."""
+def videos_of(
+    args: argparse.Namespace, signals: bool = False, labels: LabelReader | None = None
+) -> list[Video]:
+    """Return the videos of the named files, folders and tables. ``--column`` and ``labels`` read tables."""
     from cocon.config.schema import Columns
     from cocon.datasets.inputs import videos_from
 
-    videos = videos_from(args.videos, columns=Columns().changed_by(columns_of(args)), signals=signals)
+    videos = videos_from(
+        args.videos, columns=Columns().changed_by(columns_of(args)), signals=signals, labels=labels
+    )
     if not any(video.origin for video in videos):
         warn_if_given(args, "--column", "no table is given")
     return videos

@@ -116,7 +116,7 @@ def _write(videos: list[Video], settings: Dataset, args: argparse.Namespace) -> 
     with reading_of(settings, args.second_video or "").applied():
         facts = {video.id: glance(video.path) for video in videos} if checks_files else {}
         if settings.own and settings.form == CLIPS and args.shard is None and not args.for_pretraining:
-            videos = with_copies_marked(videos, facts)
+            videos = with_copies_marked(videos, facts, several=settings.is_multi_label)
     write_manifest(args.output, videos, facts)
     labels = {video.label for video in videos if video.label}
     log.info("%s: %s videos, %d classes", args.output, f"{len(videos):,}", len(labels))

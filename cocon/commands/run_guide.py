@@ -12,9 +12,9 @@ from cocon.config.schema import Config, FolderDataset
 from cocon.config.schema.datasets import Dataset
 from cocon.datasets.findings import named, without_file
 from cocon.datasets.given_views import GivenViews
+from cocon.datasets.labels.counts import classes_by_split
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
-from cocon.datasets.own.class_counts import classes_by_split
 from cocon.datasets.own.folder_table import unlisted
 from cocon.datasets.own.following import is_followed
 from cocon.datasets.own.likely_files import with_likely_file

@@ -17,7 +17,7 @@ from cocon.commands.run_guide import Choices
 from cocon.commands.run_tables import one_table
 from cocon.config.compat.releases import FILE, keep_release
 from cocon.config.load import first_file, load_settings
-from cocon.config.schema import Config
+from cocon.config.schema import Columns, Config
 from cocon.errors import ConfigError
 from cocon.system import ignore_unsupported
 
@@ -121,6 +121,8 @@ def _differing_choices(config: Config, targets: Sequence[str], choices: Choices)
         table = getattr(section, "table", None)
         if keys := chosen_keys(config, name, choices):
             overrides[name] |= keys
+            if "columns" in keys:  # sections are merged, so a key that is reset has to be named
+                overrides[name]["columns"] = Columns.model_validate(keys["columns"]).model_dump(mode="json")
             if not choices.dry_run:
                 flags = (
                     " and ".join(_FLAGS.get(key, f"--{key}") for key in keys if key != "untrimmed")

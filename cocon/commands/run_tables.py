@@ -5,14 +5,15 @@ from pathlib import Path
 
 from cocon.commands.run_folder import names_folder, stored_project
 from cocon.commands.run_guide import Choices
-from cocon.config.schema import Columns, Config, FolderDataset
-from cocon.datasets.own.split_lists import rows_of_list, splits_of_lists
-from cocon.datasets.own.unlabelled import uses_unlabelled
+from cocon.config.compat.releases import is_chosen
+from cocon.config.schema import Columns, Config
+from cocon.datasets.labels.reader import LabelReader
+from cocon.datasets.labels.split_lists import LEFT_OUT, join_lists, splits_of_lists
+from cocon.datasets.own.unlabelled import takes_any_table
 from cocon.errors import DatasetError
 from cocon.files import write_csv
 from cocon.text.repeated_options import Use, warn_of_replaced
 from cocon.text.terminal import say
-from cocon.workflow.setup.recipe_choice import RECIPE
 
 
 def one_table(
@@ -55,13 +56,15 @@ def _joined(
         # Earlier releases took the last list alone, and the same command must not replace their results.
         has_last_list = stored.table and stored.table.resolve() == list(splits)[-1].resolve()
         is_configured = name in config.listed_datasets and stored.table != joined
-        if not uses_unlabelled(stored) or (is_begun and (has_last_list or is_configured)):
+        if not takes_any_table(stored) or (is_begun and (has_last_list or is_configured)):
             raise DatasetError(f"the project {name} was begun with a single table")
     columns = (stored.columns if stored else Columns()).changed_by(choices.columns)
-    settings = FolderDataset(kind="folder", recipe=RECIPE, shards=1, videos=folder, columns=columns)
-    rows = [row for path, split in splits.items() for row in rows_of_list(settings, path, split)]
+    reader = LabelReader(columns, legacy=not is_chosen("labels", config.results / name))
+    rows, splits = join_lists(splits, folder, reader)
 
     sources = " and ".join(f"{path} as the split '{split}'" for path, split in splits.items())
+    if LEFT_OUT in splits.values():
+        sources += ", since the test list has no labels"
     say(f"{joined} joins {sources}. Edit these lists, since the same command writes it again.")
     if choices.dry_run and is_begun:  # a dry run must not change the project's table
         joined = ".snakemake" / joined

@@ -20,6 +20,11 @@ OPTIONS = {("finetune", "--preset"): "--protocol"}
 """The current name of each renamed option, by command and former name."""
 
 NAMES = {
+    "cocon.datasets.labels": {
+        "check_one_label": "cocon.datasets.labels.rows.check_one_label",
+        "combined_labels": "cocon.datasets.labels.cells.combined_labels",
+        "doubtful_labels": "cocon.datasets.labels.doubts.doubtful_labels",
+    },
     "cocon.timelines.classifier.classifier": {"InstantClassifier": "StepClassifier"},
     "cocon.timelines.features.components": {"Instants": "StepFeatures"},
     "cocon.evaluation.summary": {
@@ -77,7 +82,6 @@ MODULES = {
     "cocon.datasets.get": "cocon.datasets.public.get",
     "cocon.datasets.hmdb51": "cocon.datasets.public.hmdb51",
     "cocon.datasets.kinetics400": "cocon.datasets.public.kinetics400",
-    "cocon.datasets.labels": "cocon.datasets.own.labels",
     "cocon.datasets.likely_files": "cocon.datasets.own.likely_files",
     "cocon.datasets.ranges": "cocon.datasets.own.ranges",
     "cocon.datasets.recordings": "cocon.datasets.own.recordings",

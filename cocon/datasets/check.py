@@ -15,6 +15,7 @@ import numpy as np
 
 from cocon.datasets import registry
 from cocon.datasets.findings import about_observed_views, find, named
+from cocon.datasets.labels.counts import videos_by_label
 from cocon.datasets.manifest import (
     MISSING,
     OK,
@@ -82,7 +83,7 @@ def check(
     of_observed = list(about_observed_views(settings, listing, inspect))
     write_manifest(output, videos, facts)
     add_byte_order_mark(output)
-    say("\n".join(count_table(videos, facts, evaluated_splits(settings, videos))))
+    say("\n".join(count_table(videos, facts, evaluated_splits(settings, videos), settings.is_multi_label)))
     if ranges := [video for video in videos if video.span]:
         files = len(by_file(ranges))
         say(f"{len(ranges):,} of these videos are ranges of {files:,} recording{'s' if files > 1 else ''}")
@@ -104,32 +105,30 @@ def check(
         )
 
 
-def count_table(videos: Sequence[Video], facts: Mapping[str, Facts], splits: Sequence[str]) -> Iterator[str]:
+def count_table(
+    videos: Sequence[Video], facts: Mapping[str, Facts], splits: Sequence[str], multi_label: bool = False
+) -> Iterator[str]:
     """Yield the lines of a table that counts each class's listed, present, training and test videos.
 
     Args:
         videos: all listed videos.
         facts: the facts of their files, by id.
         splits: the splits to count. More than three get a second table, with the groups that they test.
+        multi_label: whether a clip may have several labels. It then counts for each, and once for all.
     """
     present = [video for video in videos if facts[video.id].status != MISSING]
     column_splits = splits if len(splits) <= _MAX_SPLIT_COLUMNS else ()
     roles = [(split, role) for split in column_splits for role in (TRAIN, TEST)]
-    listed_counts = Counter(video.label for video in videos)
-    present_counts = Counter(video.label for video in present)
-    by_role = Counter((video.label, split, video.splits.get(split)) for video in present for split in splits)
-    width = max(len("class"), *(len(printable(label) or "(none)") for label in listed_counts))
+    by_label = videos_by_label(videos, multi_label=multi_label)
+    rows = [(printable(label) or "(none)", by_label[label]) for label in sorted(by_label)]
+    width = max(len("class"), *(len(name) for name, _ in rows))
     role_headers = [f"{split} {role}".rjust(8) for split, role in roles]
     yield "  ".join([f"{'class':<{width}}  listed   there", *role_headers])
-    rows = [(printable(label) or "(none)", [label]) for label in sorted(listed_counts)]
-    rows.append(("all", sorted(listed_counts)))
-    for name, labels in rows:
-        listed_total = sum(listed_counts[label] for label in labels)
-        present_total = sum(present_counts[label] for label in labels)
-        cells = [f"{name:<{width}}", f"{listed_total:>6,}", f"{present_total:>6,}"]
+    for name, listed in [*rows, ("all", list(videos))]:
+        there = [video for video in listed if facts[video.id].status != MISSING]
+        cells = [f"{name:<{width}}", f"{len(listed):>6,}", f"{len(there):>6,}"]
         for split, role in roles:
-            role_total = sum(by_role[label, split, role] for label in labels)
-            cells.append(f"{role_total:>8,}")
+            cells.append(f"{sum(video.splits.get(split) == role for video in there):>8,}")
         yield "  ".join(cells)
     if not column_splits:
         yield ""

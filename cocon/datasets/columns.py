@@ -70,13 +70,14 @@ def to_type(key: str, *names: str) -> str:
     return " ".join(f"--column {key}={shlex.quote(name)}" for name in names)
 
 
-def usual_column(table: Table, key: str, *, events: bool = False) -> str:
+def usual_column(table: Table, key: str, *, events: bool = False, but: Collection[str] = ()) -> str:
     """Return the column that is called ``key`` or has a usual name for it, or "" if there is none.
 
     Args:
         table: the table to look in.
         key: "video" or "label".
         events: whether it lists events. Then ``behaviour`` is a usual name, and wins over ``category``.
+        but: columns that mean something else.
 
     Raises:
         DatasetError: several may be meant.
@@ -89,13 +90,14 @@ def usual_column(table: Table, key: str, *, events: bool = False) -> str:
     elif events and key == "label" and named(table.columns, ["category"]):
         usual |= {"event", "event name", "gesture"}
     meant = set(map(look_alike, usual))
-    candidates = [column for column in table.columns if look_alike(column) in meant]
+    available = [column for column in table.free_columns if column not in but]
+    candidates = [column for column in available if look_alike(column) in meant]
     if len(candidates) > 1:
         raise DatasetError(
             f"{table.place} has no column '{key}'; {' or '.join(map(repr, candidates))} may be meant",
             f"rename one of them to '{key}', or add {' or '.join(to_type(key, name) for name in candidates)}",
         )
-    return next(iter(candidates or named(table.columns, _RARER[key]).values()), "")
+    return next(iter(candidates or named(available, _RARER[key]).values()), "")
 
 
 def split_number(column: str) -> str:
@@ -130,7 +132,7 @@ def rows_of(table: Table, *, literal: bool) -> list[Row]:
             _clear_placeholders(row, table)
         if "video" in row:  # an address counts as a missing file, whose name many outputs repeat
             row["video"] = without_credentials(row["video"])
-        rows.append((f"{table.place}, line {line}", row))
+        rows.append((table.place_of(line), row))
     return rows
 
 

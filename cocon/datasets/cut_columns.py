@@ -40,8 +40,10 @@ def open_range_columns(table: Table, columns: Columns) -> RangeColumns | None:
     """
     if pair := range_columns(table, columns):
         return pair
-    usual = by_side(table.columns, columns)
-    trial_columns = {_TRIAL_WORDS.sub("", name): name for name in table.columns if _TRIAL_WORDS.search(name)}
+    usual = by_side(table.free_columns, columns)
+    trial_columns = {
+        _TRIAL_WORDS.sub("", name): name for name in table.free_columns if _TRIAL_WORDS.search(name)
+    }
     inferred = {
         side: trial_columns[next(iter(candidates))]
         for side, candidates in by_side(list(trial_columns), Columns()).items()
@@ -50,7 +52,7 @@ def open_range_columns(table: Table, columns: Columns) -> RangeColumns | None:
     columns = columns.model_copy(update=inferred)
     if pair := range_columns(table, columns):
         return pair
-    sides = by_side(table.columns, columns)
+    sides = by_side(table.free_columns, columns)
     if not columns.duration:
         # Without a start, a column "length" may be the length of the animal.
         sides["duration"] = {name: unit for name, unit in sides["duration"].items() if "dur" in name.lower()}
@@ -101,7 +103,9 @@ def region_columns(table: Table) -> RegionColumns | None:
     Raises:
         DatasetError: columns describe a region, but no rectangle or more than one.
     """
-    matches = {name: match for name in table.columns if (match := _EDGE.fullmatch(_letters_and_digits(name)))}
+    matches = {
+        name: match for name in table.free_columns if (match := _EDGE.fullmatch(_letters_and_digits(name)))
+    }
     # Names with a prefix, such as "roi_x", take precedence over plain ones.
     explicit = {name: match for name, match in matches.items() if match["area"]}
     sides = {name: match.lastgroup for name, match in (explicit or matches).items()}

@@ -15,15 +15,13 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from cocon.datasets.frame_folders import reading_of
-from cocon.datasets.label_sets import labels_in
+from cocon.datasets.labels.sets import every_label
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import MISSING, REPAIRED, SKIPPED, TEST, TRAIN, Facts, Video, splits_of
-from cocon.datasets.own.folder import unread_columns
-from cocon.datasets.own.label_survey import notes_on_reading
-from cocon.datasets.own.labels import doubtful_labels
 from cocon.datasets.own.layout import LAYOUTS
 from cocon.datasets.own.likely_files import with_likely_file
 from cocon.datasets.own.ranges import check_ends, overlapping
+from cocon.datasets.own.table_survey import notes_on_table
 from cocon.datasets.own.unlabelled import is_untrimmed, why_no_accuracy
 from cocon.datasets.public.other_names import hint_on_other_names
 from cocon.datasets.published import archive_folder
@@ -95,6 +93,7 @@ def check_videos(
     duplicates = _same_files(videos) if settings.own else []
     findings = [
         *against_official(settings, videos),
+        *_single_chosen_class(settings),
         *_spelling_faults(_labels_of(settings, videos)),
         *_table_notes(settings, videos),
     ]
@@ -119,7 +118,7 @@ def check_videos(
             f"{len(files):,} of {total:,} videos are missing, the first of them:\n{examples}",
             hint or advice_on_missing(name, settings),
         )
-    for finding in _classes_without_files(videos, missing):
+    for finding in _classes_without_files(settings, videos, missing):
         log.warning(f"dataset '{name}': {finding.sentence}")
     if not (
         is_untrimmed(settings) or settings.in_place_of_videos
@@ -177,7 +176,7 @@ def find(
     duplicates = _groups_with_same_key(videos, lambda video: facts[video.id].checksum) or _same_files(videos)
     yield from _leaks(duplicates)
     yield from _divided_recordings(duplicates)
-    yield from _several_names(duplicates)
+    yield from _several_names(duplicates, settings.is_multi_label)
     yield from _reencoded_leaks(
         [
             (tested, trained)
@@ -194,7 +193,7 @@ def find(
         )
     folder = settings.root / "videos" if settings.rendered else settings.videos
     second_videos = [Video("", file, "", "", {}) for file in second_files]
-    yield from _stray_files([*videos, *second_videos], folder, _files_of_other_classes(settings))
+    yield from _stray_files([*videos, *second_videos], folder, settings)
 
 
 def _files_of_other_classes(settings: Any) -> set[str]:
@@ -260,6 +259,11 @@ def against_official(settings: Any, videos: Sequence[Video]) -> Iterator[Finding
             )
 
 
+def _single_chosen_class(settings: Any) -> Iterator[Finding]:
+    if len(settings.chosen_classes) == 1:
+        yield Finding("the key 'classes' names one class, so every answer is right; name two or more")
+
+
 def _label_faults(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
     """Report the labels that an evaluation lacks. A data set without any is meant for pretraining."""
     if not any(video.label for video in videos):
@@ -280,9 +284,7 @@ def _label_faults(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
 
 def _labels_of(settings: Any, videos: Sequence[Video]) -> list[str]:
     """Return every label of every video."""
-    if settings.is_multi_label:
-        return [label for video in videos for label in labels_in(video.label)]
-    return [video.label for video in videos if video.label]
+    return every_label((video.label for video in videos), several=settings.is_multi_label)
 
 
 def _spelling_faults(given: Sequence[str]) -> Iterator[Finding]:
@@ -305,13 +307,7 @@ def _spelling_faults(given: Sequence[str]) -> Iterator[Finding]:
 def _table_notes(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
     """Report unread columns of a user's table, and labels that may stand for no class or for several."""
     if settings.kind == "folder":
-        unread = unread_columns(settings) if settings.form == CLIPS else ""
-        sentences = (
-            unread,
-            *doubtful_labels(_labels_of(settings, videos), multi_label=settings.is_multi_label),
-            *notes_on_reading(settings, videos),
-        )
-        yield from (Finding(sentence, serious=False) for sentence in sentences if sentence)
+        yield from (Finding(sentence, serious=False) for sentence in notes_on_table(settings, videos))
 
 
 def _pretraining_faults(settings: Any, videos: Sequence[Video]) -> Iterator[Finding]:
@@ -375,12 +371,14 @@ def _unusable_files(
             )
 
 
-def _classes_without_files(videos: Sequence[Video], missing: Sequence[Video]) -> Iterator[Finding]:
+def _classes_without_files(
+    settings: Any, videos: Sequence[Video], missing: Sequence[Video]
+) -> Iterator[Finding]:
     """Report classes whose videos are all missing, which is hardly chance even if they are few."""
-    listed = Counter(video.label for video in videos)
-    for label, count in Counter(video.label for video in missing if video.label).items():
+    listed = Counter(_labels_of(settings, videos))
+    for label, count in Counter(_labels_of(settings, missing)).items():
         if count == listed[label]:
-            first = next(video.path for video in missing if video.label == label)
+            first = next(video.path for video in missing if label in _labels_of(settings, [video]))
             yield Finding(
                 f"the class '{label}' has no video in {first.parent} ({count:,} listed), so it cannot be "
                 f"learned; the first that is missing: {with_likely_file(first)}"
@@ -439,8 +437,8 @@ def _reencoded_leaks(copies: Sequence[tuple[Video, Video]]) -> Iterator[Finding]
             )
 
 
-def _several_names(duplicates: Sequence[Sequence[Video]]) -> Iterator[Finding]:
-    """Report identical videos that cause no leak. This is serious only if their labels differ."""
+def _several_names(duplicates: Sequence[Sequence[Video]], multi_label: bool) -> Iterator[Finding]:
+    """Report identical videos that cause no leak. This is serious only if a clip gets two classes."""
     same = []
     for group in duplicates:
         # Whole files get the key True, since an empty key would exclude them.
@@ -450,15 +448,19 @@ def _several_names(duplicates: Sequence[Sequence[Video]]) -> Iterator[Finding]:
         examples = named(" = ".join(video.id for video in group) for group in without_leak)
         labels_conflict = any(len({video.label for video in group}) > 1 for group in without_leak)
         also = ", some of them under two labels" if labels_conflict else ""
-        yield Finding(f"the same content has several names{also}: {examples}", serious=labels_conflict)
+        yield Finding(
+            f"the same content has several names{also}: {examples}",
+            serious=labels_conflict and not multi_label,
+        )
 
 
-def _stray_files(videos: Sequence[Video], folder: Path, unused_names: set[str]) -> Iterator[Finding]:
-    """Report files in the folder of another class, and files that no list names, nor ``unused_names``."""
+def _stray_files(videos: Sequence[Video], folder: Path, settings: Any) -> Iterator[Finding]:
+    """Report files in the folder of another class, and files that no list names."""
+    unused_names = _files_of_other_classes(settings)
     by_name: dict[str, list[Video]] = defaultdict(list)
     for video in videos:
         by_name[video.path.name].append(video)
-    labels = {_normalised_label(video.label) for video in videos}
+    labels = set(map(_normalised_label, _labels_of(settings, videos)))
     real_path = cache(os.path.realpath)
 
     def real_location(path: Path | str) -> tuple[str, str]:
@@ -481,7 +483,8 @@ def _stray_files(videos: Sequence[Video], folder: Path, unused_names: set[str]) 
         is_owned = (
             len(owners) == 1 and not owners[0].span and (is_listed or not os.path.lexists(owners[0].location))
         )
-        if is_owned and folder_label in labels and folder_label != _normalised_label(owners[0].label):
+        own_labels = map(_normalised_label, _labels_of(settings, owners))
+        if is_owned and folder_label in labels and folder_label not in own_labels:
             misplaced.append(f"{path} belongs to {owners[0].label}")
         elif not is_listed and path.name not in unused_names:
             unlisted.append(str(path))

@@ -1,20 +1,26 @@
-"""Turns the files, folders and tables on a command line into a list of videos."""
+"""Turns the files, folders and tables of a command line or a Python call into a list of videos."""
 
 import contextlib
 import logging
 import os
-from collections.abc import Iterable
+import tempfile
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
+
+import numpy as np
 
 from cocon.config.schema import Columns
 from cocon.datasets.columns import known_names, usual_column
+from cocon.datasets.labels.reader import LabelReader
+from cocon.datasets.labels.values import as_list
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.layout import LAYOUTS, other_files, read_layout
 from cocon.datasets.partners.offsets import Offsets
 from cocon.datasets.typed_ranges import with_typed_range, without_range
 from cocon.datasets.video_table import read_videos
-from cocon.errors import DatasetError
+from cocon.errors import ConfigError, DatasetError
 from cocon.files.videos import (
     VIDEO_SUFFIXES,
     is_picture_folder,
@@ -24,11 +30,15 @@ from cocon.files.videos import (
     videos_below,
 )
 from cocon.signals.recordings import files_in
+from cocon.text.json_rows import JSON_SUFFIXES
 from cocon.text.tables import open_table
 from cocon.text.terminal import printable
 from cocon.video import Footage
 
 log = logging.getLogger(__name__)
+
+PathLike = str | os.PathLike[str]
+Videos = PathLike | Iterable[PathLike]
 
 _TABLE_SUFFIXES = (".csv", ".tsv", ".txt", ".xlsx", ".xlsm", ".xls")
 #: A larger table among tracks is assumed to hold samples, and is not opened to check that.
@@ -41,6 +51,7 @@ def videos_from(
     root: Path | None = None,
     columns: Columns | None = None,
     signals: bool = False,
+    labels: LabelReader | None = None,
 ) -> list[Video]:
     """Return the videos of files, folders and tables, in the order given. Their files need not exist.
 
@@ -56,10 +67,12 @@ def videos_from(
             beside the table that has its name, whichever has the most of them.
         columns: the names of the tables' columns, where they are not the usual ones.
         signals: whether the recordings are files of a tracker or a sensor instead of videos.
+        labels: the reader of the tables' labels, if these matter. Its ``columns`` then count.
 
     Raises:
         CoConError: there is no video, one is given twice, or a range or a table has a fault.
     """
+    columns = labels.columns if labels else columns
     by_id: dict[str, Video] = {}
     for given in paths:
         refuse_url(os.fspath(given))
@@ -71,8 +84,8 @@ def videos_from(
             videos = _signal_files(path)
         elif os.path.isdir(path) and not is_picture_folder(path):
             videos = _videos_in_folder(path)
-        elif path.suffix.lower() in _TABLE_SUFFIXES:
-            videos = read_videos(path, root, columns)
+        elif path.suffix.lower() in (*_TABLE_SUFFIXES, *JSON_SUFFIXES):
+            videos = read_videos(path, root, columns, labels, completes_names=not signals)
             if not (root or signals):  # a table of tracks may name the videos that were tracked
                 _warn_if_all_are_missing(path, videos)
         else:
@@ -83,6 +96,40 @@ def videos_from(
                 raise DatasetError(f"{where}the video '{video.id}' is given twice", "leave out one of them")
     if not by_id:
         raise DatasetError("no video is given", "name files, folders of videos, or a table")
+    return list(by_id.values())
+
+
+def listed_videos(videos: Videos, signals: bool = False, labels: LabelReader | None = None) -> list[Video]:
+    """Return the videos of a path, of several paths, or of a ``DataFrame``, which is read like a table.
+
+    Unlike on the command line, a path may be given twice. With ``signals``, they are tracks or channels.
+    ``labels`` reads those of tables.
+
+    Raises:
+        CoConError: there is no video, or something else than a path.
+    """
+    frame: Any = videos
+    if hasattr(frame, "to_csv") and len(getattr(frame, "columns", ())) > 1:
+        with tempfile.TemporaryDirectory(prefix="cocon-") as folder:
+            table = Path(folder, "DataFrame.csv")
+            frame.to_csv(table, index=False)
+            return videos_from([table], root=Path(), signals=signals, labels=labels)
+    is_collection = np.iterable(frame) or hasattr(frame, "__array__")
+    paths = as_list(frame) if is_collection and not isinstance(frame, str | os.PathLike) else [frame]
+    if wrong := [path for path in paths if not isinstance(path, str | os.PathLike)]:
+        raise ConfigError(f"a video is given by its path, not as {type(wrong[0]).__name__}")
+    paths = [os.fspath(path) if isinstance(path, os.PathLike) else str(path) for path in paths]
+    if not paths:
+        return videos_from([])  # raises the usual error
+    return [video for path in paths for video in videos_from([path], signals=signals, labels=labels)]
+
+
+def unique_videos(videos: Sequence[Video]) -> list[Video]:
+    """Remove repeated videos. Raise DatasetError if two different videos have the same id."""
+    by_id: dict[str, Video] = {}
+    for video in videos:
+        if by_id.setdefault(video.id, video) != video:
+            raise DatasetError(f"two different videos have the id '{video.id}'", "give one table at a time")
     return list(by_id.values())
 
 

@@ -111,7 +111,7 @@ def range_columns(table: Table, columns: Columns | None = None) -> RangeColumns 
     Raises:
         DatasetError: several columns may be meant.
     """
-    sides = by_side(table.columns, columns or Columns())
+    sides = by_side(table.free_columns, columns or Columns())
     starts = sides[_START]
     ends = sides[_END] or sides[_DURATION]
     pairs = [

@@ -6,18 +6,21 @@ import os
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from cocon.config.schema import Columns
 from cocon.datasets.chunks import extent_of
-from cocon.datasets.columns import Row, check_found, known_names, named, read_rows, to_type, usual_column
-from cocon.datasets.cut_clips import open_clips
+from cocon.datasets.columns import Row, named, read_rows, to_type
 from cocon.datasets.cut_columns import RegionColumns, open_range_columns, refuse_packed_region, region_columns
-from cocon.datasets.label_sets import cell_of, labels_in
+from cocon.datasets.labels.files import completed_names, is_video
+from cocon.datasets.labels.reader import LabelReader
+from cocon.datasets.labels.rows import joined_rows
+from cocon.datasets.labels.table import name_asked_labels, open_videos
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.folder import place_of
+from cocon.datasets.own.levels import role_in_name
 from cocon.datasets.own.ranges import check_ends, with_ranges
-from cocon.datasets.own.wide_labels import join_label_columns
 from cocon.datasets.time_columns import RangeColumns
 from cocon.datasets.typed_ranges import with_typed_range, without_range
 from cocon.errors import DatasetError
@@ -33,13 +36,22 @@ _PART_COLUMNS = ("part", "part number", "order", "chapter", "segment", "file num
 _DURATION_TOLERANCE = 1.0
 
 
-def read_videos(path: Path, root: Path | None = None, columns: Columns | None = None) -> list[Video]:
+def read_videos(
+    path: Path,
+    root: Path | None = None,
+    columns: Columns | None = None,
+    labels: LabelReader | None = None,
+    *,
+    completes_names: bool = False,
+) -> list[Video]:
     """Read the videos of a table, in the order of their first rows.
 
     Args:
-        path: a CSV file or a workbook.
+        path: a CSV file, a workbook, JSON or a list.
         root: the folder that relative paths start from; see :func:`cocon.datasets.inputs.videos_from`.
         columns: the names of the columns, where they are not the usual ones.
+        labels: the reader of the labels, if these matter. Otherwise a column "label" is kept as it is.
+        completes_names: whether the files of ids, and of lists without a header, are looked for at any depth.
 
     Raises:
         DatasetError: the table is missing or has a fault, with its line.
@@ -48,9 +60,15 @@ def read_videos(path: Path, root: Path | None = None, columns: Columns | None = 
         raise DatasetError(f"there is no table {path}", "correct its name")
     columns = columns or Columns()
     folders = [root] if root else [path.with_suffix(""), path.parent]
-    with open_clips(path, {**known_names(columns), "id": ()}, folders, columns) as table:
-        ranges, regions = _name_columns(table, columns)
-        rows = _with_labels_joined(read_rows(table))
+    open_table = labels.open if labels else partial(open_videos, columns=columns)
+    with open_table(path, folders, also=["id"]) as table:
+        table.need("video", hint=f"it needs video; or add {to_type('video', 'NAME')}")
+        if not labels:
+            name_asked_labels(table, columns)
+            table.find("label")
+        ranges, regions = _cutting_columns(table, columns)
+        keys = _keys_of_clips(table, ranges, regions, labels)
+        rows = labels.of_table(table, keys, ranges) if labels else _rows_to_predict(table, keys)
     user_columns = [column for column in table.columns if column in ("label", "group", *table.unread)]
     for where, row in rows:
         if not row["video"]:
@@ -63,6 +81,8 @@ def read_videos(path: Path, root: Path | None = None, columns: Columns | None = 
         (Path(), path.parent, path.with_suffix("")),
         key=lambda folder: sum(os.path.exists(without_range(place_of(folder, name)[1])) for name in names),
     )
+    if completes_names:
+        folder = _complete_names(table, rows, folder, folders)
     part_column = next(iter(named(user_columns, _PART_COLUMNS).values()), "")
     rows_by_video = _rows_by_video(rows, part_column)
     merged = [_merge_cells(video_rows, ranges) for video_rows in rows_by_video]
@@ -77,18 +97,8 @@ def read_videos(path: Path, root: Path | None = None, columns: Columns | None = 
     return [replace(video, id=row.get("id") or video.id) for video, row in zip(videos, merged, strict=True)]
 
 
-def _name_columns(table: Table, columns: Columns) -> tuple[RangeColumns | None, RegionColumns | None]:
-    """Give the table's columns their canonical names, and return those of ranges and of regions."""
-    asked = named(table.columns, columns.names)
-    check_found(table.path, columns, asked)
-    if video := asked.get(columns.video) or usual_column(table, "video"):
-        table.rename(video, "video")
-    table.need("video", hint=f"it needs video; or add {to_type('video', 'NAME')}")
-    if len(columns.label) > 1:
-        join_label_columns(table, [asked[name] for name in columns.label])
-    elif columns.label:
-        table.rename(asked[columns.label[0]], "label")
-    table.find("label")
+def _cutting_columns(table: Table, columns: Columns) -> tuple[RangeColumns | None, RegionColumns | None]:
+    """Return the columns of ranges and of regions, and mark those that mean nothing to us as unread."""
     read = ["id", "video", "label", "group"]
     if ranges := open_range_columns(table, columns):
         side = "begin" if ranges.start else "end"
@@ -104,17 +114,54 @@ def _name_columns(table: Table, columns: Columns) -> tuple[RangeColumns | None, 
     return ranges, regions
 
 
-def _with_labels_joined(rows: Sequence[Row]) -> list[Row]:
-    """Make one row of those that differ only in their labels."""
-    first_rows: dict[tuple[str, ...], dict[str, str]] = {}
-    kept = []
-    for where, row in rows:
-        first = first_rows.setdefault(tuple(cell for column, cell in row.items() if column != "label"), row)
-        if first.get("label") == row.get("label"):
-            kept.append((where, row))
-        else:
-            first["label"] = cell_of(labels_in(first["label"], row["label"]))
-    return kept
+def _keys_of_clips(
+    table: Table, ranges: RangeColumns | None, regions: RegionColumns | None, labels: LabelReader | None
+) -> list[str]:
+    """Return the columns whose cells together name a clip."""
+    keys = ["video"]
+    if ranges:
+        keys += filter(None, [ranges.start, ranges.end])
+    if regions:
+        keys += regions.names
+    if "id" in table.columns:
+        rows = table.peek().values()
+        # A database numbers its rows, also the several of one clip.
+        numbers_rows = len({row["id"] for row in rows}) == len(rows)
+        if not (numbers_rows and labels and labels.several is not False):
+            keys.append("id")
+    return keys
+
+
+def _rows_to_predict(table: Table, keys: Sequence[str]) -> list[Row]:
+    """Return the rows of a table whose labels do not matter. A clip may have a row for each."""
+    rows = read_rows(table)
+    if "label" not in table.columns:
+        return rows
+    distinct = {tuple(row[column] for column in (*keys, "label")) for _, row in rows}
+    return joined_rows(rows, keys) if len(distinct) == len(rows) else rows  # a repeated row is reported
+
+
+def _complete_names(table: Table, rows: Sequence[Row], folder: Path, others: Sequence[Path]) -> Path:
+    """Give the rows the paths of their files, in place, and return the folder that these start from.
+
+    That is ``folder``, unless it has no file of the table, and one of the ``others`` has some further down.
+    """
+    names = {row["video"] for _, row in rows}
+    missing = {name for name in names if not os.path.exists(without_range(place_of(folder, name)[1]))}
+    incomplete = {name for name in missing if not is_video(without_range(Path(name)).name)}
+    if missing == names and (table.is_list or not table.titles):
+        incomplete = missing
+    candidates = [folder]
+    if missing == names:  # a working folder that is unrelated to the table is not searched
+        candidates = (
+            [*others, folder] if table.path.absolute().is_relative_to(folder.absolute()) else list(others)
+        )
+    for candidate in dict.fromkeys(candidates):
+        if completed := completed_names(incomplete, candidate, role_in_name(table.path.stem) or ""):
+            for _, row in rows:
+                row["video"] = completed.get(row["video"], row["video"])
+            return candidate
+    return folder
 
 
 def _rows_by_video(rows: Sequence[Row], part: str) -> list[list[Row]]:

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from cocon.datasets.own.class_counts import are_unequal
+from cocon.datasets.labels.counts import are_unequal
 from cocon.evaluation.audit import Answer
 from cocon.evaluation.intervals import Interval, Sample, class_mean_interval
 from cocon.evaluation.scores import ClassScores

@@ -51,6 +51,7 @@ class MultiLabelMetrics:
         micro_f1: the F1 of all decisions together, in which frequent labels count more.
         chance: the mAP of constant scores, which is the mean frequency of the labels.
         classes: the figures of each label.
+        map_without_none: the mAP of the videos that have any label, as the script of Charades computes it.
     """
 
     n: int
@@ -60,6 +61,7 @@ class MultiLabelMetrics:
     micro_f1: Figure
     chance: float
     classes: dict[str, LabelFigures]
+    map_without_none: float | None = None
 
     @classmethod
     def of(
@@ -110,6 +112,7 @@ class MultiLabelMetrics:
             micro_f1=_mean_figure(pooled_f1, groups_N),
             chance=float(true_NC[:, occurs_C].mean()),
             classes=by_label,
+            map_without_none=float(precisions(true_NC.sum(1) > 0).mean()),
         )
 
     @property

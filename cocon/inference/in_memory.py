@@ -18,8 +18,9 @@ import av
 import cv2
 import numpy as np
 
-from cocon.datasets.arrays import PathLike, listed_videos
 from cocon.datasets.given_views import Rates
+from cocon.datasets.inputs import PathLike, listed_videos
+from cocon.datasets.labels.reader import LabelReader
 from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError
 from cocon.files import full_disk_named
@@ -48,7 +49,12 @@ class Listed(NamedTuple):
 
 @contextlib.contextmanager
 def as_files(
-    videos: Any, rate: Rates | None = None, signals: bool = False, *, keep_frames: bool = False
+    videos: Any,
+    rate: Rates | None = None,
+    signals: bool = False,
+    *,
+    keep_frames: bool = False,
+    labels: LabelReader | None = None,
 ) -> Iterator[Listed]:
     """List any videos. Those in memory have files within the block, and ids such as ``<video 1>``.
 
@@ -57,6 +63,7 @@ def as_files(
         rate: the frames per second of arrays: a number, or the entry ``video``.
         signals: whether paths are those of tracks or channels.
         keep_frames: if all videos are arrays, list them as :class:`GivenFrames`, without files.
+        labels: the reader of the labels in tables, if these matter.
 
     Raises:
         CoConError: there is no video or something else, or frames have no rate or another shape.
@@ -68,7 +75,7 @@ def as_files(
         )
     given = _one_by_one(videos)
     if given is None or not any(map(is_in_memory, given)):
-        yield Listed(listed_videos(videos if given is None else given, signals), rate)
+        yield Listed(listed_videos(videos if given is None else given, signals, labels), rate)
         return
     if signals:
         raise ConfigError("the model reads tracks or channels, and these are given by their paths")
@@ -91,7 +98,7 @@ def as_files(
                     path = path.rename(path.with_suffix(".mjpeg"))
                 listed.append(Video(f"{IN_MEMORY}{number}>", path, "", "", {}))
             else:
-                listed += listed_videos([video])
+                listed += listed_videos([video], labels=labels)
         if any(map(_is_frames, given)) and not any(video.path.is_dir() for video in listed):
             rate = _without_frame_rate(rate)
         yield Listed(listed, rate)

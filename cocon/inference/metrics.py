@@ -9,16 +9,16 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from cocon.datasets.labels.sets import class_named
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.levels import group_in_name
 from cocon.errors import DatasetError
 from cocon.evaluation.intervals import interval_of, too_few_groups
 from cocon.files.folders import shared_parts
-from cocon.inference.class_names import class_folders, class_named, folder_of, label_in_table, unmatched_name
 from cocon.inference.outputs.result import Result
 from cocon.inference.saved_model.learned import Learned
 from cocon.text.terminal import aligned, printable
-from cocon.text.words import counted, listed
+from cocon.text.words import counted
 
 log = logging.getLogger(__name__)
 
@@ -29,66 +29,6 @@ class _Answer(NamedTuple):
     true: Any
     predicted: Any
     group: str
-
-
-def true_labels(videos: Sequence[Video], classes: Collection[str]) -> list[str | None]:
-    """Return the true label of each video, spelled as its class is.
-
-    A video from a table has the label of its row, or None. Any other has that of its class's folder, or else
-    the name of the folder in that place. It has None if its folder is named like a class only by chance.
-
-    Raises:
-        DatasetError: no video has one of the classes.
-    """
-    folders = class_folders(videos, classes)
-    if not any(folders) and not any(class_named(video.label, classes) for video in videos):
-        folders = _folders_of_one_class(videos, classes)
-    beside_classes = {folder.parent for folder in folders if folder}
-    labels: list[str | None] = []
-    unclear = set()
-    for video, folder in zip(videos, folders, strict=True):
-        if video.origin:  # a row of a table
-            name = label_in_table(video, classes)
-        elif folder:
-            name = folder.name
-        else:
-            name = unmatched_name(video, beside_classes) or folder_of(video).name
-        known = class_named(name, classes)
-        if known and not (folder or video.origin):
-            unclear.add(name)
-            labels.append(None)
-        else:
-            labels.append(known or name or None)
-    if set(labels).isdisjoint(classes):
-        other_labels = sorted(set(filter(None, labels)))
-        others = f": their folders or labels are {printable(listed(other_labels))}" if other_labels else ""
-        raise DatasetError(
-            f"no video has one of the classes {', '.join(classes)}{others}",
-            "give a folder with a folder per class, or a table with a column label",
-        )
-    if unclear:
-        log.warning(
-            "%s holds other inputs too and is not taken for a class, so its own videos are not scored",
-            printable(listed(sorted(unclear))),
-        )
-    return labels
-
-
-def _folders_of_one_class(videos: Sequence[Video], classes: Collection[str]) -> list[Path | None]:
-    """Return the nearest folder of a class in each path as typed, for inputs such as ``test/fall/Ann``."""
-    folders = []
-    further_up = set()
-    for video in videos:
-        typed = [Path(os.path.abspath(part)) for part in video.path.parents if part.name not in ("", "..")]
-        candidates = [] if video.origin else [folder_of(video), *typed]
-        folder = next((part for part in candidates if class_named(part.name, classes)), None)
-        folders.append(folder)
-        if folder and folder != folder_of(video):
-            further_up.add(str(folder))
-    if further_up:
-        names = printable(listed(sorted(further_up)))
-        log.warning("no folder inside the inputs names a class, so the true labels are those of %s", names)
-    return folders
 
 
 def true_groups(videos: Sequence[Video], labels: Sequence[str | None]) -> list[str]:

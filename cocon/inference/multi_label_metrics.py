@@ -7,47 +7,15 @@ from typing import Any, Self
 
 import numpy as np
 
-from cocon.config.schema import Columns
-from cocon.datasets.label_sets import cell_of, indicators, labels_in
+from cocon.datasets.labels.sets import cell_of, indicators
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.multi_label import manifest_cells
-from cocon.errors import DatasetError
 from cocon.evaluation.intervals import too_few_groups
 from cocon.evaluation.multi_label_metrics import MultiLabelMetrics
-from cocon.inference.class_names import class_named, label_in_table
 from cocon.inference.outputs.result import Result
-from cocon.text.terminal import aligned, printable
-from cocon.text.words import counted, listed
+from cocon.text.terminal import aligned
+from cocon.text.words import counted
 
 log = logging.getLogger(__name__)
-
-
-def true_label_sets(videos: Sequence[Video], classes: Sequence[str], columns: Columns) -> list[str]:
-    """Return the labels of each video's row, spelled as the classes are, as cells of a manifest.
-
-    Raises:
-        DatasetError: no video has one of the classes.
-    """
-    written = [label_in_table(video, classes) for video in videos]
-    cells = manifest_cells(written, columns, classes)
-    class_of = {label: class_named(label, classes) for label in labels_in(*cells.values())}
-    if not any(class_of.values()):
-        raise DatasetError(
-            f"no video has one of the labels {printable(listed(classes))}",
-            "give a table with a column label, or with a column of 0 and 1 for each label",
-        )
-    if unknown := [label for label, name in class_of.items() if not name]:
-        log.warning("the model has no label %s, so that is not scored", printable(listed(unknown)))
-    true = []
-    for cell in map(cells.__getitem__, written):
-        true.append(cell and cell_of(class_of[label] or label for label in labels_in(cell)))
-    if unlabelled := true.count(""):
-        log.warning(
-            "an empty cell is read as not labelled, which leaves out %s; if it means none of the labels, add "
-            "--column empty=none",
-            counted(unlabelled, "video"),
-        )
-    return true
 
 
 @dataclass(frozen=True)
@@ -62,13 +30,13 @@ class ScoredLabelSets:
     def of(
         cls,
         videos: Sequence[Video],
-        true: Sequence[str],
+        true: Sequence[str | None],
         results: Sequence[Result],
         classes: Sequence[str],
         is_learned: Sequence[bool] | None,
     ) -> Self:
         """Compare each video's result with its cell in ``true``. An unreadable one misses all its labels."""
-        true_NC = indicators(true, classes)
+        true_NC = indicators([cell or "" for cell in true], classes)
         scores_NC = np.array([[result.scores.get(name, 0.0) for name in classes] for result in results])
         given_NC = indicators([cell_of(result.labels) for result in results], classes)
         groups_N = np.array([video.group or video.id for video in videos])
@@ -78,7 +46,7 @@ class ScoredLabelSets:
                 classes, true_NC[rows], scores_NC[rows], given_NC[rows], list(groups_N[rows])
             )
 
-        is_labelled_N = np.array(true) != ""
+        is_labelled_N = np.array([bool(cell) for cell in true])
         is_new_N = is_labelled_N & ~np.array(is_learned or False)
         of_all = metrics(is_labelled_N)
         learned = of_all.n - int(is_new_N.sum())

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from cocon.inference.class_names import class_named
+from cocon.datasets.labels.sets import class_named
 from cocon.inference.outputs.result import Result
 from cocon.inference.saved_model.learned import Learned
 from cocon.text.terminal import aligned, duration, printable

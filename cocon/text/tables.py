@@ -1,4 +1,4 @@
-"""Reads CSV files, Excel workbooks and lists, whatever their encoding, separator and header line.
+"""Reads CSV files, Excel workbooks, JSON and lists, whatever their encoding, separator and header line.
 
 Errors name the file, the line and the cause. Most callers need only :func:`open_table`::
 
@@ -22,6 +22,7 @@ from string import digits, whitespace
 from typing import Any, NamedTuple, TextIO
 
 from cocon.errors import CoConError, DatasetError
+from cocon.text.json_rows import JSON_SUFFIXES, json_rows
 from cocon.text.messages import log_once
 from cocon.text.words import counted, from_latin_1, look_alike
 from cocon.text.workbooks import Uncalculated, read_sheets
@@ -58,11 +59,14 @@ _FIRST_ROWS = 20
 _LIST_DELIMITERS = whitespace + ',;"'
 #: Lines of lists without a header: ``clip.mp4 0``, or a folder of frames, perhaps their number, and a class.
 _FILE_AND_LABEL = re.compile(r"(.+?\.[A-Za-z]\w{1,3}) +([^\s,;|.][^\t,;|.]*)")
+_FILE_AND_LABELS = re.compile(r"([^\t,;|]+?\.[A-Za-z]\w{1,3}) +([^\s,;|.][^\t.]*)")
 #: IsoGD's lists have a colour video, a depth video and a class.
 _TWO_FILES_AND_LABEL = re.compile(r"([^\s,;|]+\.[A-Za-z]\w{1,3}) +([^\s,;|]+\.[A-Za-z]\w{1,3}) +(\w+)")
 #: The name of the middle column of such a list.
 SECOND_VIDEO_COLUMN = "second video"
 _FOLDER_AND_LABEL = re.compile(r"([^\s,;|]+)(?: +\d+)? +(\d+(?: +\d+)*)")
+#: Matches the usual suffixes of videos, which occur in data and not in titles.
+_VIDEO_SUFFIX = re.compile(r"\w\.(mp4|avi|mov|mkv|webm|m4v|mpe?g|wmv|mts)\b", re.IGNORECASE)
 #: Matches errors such as ``#N/A`` and ``#DIV/0!`` in any language, and the ``####`` of a narrow column.
 _SPREADSHEET_ERROR = re.compile(r"#([A-ZА-Я]/[A-ZА-Я]!?|NV|[¡¿]?[^\W\d_a-z]+(/0)?[!?]|###+)")
 
@@ -134,11 +138,12 @@ class Table:
         columns: the names in the header. Known columns have their canonical names.
         titles: those names as they are written; empty if the table has no header.
         names: the known columns, by which the header was found.
-        dialect: how the file was read; None for a workbook or a list.
+        dialect: how the file was read; None for a workbook, JSON or a list.
+        is_list: whether it is a list such as ``clip.mp4 0``.
         has_quoted_cells: whether quotation marks are stripped from each cell, besides those of CSV.
         first_line: the number of the line after the header.
         unread: the columns that the caller ignores, see :meth:`read_only`.
-        sources: the columns that others were computed from, see :meth:`derive`.
+        sources: the columns that others were computed from, see :meth:`derive`. They mean nothing else.
         notes: remarks on how the table was interpreted, which :meth:`say` logs.
     """
 
@@ -150,6 +155,7 @@ class Table:
         self.place = str(path)
         self.titles = header
         self.dialect: Dialect | None = None
+        self.is_list = False
         self.columns = [name.lower() if name.lower() in names else name for name in header]
         # Some programs save quotation marks as part of each cell. If the header has them, strip them from all
         # rows.
@@ -171,6 +177,16 @@ class Table:
                     f"{path} has {count} columns '{name}'", "rename or delete all but one of them"
                 )
 
+    @property
+    def free_columns(self) -> list[str]:
+        """The columns that no other was computed from."""
+        return [column for column in self.columns if column not in self.sources]
+
+    def place_of(self, line: int) -> str:
+        """Return the file and the line of a row, for messages. JSON has entries in the place of lines."""
+        unit = "entry" if self.path.suffix.lower() in JSON_SUFFIXES else "line"
+        return f"{self.place}, {unit} {line}"
+
     def need(self, *names: str, hint: str = "") -> None:
         """Require some columns. A column that is named by a synonym gets its canonical name.
 
@@ -191,8 +207,9 @@ class Table:
         if len(missing) == len(similar) == 1:
             details = f"'{missing[0]}'; rename the column '{similar[0]}'"
         else:
-            header = ",".join(self.columns)[:100]
-            details = f"{' or '.join(map(repr, missing))}; line {self._header_line} is: {header}"
+            header = ",".join(self.titles or self.columns)[:100]
+            heading = f"line {self._header_line} is" if self._header_line and self.titles else "it has"
+            details = f"{' or '.join(map(repr, missing))}; {heading}: {header}"
         raise DatasetError(f"{self.path} has no column {details}", hint)
 
     def find(self, name: str) -> bool:
@@ -204,7 +221,7 @@ class Table:
         if name in self.columns:
             return True
         spellings = {look_alike(synonym) for synonym in (name, *self.names[name])}
-        matches = [column for column in self.columns if look_alike(column) in spellings]
+        matches = [column for column in self.free_columns if look_alike(column) in spellings]
         if len(matches) > 1:
             raise DatasetError(
                 f"{self.path} has no column '{name}'; {' or '.join(map(repr, matches))} may be meant",
@@ -228,6 +245,27 @@ class Table:
         self.columns = list(names)
         self.titles = []
         self.notes.append(f"there are no column names, so the columns are read as {','.join(names)}")
+
+    def reshape(self, columns: Sequence[str], row_of: Callable[[list[str]], list[str]]) -> None:
+        """Replace all columns. A function computes the new cells of each row from its former ones."""
+        self._rows = iter([(line, row_of(row)) for line, row in self._rows])
+        self.columns = list(columns)
+
+    def drop(self, columns: Collection[str]) -> None:
+        """Remove some columns."""
+        width = len(self.columns)
+        dropped = {index for index in range(width) if self.columns[index] in columns}
+
+        def kept(cells: list[str]) -> list[str]:
+            return [cell for index, cell in enumerate(cells) if index not in dropped]
+
+        self.reshape(kept(self.columns), kept)
+
+    def peek_cells(self) -> list[list[str]]:
+        """Return the cells of each row, however many it has. :meth:`rows` can still read them."""
+        rows = list(self._rows)
+        self._rows = iter(rows)
+        return [list(map(cell_text, row)) for _, row in rows]
 
     def peek(self) -> dict[int, dict[str, str]]:
         """Return the cells of all rows, by line and column. :meth:`rows` can still read them."""
@@ -300,6 +338,8 @@ class Table:
     def say(self) -> None:
         """Log how the table was interpreted, if that is unusual and all rows have been read."""
         where = f" from line {self.first_line}" if self.first_line != 2 else ""
+        if self.path.suffix.lower() in JSON_SUFFIXES:
+            where = ""
         if self._row_count is not None and (where or self._format_note or self.notes):
             rows = f"{self.path.name}: {counted(self._row_count, 'row')}{where}{self._format_note}"
             log_once(log, logging.INFO, self.path.absolute(), "; ".join([rows, *self.notes]))
@@ -351,7 +391,7 @@ class Sheet:
 
 @contextlib.contextmanager
 def open_table(path: Path, names: Names) -> Iterator[Table]:
-    """Open the table in a CSV file or an Excel workbook. Anything unusual about it is logged on closing.
+    """Open the table in a CSV file, a workbook or JSON. Anything unusual about it is logged on closing.
 
     CSV may be in UTF-8, UTF-16 or UTF-32 and separated by commas, semicolons, tabs or ``|``. The header is
     the row with the most known column names. Invalid UTF-8 is preserved (surrogateescape), because file
@@ -407,6 +447,9 @@ def _open_readers(path: Path) -> Iterator[tuple[_Readers, list[str]]]:
     if start.startswith(_ZIP):
         sheets = _sheets(path)
         yield [(_in_sheet(name), partial(iter, rows)) for name, rows in sheets.items()], list(sheets)
+        return
+    if path.suffix.lower() in JSON_SUFFIXES:
+        yield [("", partial(iter, json_rows(path, read_text(path))))], [""]
         return
     encoding = _detect_encoding(path, start, DatasetError)
     with path.open(newline="", encoding=encoding, errors="surrogateescape") as handle:
@@ -464,22 +507,29 @@ class _Header(NamedTuple):
             cells if no name is known, and minus the number of cells that begin with a space.
         line: the row's line number.
         columns: its cells.
+        is_regular: whether all the first rows of a CSV file have as many cells, and more than one.
     """
 
     score: tuple[int, int, int]
     line: int
     columns: list[str]
+    is_regular: bool = False
 
     @property
     def has_several_known_names(self) -> bool:
         return self.score[0] > 1
 
+    @property
+    def rank(self) -> tuple[bool, tuple[int, int, int]]:
+        """Higher for a likelier dialect. Split at the lists in its cells, a row may look like a header."""
+        return self.is_regular, self.score
+
 
 def _best_table(path: Path, names: Names, forms: _Readers) -> Table:
     """Return the table of the dialect or sheet that has the most known columns."""
-    candidates = [(_find_header(read(), names), description, read) for description, read in forms]
-    best, description, read = max(candidates, key=lambda candidate: candidate[0].score)
-    tied = {other for header, other, _ in candidates if header.score == best.score} - {description}
+    candidates = [(_find_header(read, names), description, read) for description, read in forms]
+    best, description, read = max(candidates, key=lambda candidate: candidate[0].rank)
+    tied = {other for header, other, _ in candidates if header.rank == best.rank} - {description}
     if tied and best.has_several_known_names:
         raise DatasetError(
             f"{path} has several tables: {' and '.join([description, *sorted(tied)])}",
@@ -499,7 +549,7 @@ def _best_table(path: Path, names: Names, forms: _Readers) -> Table:
 
 
 def _list_entry(text: str) -> re.Match[str] | None:
-    patterns = _TWO_FILES_AND_LABEL, _FILE_AND_LABEL, _FOLDER_AND_LABEL
+    patterns = _TWO_FILES_AND_LABEL, _FILE_AND_LABEL, _FILE_AND_LABELS, _FOLDER_AND_LABEL
     return next(filter(None, (pattern.fullmatch(text) for pattern in patterns)), None)
 
 
@@ -511,10 +561,14 @@ def _is_list(path: Path) -> bool:
 
 def _list_table(path: Path, names: Names) -> Table:
     _, first_row = next(_list_rows(path))
-    if len(first_row) == 2:
-        return Table(path, names, 0, ["video", "label"], _list_rows(path), "each a video and its label")
-    description = "each a video, a second video (for --view NAME=FOLDER) and their label"
-    return Table(path, names, 0, ["video", SECOND_VIDEO_COLUMN, "label"], _list_rows(path), description)
+    columns = ["video", "label"]
+    description = "each a video and its label"
+    if len(first_row) > 2:
+        columns.insert(1, SECOND_VIDEO_COLUMN)
+        description = "each a video, a second video (for --view NAME=FOLDER) and their label"
+    table = Table(path, names, 0, columns, _list_rows(path), description)
+    table.is_list = True
+    return table
 
 
 def _list_rows(path: Path) -> Rows:
@@ -532,21 +586,36 @@ def _list_rows(path: Path) -> Rows:
             )
 
 
-def _find_header(rows: Rows, names: Names) -> _Header:
+def _find_header(read: Callable[[], Rows], names: Names) -> _Header:
     """Return the likeliest header among the first rows."""
     canonical_names = {
         look_alike(spelling): name for name, synonyms in names.items() for spelling in (name, *synonyms)
     }
-    best = _Header(score=(0, 0, 0), line=1, columns=[])
+    first_rows = []
+    is_whole_csv = False
     with contextlib.suppress(DatasetError):  # raised again when all rows are read
-        for line, row in islice(rows, _FIRST_ROWS):
-            known_names = {canonical_names.get(look_alike(_unquoted(cell))) for cell in row} - {None}
-            filled_cells = 0 if known_names else sum(map(bool, row))
-            indented_cells = sum(cell[:1].isspace() for cell in row)
-            score = (len(known_names), filled_cells, -indented_cells)
-            if score > best.score:
-                best = _Header(score, line, row)
-    return best
+        for line_and_row in islice(read(), _FIRST_ROWS):
+            first_rows.append(line_and_row)
+        is_whole_csv = isinstance(read, _CsvReader)
+    best = _Header(score=(0, 0, 0), line=1, columns=[])
+    for line, row in first_rows:
+        known_count = len({canonical_names.get(look_alike(_unquoted(cell))) for cell in row} - {None})
+        if _begins_with_video(row):
+            known_count = 0  # labels may be called like columns
+        if not known_count and _begins_with_video(best.columns):
+            continue  # the rows of data have begun
+        # One title may be empty, as that of pandas' index is.
+        filled_cells = 0 if known_count else sum(map(bool, row[1:])) + 1
+        indented_cells = sum(cell[:1].isspace() for cell in row)
+        score = (known_count, filled_cells, -indented_cells)
+        if score > best.score:
+            best = _Header(score, line, row)
+    widths = {len(row) for _, row in first_rows}
+    return best._replace(is_regular=is_whole_csv and len(widths) == 1 and widths != {1})
+
+
+def _begins_with_video(row: Sequence[str]) -> bool:
+    return bool(row and _VIDEO_SUFFIX.search(row[0]))
 
 
 def _rows(path: Path, reader: Any) -> Rows:

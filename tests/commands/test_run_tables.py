@@ -1,16 +1,19 @@
 """``cocon run FOLDER --table train.txt --table val.txt``, and other lists of other tools."""
 
+from argparse import Namespace
 from pathlib import Path
 
 import pytest
+from snakemake import cli
 
 from benchmarks.video_files import moving, write
 from cocon.commands.run_folder import describe_folder
 from cocon.commands.run_guide import Choices
+from cocon.commands.run_settings import with_settings_of_targets
 from cocon.commands.run_tables import one_table
 from cocon.config.load import load_config
 from cocon.config.schema import FolderDataset
-from cocon.datasets.own.split_lists import splits_of_lists
+from cocon.datasets.labels.split_lists import splits_of_lists
 from cocon.datasets.registry import list_videos
 from cocon.errors import DatasetError
 from tests.commands.test_run import CONFIG, cocon_run
@@ -52,7 +55,7 @@ def test_the_first_list_trains_and_the_second_is_tested() -> None:
 @pytest.mark.parametrize(
     ("names", "expected"),
     [
-        ("k400_val_list.txt k400_train_list.txt", "test train"),
+        ("k400_val_list.txt k400_train_list.txt", "validation train"),
         ("trainlist01.txt val.txt testlist01.txt", "train validation test"),
         ("train.txt interval.txt", ""),
         ("train.txt train.txt", ""),
@@ -71,6 +74,22 @@ def test_tables_of_kinetics_are_joined_with_a_named_column() -> None:
     columns = {"video": "youtube_id"}
     begin(table_of(LISTS, columns=columns), columns=columns)
     assert splits() == ["train", "train", "test", "test"]
+
+
+def test_tables_of_events_are_joined_by_every_run() -> None:
+    for path, names in zip(LISTS, ("ab", "cd"), strict=True):
+        rows = [f"{name}_0_1.mp4,0,0.2,{label}" for label, name in zip(("fall", "run"), names, strict=True)]
+        path.write_text("\n".join(["video,start,end,label", *rows]))
+    begin(table_of(LISTS))
+    assert load_config(CONFIG, Path("videos.yaml")).datasets["videos"].untrimmed
+    assert table_of(LISTS) == Path("videos.lists.csv")
+
+
+def test_a_dry_run_takes_a_separator_back() -> None:
+    begin(table_of(LISTS), columns={"separator": ";"})
+    options = Namespace(config=None, configfile=[], targets=["videos"])
+    config = with_settings_of_targets(cli, options, Choices(columns={"separator": ""}, dry_run=True))
+    assert not config.datasets["videos"].is_multi_label
 
 
 def test_an_edited_list_counts_but_a_dry_run_changes_nothing() -> None:

@@ -9,15 +9,17 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from sklearn.metrics import get_scorer
 
 import cocon
-from cocon.datasets.label_sets import NONE
+from cocon.datasets.labels.sets import NONE
 from cocon.errors import ConfigError
 from cocon.files import read_json
 from cocon.inference.outputs.labelled_video.captions import Captions
 from cocon.inference.outputs.remarks import log_warnings
 from cocon.inference.outputs.result import UNFAMILIAR
 from cocon.inference.views.extraction import Extractor
+from tests.datasets.labels.forms import PRINTED, TABLES
 from tests.inference.persons.test_per_person import bright_tiles
 from tests.inference.project import cocon as command
 from tests.inference.project import write_video
@@ -104,6 +106,29 @@ def test_evaluation(fitted: cocon.VideoClassifier, table: str, capsys: pytest.Ca
     assert fitted.evaluate("new.csv")["classes"]["warm"]["recall"] == pytest.approx(2 / 3)
     assert command("predict", "new.csv", "--model", fitted.folder_, "--evaluate") == 0
     assert "(macro): 90.0 %" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("form", sorted(TABLES | PRINTED))
+def test_evaluate_reads_every_table(fitted: cocon.VideoClassifier, form: str) -> None:
+    labels = {"new/0.mp4": ["<red>", "warm"], "new/1.mp4": ["warm"], "new/2.mp4": []}
+    table, columns = (TABLES | PRINTED)[form](labels)
+    metrics = fitted.evaluate(table, columns=columns)
+    assert (metrics["n"], metrics["micro_f1"]["value"], metrics["map_without_none"]) == (3, 1, 1)
+
+
+def test_the_output_of_a_prediction_can_be_evaluated(
+    fitted: cocon.VideoClassifier, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert command("predict", "new", "--model", fitted.folder_, "--output", "a.csv") == 0
+    assert command("predict", "a.csv", "--model", fitted.folder_, "--evaluate") == 0
+    assert "mAP on 3 clips: 100.0 %" in capsys.readouterr().out
+
+
+def test_scores_of_scikit_learn(fitted: cocon.VideoClassifier) -> None:
+    assert fitted.score("new", [{"<RED>", "Warm"}, {"WARM"}, set()]) == 1
+    y_3C = np.array([[1, 1], [0, 1], [0, 0]])
+    np.testing.assert_array_equal(fitted.decision_function("new") >= 0, y_3C)
+    assert get_scorer("roc_auc")(fitted, "new", y_3C) == 1  # it takes two labels for a binary task
 
 
 def test_a_label_that_no_video_has_is_named(

@@ -376,9 +376,9 @@ class Columns(Section):
     )
     separator: str = Field(
         "",
-        pattern="^(space|.?)$",
-        description="the character between the labels of a clip that has several, or the word space; it "
-        "implies multi_label; empty: whatever clearly separates them",
+        pattern="^(auto|space|and|.?)$",
+        description="what stands between the labels of a clip that has several: a character, space, and, or "
+        "auto for whatever clearly separates them; any of these implies multi_label",
     )
     empty: Literal["unlabelled", "none"] = Field(
         "unlabelled",
@@ -395,6 +395,11 @@ class Columns(Section):
             if getattr(self, key)
         }
         return single | dict.fromkeys(self.label, "label")
+
+    @property
+    def imply_several_labels(self) -> bool:
+        """Whether a separator is named, or several columns of labels."""
+        return bool(self.separator) or len(self.label) > 1
 
     def changed_by(self, changes: Mapping[str, Any] | None) -> Self:
         """Return a copy with some keys changed. Raise ConfigError if a value is invalid."""
@@ -427,7 +432,7 @@ class FolderDataset(OwnDataset):
 
     deprecated: ClassVar[frozenset[str]] = _Dataset.deprecated.union(
         {"budget_by_rows", "from_picture", "ranges", "all_formats", "literal_labels", "legacy_signals"},
-        {"legacy_folders"},
+        {"legacy_folders", "legacy_labels"},
     )
 
     kind: Literal["folder"] = Field(description="your own videos and their table")
@@ -437,8 +442,8 @@ class FolderDataset(OwnDataset):
     table: Path | None = Field(
         None,
         examples=["/path/to/table.csv"],
-        description="CSV or Excel with the columns video, label, split (or split_1, ...), group; null: the "
-        "folders are the classes",
+        description="CSV, Excel or JSON with the columns video, label, split (or split_1, ...), group; "
+        "null: the folders are the classes",
     )
     columns: Columns = Field(
         Columns(), description="how the table is read, where its names are unusual; `--column` sets it"
@@ -526,6 +531,10 @@ class FolderDataset(OwnDataset):
     )
     legacy_signals: bool = Field(False, description="tracks and sensors are read as in release 0.9.0")
     legacy_folders: bool = Field(False, description="folders of splits are recognised as in release 0.13.0")
+    legacy_labels: bool = Field(
+        False,
+        description="labels are read, and clips with several are split, as in release 0.18.0",
+    )
     multi_label: bool = Field(
         False,
         description="a clip may have several labels, or none; `cocon run FOLDER` sets it for such a table",
@@ -551,8 +560,7 @@ class FolderDataset(OwnDataset):
     @property
     def is_multi_label(self) -> bool:
         """Whether ``multi_label`` is set, or ``columns`` names a separator or several columns of labels."""
-        is_implied = bool(self.columns.separator) or len(self.columns.label) > 1
-        return not self.untrimmed and (self.multi_label or is_implied)
+        return not self.untrimmed and (self.multi_label or self.columns.imply_several_labels)
 
     @property
     def idle(self) -> dict[str, str]:

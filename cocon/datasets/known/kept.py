@@ -9,6 +9,7 @@ from cocon.config.schema import Dataset, FolderDataset
 from cocon.datasets.known.files import path_from
 from cocon.datasets.known.store import knows_its_files, read_known_files
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
+from cocon.datasets.own.folder_table import deal_label_sets
 from cocon.datasets.own.levels import Place
 from cocon.datasets.own.new_clips import SplitClip, groups_to_test
 from cocon.datasets.recognition import SeenFile, look_at, recognise
@@ -66,6 +67,23 @@ def with_kept_split(settings: FolderDataset, videos: Sequence[Video]) -> list[Vi
     if not tested_classes or not tested_classes <= learned:
         return None
     return [replace(video, splits={"1": _role(video, tested)}) for video in videos]
+
+
+def with_kept_split_of_sets(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:
+    """Give roles to clips that may have several labels, so that a quarter of the groups is tested.
+
+    Known groups keep their side, unless none was tested or one has got clips of both. Where the table is not
+    ``grouped`` and no whole recording can be tested, single ranges are.
+    """
+    sides = {} if any(video.span for video in videos) else _former_sides(settings, videos)
+    if {TEST} not in sides.values() or {TRAIN, TEST} in sides.values():
+        sides = {}
+    tested = {group for group, roles in sides.items() if TEST in roles}
+    cells = [video.label for video in videos]
+    roles = deal_label_sets([video.group for video in videos], cells, tested, sides.keys() - tested)
+    if TEST not in roles and not grouped:
+        roles = deal_label_sets([video.id for video in videos], cells)
+    return [replace(video, splits={"1": role}) for video, role in zip(videos, roles, strict=True)]
 
 
 def _former_sides(settings: FolderDataset, videos: Sequence[Video]) -> dict[str, set[str]]:

@@ -1,6 +1,6 @@
-"""Lets a file that is listed under several names have one label, and count once.
+"""Lets a file that is listed under several names have the same labels under all, and count once.
 
-The manifest marks such copies, and keeps their labels and roles. Classifiers and tests leave them out.
+The manifest marks such copies, and keeps their roles. Classifiers and tests leave them out.
 Videos that only look the same are a matter of the audit, see :mod:`cocon.datasets.own.copies`.
 """
 
@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from cocon.datasets.identity import fingerprint_of
+from cocon.datasets.labels.sets import NONE, cell_of, labels_in
 from cocon.datasets.manifest import TEST, TRAIN, Facts, Video
 from cocon.text.terminal import printable
 from cocon.text.words import counted, listed
@@ -17,8 +18,13 @@ from cocon.video import Footage
 _NAMED = 3
 
 
-def with_copies_marked(videos: Sequence[Video], facts: Mapping[str, Facts]) -> list[Video]:
-    """Return the videos with their ``copy_of``. Only files that share their size in ``facts`` are read."""
+def with_copies_marked(
+    videos: Sequence[Video], facts: Mapping[str, Facts], *, several: bool = False
+) -> list[Video]:
+    """Return the videos with their ``copy_of``. Only files that share their size in ``facts`` are read.
+
+    If a clip may have ``several`` labels, each copy gets those of all.
+    """
     size_counts = Counter(fact.size for fact in facts.values() if fact.size)
     first_by_content: dict[object, str] = {}
     marked = []
@@ -29,7 +35,16 @@ def with_copies_marked(videos: Sequence[Video], facts: Mapping[str, Facts]) -> l
             content = size, fingerprint_of(video.path), Footage.of(video.path).region, video.span
             first = first_by_content.setdefault(content, video.id)
         marked.append(video if first == video.id else replace(video, copy_of=first))
-    return marked
+    return _with_labels_of_copies(marked) if several else marked
+
+
+def _with_labels_of_copies(videos: Sequence[Video]) -> list[Video]:
+    joined: dict[str, str] = {}
+    for copies in _contradicted(videos).values():
+        cells = [video.label for video in copies]
+        if NONE not in cells:  # that remains a contradiction
+            joined |= dict.fromkeys((video.id for video in copies), cell_of(labels_in(*cells)))
+    return [replace(video, label=joined[video.id]) if video.id in joined else video for video in videos]
 
 
 def original_of(video: Video) -> str:
@@ -70,9 +85,12 @@ def notes_on_copies(manifest: Sequence[Video]) -> list[str]:
         consequence = "They are used for neither training nor testing."
         if _needs_contradicted(manifest):
             consequence = "Too few other clips are left to do without them, so the result means little."
+        advice = "Keep one copy; or, if a clip may have several labels, add --column 'separator=;'."
+        if any(video.label == NONE for copies in contradicted.values() for video in copies):
+            advice = "Keep the copy whose label is right."
         notes.append(
             f"Copies of {counted(len(contradicted), 'file')} have different labels: "
-            f"{listed(examples, _NAMED, quoted=False)}. {consequence} A clip has one class, so keep one copy."
+            f"{listed(examples, _NAMED, quoted=False)}. {consequence} {advice}"
         )
     _, repeated = left_out_copies(manifest)
     if repeated:

@@ -8,43 +8,27 @@ folders say what a video shows.
 import contextlib
 import logging
 import os
-import re
 import unicodedata
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path, PurePosixPath
 
-from cocon.config.schema import Columns, FolderDataset
-from cocon.datasets.columns import (
-    COLUMNS,
-    Row,
-    check_found,
-    known_names,
-    named,
-    read_rows,
-    split_number,
-    to_type,
-    usual_column,
-)
-from cocon.datasets.cut_clips import open_clips
-from cocon.datasets.known.kept import with_kept_split
+from cocon.config.schema import FolderDataset
+from cocon.datasets.columns import COLUMNS, Row, read_rows, split_number
+from cocon.datasets.known.kept import with_kept_split, with_kept_split_of_sets
 from cocon.datasets.known.store import knows_its_files
-from cocon.datasets.label_sets import cell_of, labels_in, rarest_labels
+from cocon.datasets.labels.files import completed_names, has_file
+from cocon.datasets.labels.observers import observer_column
+from cocon.datasets.labels.reader import LabelReader
+from cocon.datasets.labels.rows import check_one_label, merge_repeated, spell_alike
+from cocon.datasets.labels.sets import rarest_labels
+from cocon.datasets.labels.table import need_videos_and_labels
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, role_of
 from cocon.datasets.own.folder_table import deal_splits, on_both_sides, table_from_folder
 from cocon.datasets.own.following import FollowedTable, follow_folders, is_followed
-from cocon.datasets.own.labels import check_one_label
-from cocon.datasets.own.multi_label import manifest_cells, merge_repeated
-from cocon.datasets.own.observers import observer_column, rows_of_reference
 from cocon.datasets.own.ranges import with_ranges
 from cocon.datasets.own.unlabelled import with_unlabelled
-from cocon.datasets.own.wide_labels import (
-    indicator_columns,
-    is_of_charades,
-    join_label_columns,
-    read_as_charades,
-)
 from cocon.datasets.partners.cameras import without_other_media
 from cocon.datasets.partners.compat import pair_by_words
 from cocon.datasets.partners.pairing import pair_files
@@ -53,7 +37,7 @@ from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
 from cocon.datasets.time_columns import RangeColumns, range_columns
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import is_absent
-from cocon.files.videos import RARE_SUFFIXES, VIDEO_SUFFIXES, left_out_in_words, videos_below
+from cocon.files.videos import left_out_in_words, videos_below
 from cocon.signals.recordings import recording_id, signal_at, signals_below
 from cocon.text.tables import SECOND_VIDEO_COLUMN, Table, check_text
 from cocon.text.words import from_latin_1
@@ -86,10 +70,7 @@ def list_videos(settings: FolderDataset) -> list[Video]:
     if is_followed(settings):
         followed = _followed(settings, columns, rows)
         rows = [*followed.rows, *followed.untrained]
-    if settings.table:
-        rows = rows_of_reference(settings.table, rows, settings.columns, ranges)
-    if settings.is_multi_label:
-        rows = _with_label_sets(settings, columns, rows)
+    rows = LabelReader.of_dataset(settings).of_rows(settings.table or settings.videos, columns, rows, ranges)
     if settings.table and settings.use_unlabelled:
         columns, rows = with_unlabelled(settings, columns, rows, ranges, place_of)
     split_columns = columns_of_splits(settings, columns)
@@ -106,22 +87,12 @@ def list_videos(settings: FolderDataset) -> list[Video]:
         return videos
     if not settings.is_multi_label:
         return with_dealt_roles(settings, videos, "group" in columns)
+    if not (settings.folds or settings.legacy_labels):
+        return with_kept_split_of_sets(settings, videos, "group" in columns)
     strata = rarest_labels([video.label for video in videos])
     stand_ins = [replace(video, label=label) for video, label in zip(videos, strata, strict=True)]
     dealt = with_dealt_roles(settings, stand_ins, "group" in columns)
     return [replace(video, splits=stand_in.splits) for video, stand_in in zip(videos, dealt, strict=True)]
-
-
-def _with_label_sets(settings: FolderDataset, columns: Sequence[str], rows: Sequence[Row]) -> list[Row]:
-    """Return the rows with their labels as a manifest holds them. Raises DatasetError for two spellings."""
-    # A class that has a column of its own is a single one, whatever its name holds.
-    cells = manifest_cells((row["label"] for _, row in rows), settings.columns, classes=columns)
-    spellings = {label: {"label": label} for label in labels_in(*cells.values())}
-    spell_alike(list(spellings.items()), "label", settings.table or settings.videos)
-    for written, cell in cells.items():
-        if cell:
-            cells[written] = cell_of(spellings[label]["label"] for label in labels_in(cell))
-    return [(where, row | {"label": cells[row["label"]]}) for where, row in rows]
 
 
 def table_after_following(settings: FolderDataset) -> tuple[list[Row], FollowedTable]:
@@ -147,6 +118,8 @@ def _naming_files(settings: FolderDataset, rows: list[Row]) -> list[Row]:
     """
     folder = settings.videos
     view = settings.in_place_of_videos
+    if not (view or settings.legacy_pairing):
+        rows = _with_completed_names(settings, rows)
     cells = [row["video"] for _, row in rows]
     places = {cell: place_of(folder, cell)[1] for cell in cells if view or not os.path.splitext(cell)[1]}
     exists = os.path.isfile if view else os.path.lexists
@@ -166,6 +139,18 @@ def _naming_files(settings: FolderDataset, rows: list[Row]) -> list[Row]:
     return [(where, row | {"video": names.get(row["video"], row["video"])}) for where, row in rows]
 
 
+def _with_completed_names(settings: FolderDataset, rows: list[Row]) -> list[Row]:
+    """Let an id mean the file of that name. If no row has its file, they may all lie further down."""
+    folder = settings.videos
+    names = {row["video"] for _, row in rows} - {""}
+    incomplete = {name for name in names if not os.path.splitext(name)[1]}
+    if not settings.follow_folders and not any(has_file(folder, name) for name in names):
+        incomplete = names
+    missing = [name for name in incomplete if not has_file(folder, name)]
+    completed = completed_names(missing, folder)
+    return [(where, row | {"video": completed.get(row["video"], row["video"])}) for where, row in rows]
+
+
 def with_dealt_roles(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:
     """Assign roles to videos whose table has no splits: in folds, or with a quarter for testing.
 
@@ -182,29 +167,10 @@ def with_dealt_roles(settings: FolderDataset, videos: Sequence[Video], grouped: 
     return with_kept_split(settings, videos) or _with_auto_split(settings, videos, grouped)
 
 
-def unread_columns(settings: FolderDataset) -> str:
-    """Return a sentence that lists the unread columns of a table of clips, or "" if there are none."""
-    if not settings.table:
-        return ""
-    with open_labels(settings, settings.table) as table:
-        _require_columns(settings, table)
-        select_columns(settings, table)
-    if not table.unread:
-        return ""
-    sentence = f"these columns of {table.path} are not read: {', '.join(table.unread)}"
-    with contextlib.suppress(DatasetError):
-        if not settings.ranges and range_columns(table):
-            sentence += (
-                "; whole files are used: 'ranges: true' in the settings of the dataset "
-                "cuts the ranges, and recomputes its results"
-            )
-    return sentence
-
-
 def in_table(settings: FolderDataset, path: Path) -> tuple[list[str], list[Row], RangeColumns | None]:
     """Read a table, and return its column names, its rows, and the columns of its time ranges."""
     with open_labels(settings, path) as table:
-        _require_columns(settings, table)
+        require_columns(settings, table)
         ranges = select_columns(settings, table)
         if settings.follow_folders:
             table.tell_unread_apart()
@@ -224,10 +190,8 @@ def open_labels(settings: FolderDataset, path: Path) -> Iterator[Table]:
             "write a CSV file with the header 'video,label,split' and one line per video, or leave out "
             "'table:' if the folders are the classes",
         )
-    with open_clips(path, known_names(settings.columns), [settings.videos], settings.columns) as table:
-        if names := _guess_header(path, table.columns):
-            table.name_columns(names)
-        _name_video_and_label(table, settings.columns)
+    with LabelReader.of_dataset(settings).open(path, [settings.videos]) as table:
+        need_videos_and_labels(table)
         yield table
 
 
@@ -236,7 +200,7 @@ def has_several_splits(settings: FolderDataset, table: Table) -> bool:
     return bool(settings.folds) or any(map(split_number, table.columns))
 
 
-def _require_columns(settings: FolderDataset, table: Table) -> None:
+def require_columns(settings: FolderDataset, table: Table) -> None:
     """Raise DatasetError unless a table of clips has videos, labels and, if the settings need it, a split."""
     if has_several_splits(settings, table):
         table.need("video", "label")
@@ -266,58 +230,6 @@ def select_columns(settings: FolderDataset, table: Table) -> RangeColumns | None
         read += [ranges.start, ranges.end]
     table.read_only(read)
     return ranges
-
-
-def _name_video_and_label(table: Table, columns: Columns) -> None:
-    """Find the columns of videos and labels, and rename them to "video" and "label".
-
-    Raises:
-        DatasetError: a column that the user has named is missing, or one of the two cannot be found.
-    """
-    asked = named(table.columns, columns.names)
-    check_found(table.path, columns, asked)
-    if video := asked.get(columns.video) or usual_column(table, "video"):
-        table.rename(video, "video")
-    if len(columns.label) > 1:
-        join_label_columns(table, [asked[name] for name in columns.label])
-    elif label := asked.get("".join(columns.label)) or usual_column(table, "label"):
-        table.rename(label, "label")
-    elif is_of_charades(table.columns):
-        read_as_charades(table)
-    elif video and (classes := indicator_columns(table)):
-        join_label_columns(table, classes)
-    others = [column for column in table.columns if column and column not in COLUMNS]
-    if others:
-        for key in ("video", "label"):
-            options = " or ".join(to_type(key, other) for other in others[:3])
-            if key == "label" and len(others) > 1:
-                options += ", or several of these if a clip has a label in each"
-            table.need(key, hint=f"it needs video,label; or add {options}")
-
-
-def _guess_header(path: Path, cells: Sequence[str]) -> list[str]:
-    """Infer column names from a first line that is a row of data. Return [] if it is a real header."""
-    suffixes = (*VIDEO_SUFFIXES, *RARE_SUFFIXES)
-    if len(cells) == 2 and cells[1].isdecimal() and re.search(r"\D\d", cells[0]):  # AUTSL: signer0_sample1,41
-        return ["video", "label"]
-    if "video" in cells or not any(cell.lower().endswith(suffixes) for cell in cells):
-        return []
-    names = []
-    for cell in cells:
-        if cell.lower().endswith(suffixes):
-            names.append("video")
-        elif role_of(cell):
-            names.append("split")
-        else:
-            names.append("label" if cell else "")
-    if names == ["video"]:
-        raise DatasetError(f"{path} lists videos without labels", f"write a label after each: '{cells[0]} 0'")
-    if sorted(filter(None, names)) not in (["label", "video"], ["label", "split", "video"]):
-        raise DatasetError(
-            f"the first line of the table is a data row: {','.join(cells)}",
-            "write the names of the columns above it: video,label,split",
-        )
-    return names
 
 
 def _rows_from_folders(settings: FolderDataset) -> tuple[list[str], list[Row], None]:
@@ -372,42 +284,6 @@ def columns_of_splits(settings: FolderDataset, columns: Sequence[str]) -> dict[s
     if "0" in by_split:
         raise DatasetError(f"{table} has the column '{by_split['0']}'", "number the splits from 1 on")
     return {str(number): by_split[str(number)] for number in range(1, last + 1)}
-
-
-def spell_alike(rows: Sequence[Row], column: str, source: Path) -> None:
-    """Unify, in place, the values of a column that differ only in their Unicode form.
-
-    Args:
-        rows: the rows of a table.
-        column: "label" or "group".
-        source: the table or folder, for messages.
-
-    Raises:
-        DatasetError: two words differ in capitals or blanks only.
-    """
-    seen: dict[str, str] = {}
-    forms: dict[str, set[str]] = {}
-    # Groups that are named after their single video may be similar, as file names can be. The video may have
-    # moved since.
-    files = (row.get("video", "") for _, row in rows if column == "group")
-    file_stems = {unicodedata.normalize("NFC", file.rpartition(".")[0]) for file in files}
-    if column == "group":
-        file_stems |= {
-            unicodedata.normalize("NFC", row[column]) for _, row in rows if "/" in row.get(column, "")
-        }
-    for word in sorted({row.get(column, "") for _, row in rows}):
-        composed = unicodedata.normalize("NFC", word)
-        forms.setdefault(composed, set()).add(word)
-        other = seen.setdefault("".join(composed.lower().split()), composed)
-        if other != composed and not {other, composed} <= file_stems:
-            raise DatasetError(
-                f"{source} has the {column}s '{other}' and '{composed}'",
-                f"write one {'class' if column == 'label' else column} in one way everywhere",
-            )
-    replacements = {word: composed for composed, words in forms.items() if len(words) > 1 for word in words}
-    if replacements:
-        for _, row in rows:
-            row[column] = replacements.get(row[column], row[column])
 
 
 def video_of(

@@ -4,14 +4,15 @@ import math
 import os
 import re
 from collections import Counter, defaultdict
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from itertools import compress
 from pathlib import Path, PurePosixPath
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.columns import EMPTY
-from cocon.datasets.label_sets import labels_in, rarest_labels
+from cocon.datasets.labels.held_out import groups_to_hold_out
+from cocon.datasets.labels.sets import labels_in, rarest_labels
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
 from cocon.datasets.own.levels import FolderLevels, Place, group_in_name
 from cocon.errors import DatasetError
@@ -209,12 +210,15 @@ def _table_of_places(
     return replace(table, rows=tuple(rows), split_by_folders=are_split)
 
 
-def table_from_videos(videos: Sequence[Video], *, multi_label: bool = False) -> tuple[Path, FolderTable]:
+def table_from_videos(
+    videos: Sequence[Video], *, multi_label: bool = False, legacy: bool = False
+) -> tuple[Path, FolderTable]:
     """Split videos that have their labels, as :func:`table_from_folder` splits a folder by content.
 
     Args:
         videos: the videos in any order. A ``group`` that is empty or equals the id is ignored.
-        multi_label: whether their labels are cells of :mod:`cocon.datasets.label_sets`.
+        multi_label: whether their labels are cells of :mod:`cocon.datasets.labels.sets`.
+        legacy: the data set's ``legacy_labels``.
 
     Returns:
         The absolute folder that all of them are below, and their table.
@@ -240,6 +244,10 @@ def table_from_videos(videos: Sequence[Video], *, multi_label: bool = False) -> 
     # Ranges of one file would look like copies of each other.
     are_whole_files = not any(video.span for video in videos)
     table = _build_table(folder, files, labels, groups, split, by_content=are_whole_files, rare_classes=True)
+    if multi_label and not legacy:
+        roles = deal_label_sets([row.group for row in table.rows], cells)
+        dealt = (replace(row, split=role) for row, role in zip(table.rows, roles, strict=True))
+        table = replace(table, rows=tuple(dealt))
     if multi_label:
         table = replace(table, labels=tuple(labels_in(*cells)), without_test=())
     rows = (
@@ -389,6 +397,29 @@ def deal_splits(groups: Sequence[str], labels: Sequence[str], *, spare_rare: boo
     for label in sorted(groups_by_class, key=lambda label: (training_groups[label], label)):
         test_more(label, round(len(groups_by_class[label]) / TEST_ONE_IN), 0.5 if spare_rare else 0)
         test_more(label, 1, 0)
+    return _roles(groups, labels, tested)
+
+
+def deal_label_sets(
+    groups: Sequence[str], cells: Sequence[str], tested: Collection[str] = (), trained: Collection[str] = ()
+) -> list[str]:
+    """Return a role for each video that may have several labels. A quarter of the labelled groups is tested.
+
+    Args:
+        groups: the group of each video.
+        cells: its labels, as in a manifest.
+        tested: groups that are tested in any case.
+        trained: groups that never are.
+    """
+    labels_by_group: dict[str, set[str]] = defaultdict(set)
+    for group, cell in zip(groups, cells, strict=True):
+        if cell:
+            labels_by_group[group].update(labels_in(cell) or [cell])
+    last_first = {group: labels_by_group[group] for group in sorted(labels_by_group, key=natural_key)[::-1]}
+    return _roles(groups, cells, {*tested, *groups_to_hold_out(last_first, TEST_ONE_IN, tested, trained)})
+
+
+def _roles(groups: Sequence[str], labels: Sequence[str], tested: Collection[str]) -> list[str]:
     roles = []
     for group, label in zip(groups, labels, strict=True):
         if group in tested:

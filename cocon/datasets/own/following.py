@@ -20,10 +20,12 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import PurePosixPath
 
-from cocon.config.schema import Dataset, FolderDataset
+from cocon.config.schema import Columns, Dataset, FolderDataset
 from cocon.datasets.columns import EMPTY, Row, split_number
+from cocon.datasets.labels.cells import manifest_cells
+from cocon.datasets.labels.sets import cell_of, labels_in
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, role_of
-from cocon.datasets.own.class_names import ClassNames, Labelled
+from cocon.datasets.own.class_names import ClassNames, Labelled, renamed_classes
 from cocon.datasets.own.folder_table import clips_below, natural_key
 from cocon.datasets.own.known_clips import (
     KnownClip,
@@ -233,6 +235,7 @@ class _Merge:
         self._folder = settings.videos
         self._table = settings.table
         self._columns = columns
+        self._of_label_sets = settings.columns if settings.is_multi_label else None
         self._has_one_split = "split" in columns and not settings.folds
         self._rows_by_path = rows_by_path
         self._listed = len(rows_by_path)
@@ -324,6 +327,8 @@ class _Merge:
             new += [clip for clip in known if clip.place.label and _is_untouched(clip)]
         classes = {clip.place.label for clip in clips}
         _undo_merged_classes(known, classes)
+        if self._of_label_sets:
+            _rename_among_several(known, classes, self._of_label_sets)
         names = ClassNames.of(
             [_labelled(clip, cells) for clip in known for _, cells in clip.rows[:1]], classes
         )
@@ -455,6 +460,17 @@ def _undo_merged_classes(clips: Sequence[_Clip], classes: Collection[str]) -> No
         if label is not None:
             cells["label"] = label
             clip.label_folder = clip.place.label
+
+
+def _rename_among_several(clips: Sequence[_Clip], classes: Collection[str], columns: Columns) -> None:
+    """Give a class whose folder has been renamed its new name in the cells with several labels, in place."""
+    renamed = renamed_classes(((clip.label_folder, clip.place.label) for clip in clips), classes)
+    rows = [cells for clip in clips for _, cells in clip.rows] if renamed else []
+    label_sets = manifest_cells((cells["label"] for cells in rows), columns, [*classes, *renamed])
+    for cells in rows:
+        labels = labels_in(label_sets[cells["label"]])
+        if len(labels) > 1 and not renamed.keys().isdisjoint(labels):
+            cells["label"] = cell_of(renamed.get(label, label) for label in labels)
 
 
 def _labelled(clip: _Clip, cells: Mapping[str, str]) -> Labelled:

@@ -156,7 +156,9 @@ def why_no_accuracy(settings: Dataset, videos: Sequence[Video]) -> str:
         reason = "all test videos belong to one class"
     else:
         return ""
-    return (
-        f"There is no accuracy yet: {reason}. Label videos that are drawn at random and give them the split "
-        "'test'; `cocon suggest` draws them."
-    )
+    advice = "Label videos that are drawn at random and give them the split 'test'"
+    if settings.is_multi_label:
+        advice += "; a label can be tested once clips of two groups have it."
+    else:
+        advice += "; `cocon suggest` draws them."
+    return f"There is no accuracy yet: {reason}. {advice}"

@@ -5,6 +5,7 @@ import contextlib
 from cocon.config.schema import FolderDataset
 from cocon.datasets.columns import known_names, usual_column
 from cocon.datasets.cut_columns import open_range_columns, region_columns
+from cocon.datasets.own.folder import open_labels
 from cocon.datasets.own.layout import read_layout
 from cocon.errors import DatasetError
 from cocon.text.tables import Table, open_table
@@ -41,10 +42,12 @@ def refuse_unobeyed(settings: FolderDataset) -> None:
 
 def _table_of_videos(settings: FolderDataset) -> Table | None:
     """Return the data set's table, or None if it is a folder or has no column of videos."""
-    if settings.table and settings.table.is_file():
-        with (
-            contextlib.suppress(DatasetError),
-            open_table(settings.table, known_names(settings.columns)) as table,
-        ):
+    if not (settings.table and settings.table.is_file()):
+        return None
+    with contextlib.suppress(DatasetError):
+        if not settings.untrimmed:  # a class may be called "stop" or "left"
+            with open_labels(settings, settings.table) as table:
+                return table
+        with open_table(settings.table, known_names(settings.columns)) as table:
             return table if settings.columns.video or usual_column(table, "video") else None
     return None

@@ -12,12 +12,12 @@ import numpy as np
 
 from cocon.classifiers.clips.adaptation import UNLABELLED, adapt_classifiers
 from cocon.classifiers.clips.novelty import Novelty
+from cocon.datasets.labels.folders import with_known_labels
 from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError, DatasetError
 from cocon.files.checked import read_npz
 from cocon.files.folders import shared_parts
-from cocon.inference.adaptation.clips import NewClips, read_clips
-from cocon.inference.adaptation.labels import class_indices, with_known_labels
+from cocon.inference.adaptation.clips import NewClips, class_indices, read_clips
 from cocon.inference.adaptation.recordings import (
     SHIFT_AT_HOME,
     adaptable,

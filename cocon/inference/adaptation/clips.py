@@ -11,11 +11,10 @@ from typing import NamedTuple
 
 import numpy as np
 
-from cocon.classifiers.clips.adaptation import check_enough_clips
+from cocon.classifiers.clips.adaptation import UNLABELLED, check_enough_clips
 from cocon.classifiers.clips.balance import balanced_sample
 from cocon.datasets.chunks import chunks_of, extent_of, within
 from cocon.datasets.manifest import Video
-from cocon.inference.adaptation.labels import class_indices
 from cocon.inference.labeller import Labeller, concatenated
 from cocon.inference.views.features import AT_ONCE
 from cocon.inference.views.kept_chunks import CHUNKS_AT_ONCE, EncodedChunk, KeptChunks
@@ -130,3 +129,8 @@ def _extracted(labeller: Labeller, pieces: Sequence[_Piece]) -> Iterator[tuple[_
     for batch, clip, at_once in ((whole, None, AT_ONCE), (uncut, labeller.timeline_clip, CHUNKS_AT_ONCE)):
         videos = [piece.video for piece in batch]
         yield from zip(batch, labeller.features.of_videos(videos, labeller.views, clip, at_once), strict=True)
+
+
+def class_indices(videos: Sequence[Video], classes: Sequence[str]) -> np.ndarray:
+    """Return the index of each video's label among the classes, or ``UNLABELLED``, (N,)."""
+    return np.array([classes.index(video.label) if video.label else UNLABELLED for video in videos], int)

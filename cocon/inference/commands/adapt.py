@@ -19,6 +19,7 @@ from cocon.commands.arguments import (
     add_device,
     add_interpreters,
     add_views,
+    columns_of,
     videos_of,
     views_of,
 )
@@ -64,8 +65,8 @@ def run(args: argparse.Namespace) -> None:
 
 
 def _adapt(args: argparse.Namespace) -> Outcome:
+    from cocon.datasets.labels.folders import with_folder_labels
     from cocon.inference.adaptation.adapt import adapt_model, check_adaptable
-    from cocon.inference.adaptation.labels import with_folder_labels
     from cocon.inference.observed import with_signals
     from cocon.inference.readings import reading_for
     from cocon.inference.saved_model.load import Model
@@ -73,7 +74,8 @@ def _adapt(args: argparse.Namespace) -> Outcome:
     with Model(args.model, machine_of(args), args.batch_size) as model:
         check_adaptable(model)
         with reading_for(model.config, views_of(args)).applied():
-            videos = with_signals(videos_of(args, model.config.reads_signals), model, views_of(args))
+            labels = None if model.untrimmed else model.config.label_reader(columns_of(args))
+            videos = with_signals(videos_of(args, model.config.reads_signals, labels), model, views_of(args))
             videos = with_folder_labels(videos, model.config.classes, quiet=model.untrimmed)
             return adapt_model(model, videos, args.output)
 

@@ -39,6 +39,7 @@ from cocon.inference.views.worker import head_start
 from cocon.text.terminal import say
 
 if TYPE_CHECKING:
+    from cocon.datasets.labels.reader import LabelReader
     from cocon.datasets.manifest import Video
     from cocon.inference.outputs.results import Results
     from cocon.inference.predictor import Predictor
@@ -213,10 +214,12 @@ def _from_videos(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels
     reading = Reading()
     if model:
         reading = reading_for(model.config, GivenViews() if args.labels else views_of(args))
+    labels = _label_reader(args, model) if args.evaluate and not args.timeline else None
     with reading.applied():
-        videos = (
-            videos_from(args.videos, signals=reads_signals) if args.table else videos_of(args, reads_signals)
-        )
+        if args.table:
+            videos = videos_from(args.videos, signals=reads_signals)
+        else:
+            videos = videos_of(args, reads_signals, labels)
     if args.labels:
         warn_if_given(
             args,
@@ -289,6 +292,16 @@ def _decoded(args: argparse.Namespace, results: Results) -> Results:
     return results.decode(args.threshold, args.min_duration)
 
 
+def _label_reader(args: argparse.Namespace, model: Model | None) -> LabelReader:
+    """Return the reader of the true labels of whole videos."""
+    from cocon.config.schema import Columns
+    from cocon.datasets.labels.reader import LabelReader
+
+    if model and not args.labels:
+        return model.config.label_reader(columns_of(args))
+    return LabelReader(Columns().changed_by(columns_of(args)), several=False, classes=args.labels or ())
+
+
 def _evaluation(
     args: argparse.Namespace, videos: Sequence[Video], predictor: Predictor, model: Model | None
 ) -> tuple[Callable[[Results], str], TrueLabels]:
@@ -298,10 +311,9 @@ def _evaluation(
         describe,
         describe_refusals,
         true_groups,
-        true_labels,
         warn_if_unknown,
     )
-    from cocon.inference.multi_label_metrics import ScoredLabelSets, true_label_sets
+    from cocon.inference.multi_label_metrics import ScoredLabelSets
     from cocon.inference.timeline_metrics import scored_timelines
     from cocon.timelines.prediction.true_events import true_events
 
@@ -313,15 +325,15 @@ def _evaluation(
         training = model.config.table if model else {}
         annotated = true_events(Path(args.videos[0]), args.table, training, columns_of(args), args.unmarked)
         return lambda results: scored_timelines(annotated, results, classes, learned).describe(), {}
-    if model and predictor.label_thresholds:
-        cells = true_label_sets(videos, classes, model.config.columns.changed_by(columns_of(args)))
+    true = replace(_label_reader(args, model), classes=classes).of_videos(videos)
+    true_by_id = {video.id: label for video, label in zip(videos, true, strict=True)}
+    if predictor.label_thresholds:
 
         def figures(results: Results) -> str:
             is_learned = learned.among(videos) if learned else None
-            return ScoredLabelSets.of(videos, cells, results, classes, is_learned).describe()
+            return ScoredLabelSets.of(videos, true, results, classes, is_learned).describe()
 
-        return figures, {video.id: cell for video, cell in zip(videos, cells, strict=True)}
-    true = true_labels(videos, classes)
+        return figures, true_by_id
 
     def accuracies(results: Results) -> str:
         predicted = [result.label for result in results]
@@ -332,7 +344,7 @@ def _evaluation(
             text += f"\n{describe_refusals(true, results, classes)}"
         return text
 
-    return accuracies, {video.id: label for video, label in zip(videos, true, strict=True)}
+    return accuracies, true_by_id
 
 
 @contextlib.contextmanager

@@ -1,6 +1,6 @@
 """``model.json``: the settings of a model and the checksums of its other files."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any, Final, Literal
 
@@ -9,6 +9,7 @@ from pydantic import Field
 from cocon.config.compat.releases import number
 from cocon.config.schema import Clip, Columns, PositiveInt, Section
 from cocon.config.schema.observed import ObservedName
+from cocon.datasets.labels.reader import LabelReader
 from cocon.errors import CheckpointError
 from cocon.export.folder import FolderFormat
 from cocon.export.observed import ObservedConfig
@@ -112,6 +113,10 @@ class ModelConfig(Section):
     def columns(self) -> Columns:
         """How the table of its training was read, as far as ``table`` says."""
         return Columns().changed_by(self.table.get("columns"))
+
+    def label_reader(self, columns: Mapping[str, Any] | None = None) -> LabelReader:
+        """Return the reader of new videos' true labels. ``columns`` says what differs from the training."""
+        return LabelReader(Columns().changed_by(columns), self.multi_label, self.classes, noted=self.columns)
 
     @property
     def unadapted_checksum(self) -> str:

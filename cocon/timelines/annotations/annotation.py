@@ -9,14 +9,14 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 from cocon.config.schema import Columns
-from cocon.datasets import label_sets
+from cocon.datasets.labels import sets
 from cocon.errors import DatasetError
 from cocon.text.tables import cell_text, check_text
 from cocon.text.terminal import printable
 from cocon.timelines.annotations.video_names import VideoNames
 
 #: The label of time that was watched, and in which nothing happens.
-NONE = label_sets.NONE
+NONE = sets.NONE
 #: Time that nobody watched has an empty label. Annotation tools need a name for it, and get this one.
 UNWATCHED = "not annotated"
 #: The author that we write into files, and by which we recognise them.

@@ -182,8 +182,8 @@ def _has_times(sheet: Sheet, context: Context, video: str, label: str, times: Ra
     """
     table = sheet.table(known_names(context.columns, events=True))
     # The likeliest classes of a video, as we write them, have a row and a score each.
-    others = [column for column in table.columns if column not in ("", video, label, "group", "score")]
-    if not others:
+    others = [column for column in table.columns if column not in ("", video, label, "group", "score", "id")]
+    if not others or (context.columns.separator and not times):
         return False
     table.read_only([video, label])
     first_rows: dict[str, dict[str, str]] = {}
@@ -197,7 +197,8 @@ def _has_times(sheet: Sheet, context: Context, video: str, label: str, times: Ra
             options = " ".join(map(to_type, ("start", "end"), differing))
             raise DatasetError(
                 f"{sheet.place} has several rows of {row[video]}, and no column 'start'",
-                f"if {listed(differing[:2])} says when, add {options}",
+                f"if {listed(differing[:2])} says when, add {options}; "
+                "if they are the labels of one clip, add --column 'separator=;'",
             )
     return False
 

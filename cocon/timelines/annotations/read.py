@@ -14,12 +14,13 @@ from itertools import islice
 from pathlib import Path
 
 from cocon.config.schema import Columns
-from cocon.datasets.columns import check_found
+from cocon.datasets.columns import check_found, known_names, usual_column
 from cocon.errors import DatasetError
 from cocon.files.written import is_unchanged
 from cocon.signals.recordings import signal_at
+from cocon.text.json_rows import JSON_HINT
 from cocon.text.messages import log_once
-from cocon.text.tables import Sheet, open_sheets
+from cocon.text.tables import Sheet, open_sheets, open_table
 from cocon.text.terminal import printable
 from cocon.text.words import counted, listed
 from cocon.timelines.annotations import boris, foreign, per_frame
@@ -152,7 +153,7 @@ def read_annotations(
         _parse_file(path, context, parsed)
     exports = parsed.exports
     if not exports:
-        _check_is_table(source, parsed)
+        _check_is_table(source, parsed, columns)
         return None
     check_found(source, columns, {name for export in exports for name in export.named})
 
@@ -245,7 +246,11 @@ def _parse_file(path: Path, context: Context, parsed: _ParsedFiles) -> None:
         elif suffix == ".json":
             content = read_json(path)
             foreign.check_json(path, content)
-            add(read_label_studio(path, content, context), str(path))
+            export = read_label_studio(path, content, context)
+            if export is None and not context.in_folder and _is_table_in_json(path, context.columns):
+                with open_sheets(path) as (sheet,):
+                    export = read_event_table(sheet, context)
+            add(export, str(path))
         elif context.in_folder and (
             suffix == ".xml" or (suffix in _AMBIGUOUS_SUFFIXES and not _is_text(path))
         ):
@@ -287,15 +292,24 @@ def _read_sheet(sheet: Sheet, context: Context) -> Export | None:
     return read_event_table(sheet, context)
 
 
-def _check_is_table(source: Path, parsed: _ParsedFiles) -> None:
+def _is_table_in_json(path: Path, columns: Columns) -> bool:
+    """Return whether JSON is a list of objects that have a video or a label."""
+    with contextlib.suppress(DatasetError), open_table(path, known_names(columns)) as table:
+        return bool(columns.names or usual_column(table, "video") or usual_column(table, "label"))
+    return False
+
+
+def _check_is_table(source: Path, parsed: _ParsedFiles, columns: Columns) -> None:
     """Raise DatasetError unless a source without annotations may be a table of videos."""
-    is_table = source.is_file() and source.suffix.lower() != ".json"
+    is_table = source.is_file() and (source.suffix.lower() != ".json" or _is_table_in_json(source, columns))
     if is_table and (not parsed.refused or any(isinstance(error, NoTimesError) for error in parsed.refused)):
         return
     if parsed.refused:
         error = parsed.refused[0]
         others = f"; {source} holds no other annotations" if source.is_dir() else ""
         raise DatasetError(error.message + others, error.hint)
+    if source.suffix.lower() == ".json":
+        raise DatasetError(f"{source} is neither an export of Label Studio nor a list of videos", JSON_HINT)
     raise DatasetError(
         f"{source} holds no annotations", f"give an export of {_FORMATS}, or a table of events"
     )

@@ -8,7 +8,7 @@ from itertools import pairwise
 from pathlib import Path
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.cut_clips import table_of_cut_clips
+from cocon.datasets.labels.table import only_seems_to_have_times
 from cocon.datasets.own.layout import layout_to_train
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import measured
@@ -34,7 +34,7 @@ def annotations_of(settings: FolderDataset) -> Reading | None:
     if view := settings.in_place_of_videos:  # Events are placed by the clocks of these files.
         key += repr((settings.observed[view], settings.legacy_signals))
     may_be_clips = not settings.untrimmed and (key, False) not in cache
-    if may_be_clips and table_of_cut_clips(settings.table, settings.videos, settings.columns):
+    if may_be_clips and only_seems_to_have_times(settings.table, settings.videos, settings.columns):
         return None
     reading = cache.get((key, settings.untrimmed)) or read_annotations(
         settings.table,

@@ -9,9 +9,10 @@ from typing import NamedTuple
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.columns import Row, read_rows
+from cocon.datasets.labels.cells import combined_labels
+from cocon.datasets.labels.rows import spell_alike
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video, role_of
 from cocon.datasets.own import folder
-from cocon.datasets.own.labels import combined_labels
 from cocon.datasets.own.layout import layout_to_train, of_recordings
 from cocon.datasets.own.ranges import check_ends
 from cocon.errors import DatasetError
@@ -66,7 +67,7 @@ def read_table(settings: FolderDataset, *, needs_event: bool = False, reading: R
             }
     column_of = folder.columns_of_splits(settings, columns)
     for column in ("label", "group"):
-        folder.spell_alike(cells, column, settings.table)
+        spell_alike(cells, column, settings.table)
     rows = []
     for (where, row), span in zip(cells, spans, strict=True):
         roles = {column: row.get(column) or TRAIN for column in column_of.values() if not settings.folds}

@@ -15,9 +15,9 @@ from cocon.config.schema.observed import ObservedView
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TRAIN
-from cocon.datasets.own.label_survey import sign_of_several_labels
 from cocon.datasets.own.signal_folders import name_of_view
 from cocon.datasets.own.subjects import Subjects, has_colours, subjects_in
+from cocon.datasets.own.table_survey import sign_of_several_labels
 from cocon.errors import ConfigError
 from cocon.files.hub import check_available
 from cocon.machine.gpu import find_gpus

@@ -84,13 +84,15 @@ def start_project(
         AssetError: a pretrained model is neither cached nor reachable.
     """
     views = views or GivenViews()
+    results = settings.parent / config.results / name
+    legacy_labels = not is_chosen("labels", results)
     if isinstance(videos, Path):
         folder = videos
         generated_table = None
         is_signals = holds_signals(folder, table, views)
     else:
         multi_label = bool(Columns().changed_by(columns).separator)
-        folder, generated_table = table_from_videos(videos, multi_label=multi_label)
+        folder, generated_table = table_from_videos(videos, multi_label=multi_label, legacy=legacy_labels)
         is_signals = False
     if is_signals and published_models:
         raise ConfigError(f"pretrained models need videos, and {folder} has only tracks or sensors")
@@ -114,7 +116,8 @@ def start_project(
         subjects=subjects,
         names_recipe=bool(recipe),
     )
-    results = settings.parent / config.results / name
+    if legacy_labels and user_gave_table:
+        new.choose_for_dataset("The results are of an earlier release.", legacy_labels=True)
     if writes_table and isinstance(videos, Path) and not (motifs or views.views or results.exists()):
         refuse_joined_clips(folder)
     # These choices can fail. They come before anything is written, so that corrected options still count.

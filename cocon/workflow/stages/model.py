@@ -8,8 +8,8 @@ from cocon.config.compat.defaults import kept_keys
 from cocon.config.compat.releases import release_for
 from cocon.config.keys_read import clip_settings, mirror_settings, protocol_settings
 from cocon.datasets.frame_folders import example_folder, misses_colour, reading_of
+from cocon.datasets.labels.counts import are_unequal
 from cocon.datasets.manifest import TRAIN
-from cocon.datasets.own.class_counts import are_unequal
 from cocon.datasets.own.unlabelled import has_report, uses_unlabelled
 from cocon.errors import ConfigError
 from cocon.registry.views import TAUGHT_VIEWS
@@ -34,8 +34,7 @@ def model(project: Project, dataset: str) -> Job:
     """Return the job that writes the model of a data set of clips."""
     has_summary = project.lists.listing(dataset).has_report(project.config.datasets[dataset])
     summary = [project.paths.summary(dataset)] if has_summary else []
-    table_keys = ["columns"] if project.config.datasets[dataset].is_multi_label else []
-    job = model_job(project, dataset, summary=summary, table_keys=table_keys)
+    job = model_job(project, dataset, summary=summary, table_keys=["columns"])
     files = _finetuned_classifiers(project, dataset)
     options = [f"{view}={file}" for view, file in files.items()]
     return job.extended({"classifiers": list(files.values())}, classifiers=options)

@@ -14,7 +14,7 @@ from tests.evaluation.conftest import run
 CLIPS = ["a,walk,train,A", "b,talk,train,B", "c,walk,test,C", "d,talk,test,D"]
 
 
-def manifest_of(folder: Path, clips: list[str]) -> list[Video]:
+def manifest_of(folder: Path, clips: list[str], **keys: object) -> list[Video]:
     """Write files of one size and their table, and return what ``cocon index`` makes of them."""
     rows = ["video,label,split"]
     for name, label, split, content in (clip.split(",") for clip in clips):
@@ -23,7 +23,7 @@ def manifest_of(folder: Path, clips: list[str]) -> list[Video]:
     table = folder / "table.csv"
     table.write_text("\n".join(rows))
     settings = {"kind": "folder", "recipe": "small", "shards": 1, "videos": str(folder), "table": str(table)}
-    assert run("index", "--settings", json.dumps(settings), "--output", folder / "manifest.csv") == 0
+    assert run("index", "--settings", json.dumps(settings | keys), "--output", folder / "manifest.csv") == 0
     return read_manifest(folder / "manifest.csv")
 
 
@@ -48,6 +48,15 @@ def test_a_file_with_two_labels_is_neither_learned_nor_tested(tmp_path: Path) ->
     assert note.startswith(
         "Copies of 1 file have different labels: e = f. They are used for neither training nor testing."
     )
+
+
+def test_with_the_advised_option_such_a_file_has_both_labels(tmp_path: Path) -> None:
+    clips = [*CLIPS, "e,walk,train,E", "f,talk,train,E"]
+    assert "add --column 'separator=;'" in notes_on_copies(manifest_of(tmp_path, clips))[0]
+    videos = manifest_of(tmp_path, clips, columns={"separator": ";"})
+    assert labelled_split(videos, "1").train.keys() == {"a", "b", "e"}
+    assert videos[4].label == "talk;walk"
+    assert notes_on_copies(videos)[0].startswith("Copies count once")
 
 
 def test_a_copy_that_is_left_out_contradicts_nothing(tmp_path: Path) -> None:

@@ -70,7 +70,7 @@ def test_a_table_from_a_spreadsheet(tmp_path: Path) -> None:
         ("video,label,splitt\na.mp4", "no column 'split'; rename the column 'splitt'"),
         (GOOD + "walk/e.mp4,#N/A,train\n", "line 6: the label '#N/A' is a spreadsheet error"),
         (GOOD + "walk/e.mp4,#BEZUG!,train\n", "line 6: the label '#BEZUG!' is a spreadsheet error"),
-        ("a.mp4,walk,walk,train\n", "the first line of the table is a data row: a.mp4,walk,walk,train"),
+        ("a.mp4,walk,walk,train\n", "table.csv is a data row: a.mp4,walk,walk,train"),
     ],
 )
 def test_a_table_that_is_wrong_gets_a_sentence_and_a_hint(tmp_path: Path, table: str, sentence: str) -> None:

@@ -62,6 +62,17 @@ def edit(old: str, new: str) -> None:
     TABLE.write_text(TABLE.read_text().replace(old, new))
 
 
+def test_a_renamed_class_is_renamed_among_several_labels() -> None:
+    first_run()
+    edit("run/r0.mp4,run", "run/r0.mp4,walk|run")
+    edit("walk/w0.mp4,walk", "walk/w0.mp4,walk;run")
+    move("walk", "stroll")
+    several = SECTION.model_copy(update={"multi_label": True})
+    TableUpdate(several).write()
+    labels = Counter(video.label for video in list_videos(several))
+    assert labels == {"run;stroll": 2, "run": 7, "stroll": 7}
+
+
 def test_a_quarter_of_a_new_class_is_tested_and_the_others_stay() -> None:
     before = first_run()
     add(*(f"sit/s{n}" for n in range(8)))

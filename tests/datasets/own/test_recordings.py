@@ -15,9 +15,9 @@ from benchmarks.video_files import write
 from cocon.datasets.findings import check_videos
 from cocon.datasets.inputs import videos_from
 from cocon.datasets.manifest import Video, read_manifest, write_manifest
-from cocon.datasets.own.folder import unread_columns
 from cocon.datasets.own.folder_table import table_from_folder
 from cocon.datasets.own.ranges import overlapping
+from cocon.datasets.own.table_survey import notes_on_table
 from cocon.datasets.registry import list_videos
 from cocon.files import from_spreadsheet_cell, spreadsheet_cell
 from cocon.text.times import parse_time
@@ -76,7 +76,7 @@ def test_a_row_is_a_range(tmp_path: Path, columns: str, cells: str) -> None:
     assert [each.span for each in videos_from([own.table])] == [found.span]
     former = own.model_copy(update={"ranges": False})
     assert [(each.id, each.span) for each in list_videos(former)] == [("a", None)]
-    assert "'ranges: true'" in unread_columns(former)
+    assert "'ranges: true'" in next(notes_on_table(former, []))
 
 
 @pytest.mark.parametrize(

@@ -4,7 +4,7 @@ from typing import Any
 import pytest
 
 from cocon.datasets.check import check
-from cocon.datasets.findings import against_official
+from cocon.datasets.findings import against_official, check_videos
 from cocon.datasets.registry import is_part, list_videos, source
 from cocon.planning.amount import roles_of
 from tests.datasets.cases import KINETICS_HEADER, put, refusal, section
@@ -58,6 +58,12 @@ def test_all_official_classes_are_no_part(shared_data: Path, kind: str) -> None:
     assert set(names) == source(kind).official.class_names
     assert not is_part(section(kind, classes=names, **keys))
     assert is_part(section(kind, classes=names[1:], **keys))
+
+
+def test_a_single_class_gets_a_warning(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    part = copy_of("ucf101", tmp_path, "Wave")
+    check_videos("part", part, list_videos(part), 1.0)
+    assert "the key 'classes' names one class" in caplog.text
 
 
 def test_the_check_passes_over_the_files_of_other_classes(tmp_path: Path, capsys: Any) -> None:

@@ -88,7 +88,7 @@ def test_the_short_form_and_labels_in_seconds(read):
         (json.dumps([task(done({"sequence": []}))]), "has boxes, and no events"),
         (json.dumps([task(done()), 5]), "task 2 is not as Label Studio writes it"),
         (json.dumps([task()]), "has no annotated recording"),
-        ('{"images": "' + "[" * 100 + '"}', "holds no annotations"),
+        ('{"images": "' + "[" * 100 + '"}', "neither an export of Label Studio"),
         ('[\n{"data": }]', "line 2: not valid JSON"),
         ("[" * 100_000, "nested more than 64 levels"),
     ],

@@ -4,8 +4,8 @@ import pytest
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.inputs import videos_from
+from cocon.datasets.labels.doubts import doubtful_labels
 from cocon.datasets.own.folder import list_videos
-from cocon.datasets.own.labels import doubtful_labels
 from cocon.errors import DatasetError
 
 
@@ -42,7 +42,7 @@ def test_a_line_without_a_label_is_named(tmp_path):
 
 
 def test_several_numbers_in_a_cell_are_doubted():
-    doubts = list(doubtful_labels(2 * ["0", "0 2", "level 2"]))
+    doubts = list(doubtful_labels(2 * ["0", "0 2", "level2"]))
     assert doubts == [
         "cells with several labels are classes of their own: '0 2'; "
         "to learn the single labels, add --column separator=space"

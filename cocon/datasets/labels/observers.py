@@ -29,7 +29,7 @@ def rows_of_reference(
     All rows stay unless ``columns`` names the observers' column or the reference, who is by default the one
     with the most rows.
     """
-    if not (columns.observer or columns.reference):
+    if not (columns.observer or columns.reference) or table.is_dir():
         return list(rows)
     column = observer_column(rows[0][1], columns)
     counts = Counter(row[column] for _, row in rows if column and row[column])

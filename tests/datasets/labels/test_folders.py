@@ -5,11 +5,11 @@ from pathlib import Path
 import pytest
 
 from cocon.datasets.inputs import videos_from
+from cocon.datasets.labels.folders import true_labels, with_folder_labels, with_known_labels
+from cocon.datasets.labels.sets import class_named
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
-from cocon.inference.adaptation.labels import with_folder_labels, with_known_labels
-from cocon.inference.class_names import class_named
-from cocon.inference.metrics import true_groups, true_labels
+from cocon.inference.metrics import true_groups
 
 CLASSES = ["fall", "sit_down"]
 #: The name of each file is its true class, or "none".

@@ -1,55 +1,17 @@
-"""Normalises the videos, labels and groups passed to the Python API as paths, lists, arrays or DataFrames."""
+"""Reads the labels and groups that Python programs give: lists, sets, arrays, matrices and DataFrames."""
 
-import os
-import tempfile
 import warnings
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from itertools import compress
-from pathlib import Path
+from numbers import Number
 from typing import Any
 
 import numpy as np
 
-from cocon.datasets.inputs import videos_from
-from cocon.datasets.label_sets import SEPARATOR, cell_of
-from cocon.datasets.manifest import Video
-from cocon.errors import ConfigError, DatasetError
-
-PathLike = str | os.PathLike[str]
-Videos = PathLike | Iterable[PathLike]
-
-
-def listed_videos(videos: Videos, signals: bool = False) -> list[Video]:
-    """Return the videos of a path, of several paths, or of a ``DataFrame``, which is read like a table.
-
-    Unlike on the command line, a path may be given twice. With ``signals``, they are tracks or channels.
-
-    Raises:
-        CoConError: there is no video, or something else than a path.
-    """
-    frame: Any = videos
-    if hasattr(frame, "to_csv") and len(getattr(frame, "columns", ())) > 1:
-        with tempfile.TemporaryDirectory(prefix="cocon-") as folder:
-            table = Path(folder, "DataFrame.csv")
-            frame.to_csv(table, index=False)
-            return videos_from([table], root=Path(), signals=signals)
-    is_collection = np.iterable(frame) or hasattr(frame, "__array__")
-    paths = _as_list(frame) if is_collection and not isinstance(frame, str | os.PathLike) else [frame]
-    if wrong := [path for path in paths if not isinstance(path, str | os.PathLike)]:
-        raise ConfigError(f"a video is given by its path, not as {type(wrong[0]).__name__}")
-    paths = [os.fspath(path) if isinstance(path, os.PathLike) else str(path) for path in paths]
-    if not paths:
-        return videos_from([])  # raises the usual error
-    return [video for path in paths for video in videos_from([path], signals=signals)]
-
-
-def unique_videos(videos: Sequence[Video]) -> list[Video]:
-    """Remove repeated videos. Raise DatasetError if two different videos have the same id."""
-    by_id: dict[str, Video] = {}
-    for video in videos:
-        if by_id.setdefault(video.id, video) != video:
-            raise DatasetError(f"two different videos have the id '{video.id}'", "give one table at a time")
-    return list(by_id.values())
+from cocon.config.schema import Columns
+from cocon.datasets.labels.cells import manifest_cells
+from cocon.datasets.labels.sets import SEPARATOR, cell_of, labels_in
+from cocon.errors import ConfigError
 
 
 def per_video(values: Iterable[Any], what: str, videos: int) -> list[Any]:
@@ -65,9 +27,7 @@ def per_video(values: Iterable[Any], what: str, videos: int) -> list[Any]:
     """
     if isinstance(values, str | Mapping):
         raise ConfigError(f"the {what} are a {type(values).__name__}", "give a list, with one for each video")
-    flat = _as_list(values, warn=what == "labels")
-    if what == "labels" and any(map(_is_row, flat)):
-        raise ConfigError("there are several labels per video", "give one for each video, not one-hot rows")
+    flat = as_list(values, warn=what == "labels")
     if len(flat) != videos:
         raise ConfigError(f"there are {videos} videos and {len(flat)} {what}", "give one for each video")
     plain_values = [_plain_value(value) for value in flat]
@@ -88,41 +48,48 @@ def has_rows(labels: Any) -> bool:
         return True
     if labels is None or isinstance(labels, str | Mapping | Iterator):
         return False
-    return any(map(_is_row, _as_list(labels)))
+    return any(_is_row(entry) or isinstance(entry, Set) for entry in as_list(labels))
 
 
 def label_sets_per_video(
-    values: Any, videos: int, classes: Sequence[Any] = ()
+    values: Any, videos: int, classes: Sequence[Any] = (), columns: Columns | None = None
 ) -> tuple[list[str], list[Any]]:
     """Return each video's labels as the cell of a manifest, and all labels in the order of their columns.
 
     Args:
-        values: an indicator matrix (N, C), or a list of labels for each video. None, or a row of NaN, stands
-            for a video that nobody has labelled.
+        values: an indicator matrix (N, C), or for each video a collection of labels or the text of a table's
+            cell. None, or a row of NaN, stands for a video that nobody has labelled.
         videos: the number of videos.
         classes: the labels of a matrix's columns. A ``DataFrame`` has its own, and the default is 0, 1, ...
+        columns: what separates the labels in a text.
 
     Raises:
         ConfigError: the shape does not fit, a matrix has other values than 0 and 1, or a label a semicolon.
     """
+    if isinstance(values, str | Mapping):
+        raise ConfigError(f"the labels are a {type(values).__name__}", "give a list, with one for each video")
     names = list(getattr(values, "columns", classes))
     values = values.toarray() if hasattr(values, "toarray") else values
     entries = list(np.asarray(values) if hasattr(values, "__array__") else values)
     if len(entries) != videos:
         raise ConfigError(f"there are {videos} videos and {len(entries)} labels", "give a row for each video")
-    rows = {}
-    for number, entry in enumerate(entries):
-        row = list(map(_plain_value, entry if _is_row(entry) or isinstance(entry, set) else [entry]))
-        if set(row) != {None}:
-            rows[number] = row
+    is_matrix = getattr(values, "ndim", 0) > 1
+    is_column = is_matrix and all(len(entry) == 1 for entry in entries)
+    if is_column and not all(isinstance(entry[0], Number | np.bool_) for entry in entries):
+        entries = [entry[0] for entry in entries]
+        is_matrix = False
+    rows = _rows_of(entries, list(map(str, classes)), columns or Columns())
     distinct = {label for row in rows.values() for label in row}
     widths = set(map(len, rows.values()))
-    if len(widths) == 1 and distinct and distinct <= {0, 1}:
+    has_flags = len(widths) == 1 and bool(distinct) and distinct <= {0, 1}
+    if has_flags and not is_matrix:
+        has_flags = not _are_numbered_labels(entries, rows.values(), classes)
+    if has_flags:
         names = names or list(range(max(widths)))
         if {len(names)} != widths:
             raise ConfigError(f"the matrix has {max(widths)} columns, and the model {len(names)} labels")
         rows = {number: list(compress(names, row)) for number, row in rows.items()}
-    elif getattr(values, "ndim", 0) > 1 or not all(isinstance(label, str | int) for label in distinct):
+    elif not all(isinstance(label, str if is_matrix else str | int) for label in distinct):
         raise ConfigError(
             "a matrix of labels may only hold 0 and 1", "or give a list of names for each video"
         )
@@ -131,6 +98,30 @@ def label_sets_per_video(
     if joined := [name for name in names if SEPARATOR in str(name)]:
         raise ConfigError(f"the label {joined[0]!r} has a semicolon, which separates labels", "rename it")
     return [cell_of(map(str, rows[number])) if number in rows else "" for number in range(videos)], names
+
+
+def _rows_of(entries: Sequence[Any], classes: Sequence[str], columns: Columns) -> dict[int, list[Any]]:
+    """Return the items of each entry by its position, unless the entry stands for a video without labels."""
+    cells = manifest_cells((entry for entry in entries if isinstance(entry, str)), columns, classes)
+    rows = {}
+    for number, entry in enumerate(entries):
+        if isinstance(entry, str):
+            row = list[Any](labels_in(cells[entry])) if cells[entry] else [None]
+        elif _is_row(entry) or isinstance(entry, Set):
+            row = list(map(_plain_value, entry))
+        else:
+            row = [_plain_value(entry)]
+        if set(row) != {None}:
+            rows[number] = row
+    return rows
+
+
+def _are_numbered_labels(entries: Sequence[Any], rows: Iterable[list[Any]], classes: Sequence[Any]) -> bool:
+    """Return whether equally long collections of 0 and 1 list the labels 0 and 1, and are no matrix."""
+    if any(isinstance(entry, Set) for entry in entries):
+        return True
+    names = set(map(str, classes))
+    return all(len(set(row)) == len(row) != len(names) and names >= set(map(str, row)) for row in rows)
 
 
 def _plain_value(value: Any) -> Any:
@@ -148,7 +139,7 @@ def _is_missing(value: Any) -> bool:
     return value is None or str(value) in ("", "<NA>") or (not _is_row(value) and bool(value != value))
 
 
-def _as_list(values: Any, warn: bool = False) -> list[Any]:
+def as_list(values: Any, warn: bool = False) -> list[Any]:
     """Return the values as a list. A single column is flattened."""
     rows = list(np.asarray(values) if hasattr(values, "__array__") else values)
     if not rows or not all(_is_row(row) and len(row) == 1 for row in rows):

@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from cocon.config.schema import Columns, FolderDataset
-from cocon.datasets.cut_clips import table_of_cut_clips
 from cocon.datasets.inputs import videos_from
+from cocon.datasets.labels.cut_clips import table_of_cut_clips
 from cocon.datasets.own.folder import list_videos
 from cocon.timelines.recordings.rows import has_times
 

@@ -1,5 +1,6 @@
 """Tables that give a clip several labels, and others that could be misread."""
 
+import random
 from pathlib import Path
 from typing import Any
 
@@ -8,12 +9,14 @@ import pytest
 from scipy.sparse import csr_array
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.arrays import label_sets_per_video
 from cocon.datasets.findings import check_videos
-from cocon.datasets.label_sets import NONE, labels_in
-from cocon.datasets.own.label_survey import notes_on_reading, sign_of_several_labels
-from cocon.datasets.own.labels import doubtful_labels
-from cocon.datasets.own.split_lists import rows_of_list
+from cocon.datasets.labels.counts import classes_by_split
+from cocon.datasets.labels.doubts import doubtful_labels, notes_on_reading
+from cocon.datasets.labels.sets import NONE, labels_in
+from cocon.datasets.labels.values import label_sets_per_video
+from cocon.datasets.own.folder_table import deal_label_sets, table_from_videos
+from cocon.datasets.own.table_survey import sign_of_several_labels
+from cocon.datasets.own.unobeyed import refuse_unobeyed
 from cocon.datasets.registry import list_videos
 from cocon.errors import ConfigError, DatasetError
 
@@ -79,20 +82,6 @@ def test_further_forms(tmp_path: Path, table: str, columns: dict[str, Any], expe
     assert labels(dataset(tmp_path, table, multi_label=True, columns=columns)) == expected
 
 
-def test_the_lists_of_charades_have_groups_and_can_be_joined(tmp_path: Path) -> None:
-    settings = dataset(tmp_path, CHARADES, multi_label=True)
-    assert [video.group for video in list_videos(settings)] == ["S1", "S1", "S2"]
-    last = rows_of_list(settings, tmp_path / "labels.csv", "test")[-1]
-    assert last == {
-        "id": "c",
-        "subject": "S2",
-        "scene": "Hall",
-        "actions": "",
-        "length": "9",
-        "split": "test",
-    }
-
-
 @pytest.mark.parametrize(
     ("table", "expected"),
     [
@@ -123,13 +112,68 @@ def test_contradictions_are_refused(tmp_path: Path, table: str, message: str) ->
         labels(dataset(tmp_path, table, multi_label=True))
 
 
-@pytest.mark.parametrize("folds", [None, 3])
-def test_labels_are_tested_although_no_combination_recurs(tmp_path: Path, folds: int | None) -> None:
+@pytest.mark.parametrize(("keys", "count"), [({}, 9), ({"legacy_labels": True}, 12), ({"folds": 3}, 12)])
+def test_labels_are_tested_although_no_combination_recurs(
+    tmp_path: Path, keys: dict[str, Any], count: int
+) -> None:
     rows = [f"{verb}{noun}.mp4,{verb};{noun}" for verb in "klmnop" for noun in "uvwxyz"]
-    videos = list_videos(dataset(tmp_path, "\n".join(["video,label", *rows]), multi_label=True, folds=folds))
+    videos = list_videos(dataset(tmp_path, "\n".join(["video,label", *rows]), multi_label=True, **keys))
     tested = [video.label for video in videos if video.splits["1"] == "test"]
-    assert len(tested) == 12
+    assert len(tested) == count
     assert set(labels_in(*tested)) > set("klmnop")
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_a_quarter_of_the_groups_is_tested_however_rare_the_labels_are(tmp_path: Path, seed: int) -> None:
+    chance = random.Random(seed)
+    groups = chance.randint(10, 50)
+    names = [f"l{number}" for number in range(chance.randint(30, 157))]
+    weights = [1 / rank for rank in range(1, len(names) + 1)]
+    cells = [";".join(chance.choices(names, weights, k=3)) for _ in range(200)]
+    rows = [f"{number}.mp4,{cell},p{number % groups}" for number, cell in enumerate(cells)]
+    settings = dataset(tmp_path, "\n".join(["video,label,group", *rows]), multi_label=True)
+    videos = list_videos(settings)
+    assert len({video.group for video in videos if video.splits["1"] == "test"}) == round(groups / 4)
+
+    _, of_fit = table_from_videos([video for video in videos if video.label], multi_label=True)
+    assert len({row.group for row in of_fit.rows if row.split == "test"}) == round(groups / 4)
+
+
+def test_known_groups_keep_their_side() -> None:
+    assert deal_label_sets(list("abcdefgh"), 8 * ["x;y"]) == 6 * ["train"] + 2 * ["test"]
+    roles = deal_label_sets(list("abcdefgh"), 8 * ["x;y"], tested="a", trained="gh")
+    assert [group for group, role in zip("abcdefgh", roles, strict=True) if role == "test"] == ["a", "f"]
+
+
+def test_a_class_that_is_called_like_the_column_of_labels(tmp_path: Path) -> None:
+    table = "video,speech,gesture,laugh\na.mp4,1,0,0\nb.mp4,0,1,0\nc.mp4,0,0,1"
+    assert labels(dataset(tmp_path, table)) == ["speech", "gesture", "laugh"]
+    assert labels(dataset(tmp_path, table, legacy_labels=True)) == ["0", "1", "0"]
+    assert labels(dataset(tmp_path, table.replace("gesture", "class"))) == ["0", "1", "0"]
+
+
+def test_directions_are_no_region(tmp_path: Path) -> None:
+    settings = dataset(tmp_path, "video,left,right,top,bottom\na.mp4,1,0,0,0\nb.mp4,0,1,0,0\nc.mp4,0,0,1,0")
+    refuse_unobeyed(settings)
+    assert labels(settings) == ["left", "right", "top"]
+
+
+def test_ranges_of_one_second_are_no_classes(tmp_path: Path) -> None:
+    settings = dataset(tmp_path, "video,start,end,walk,talk\na.mp4,0,1,1,0\nb.mp4,0,1,0,1")
+    assert [(video.label, video.span) for video in list_videos(settings)] == [
+        ("walk", (0, 1)),
+        ("talk", (0, 1)),
+    ]
+
+
+def test_of_many_labels_only_the_extremes_are_counted(tmp_path: Path) -> None:
+    cell = ";".join(f"l{number}" for number in range(1000))
+    videos = list_videos(
+        dataset(tmp_path, f"video,label\na.mp4,{cell}\nb.mp4,l7\nc.mp4,l7", multi_label=True)
+    )
+    text = " ".join(classes_by_split(videos, multi_label=True).split())
+    assert text.startswith("class train/test: l7 2/1, l0 1/0,")
+    assert "980 more that `cocon data check` lists" in text
 
 
 def test_observers_who_disagree_give_no_second_label(
