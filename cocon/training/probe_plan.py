@@ -1,7 +1,8 @@
 """Decides on which videos, and after which epochs, a pretraining is probed.
 
-With ``probe_every: auto``, the probe takes at most :data:`TIME_SHARE` of the training's time. Its cost beside
-an epoch differs widely between a CPU and a GPU, so the measured times decide how often it runs.
+With ``probe_every: auto``, the probe takes :data:`TIME_SHARE` of the training's time. Its cost beside an
+epoch differs widely between a CPU and a GPU, so the measured times decide how often it runs. The first and
+the last epoch are measured at any cost.
 """
 
 import math
@@ -52,6 +53,8 @@ class ProbePlan:
             epochs: the length of the training.
             epoch_seconds: how long the steps of this epoch took.
         """
+        if epoch == epochs:  # the run's last word on a stage must be about its end
+            return True
         if self.every:
             return epoch % self.every == 0
         measured = [row for row in rows if PROBE_SECONDS in row]

@@ -38,6 +38,7 @@ def test_long_trainings_on_labelled_videos_are_probed_unasked() -> None:
 def test_a_number_of_epochs_probes_whole_clips_of_any_training() -> None:
     asked = plan(500, 3, length="steps", probe_every=2)
     assert (len(asked.videos.labels), asked.clip, asked.every) == (400, Clip(), 2)
+    assert [epoch for epoch in (1, 2, 3) if asked.is_due([], epoch, 3, 1.0)] == [2, 3]
 
 
 def measured_epochs(epochs: int, cost: float) -> tuple[list[int], float]:
@@ -62,9 +63,9 @@ def test_it_takes_at_most_three_per_cent_and_sees_the_last_epoch(epochs: int, co
     assert probed[-1] == epochs
 
 
-def test_it_is_evenly_spaced_and_stops_where_the_time_allows_no_more() -> None:
+def test_it_is_evenly_spaced_and_sees_the_last_epoch_at_any_cost() -> None:
     assert measured_epochs(101, 0.49)[0] == [1, 26, 51, 76, 101]
-    assert measured_epochs(10, 0.14)[0] == [1]
+    assert measured_epochs(10, 0.14)[0] == [1, 10]
 
 
 def test_it_reports_beside_the_untrained_encoders_and_changes_no_weight(
