@@ -6,7 +6,7 @@ share Adam's learning rate: Liu et al. 2025, arXiv 2502.16982. ``torch.optim.Muo
 
 import contextlib
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 import torch
@@ -46,20 +46,32 @@ def _eigenpairs(gram_OO: Tensor) -> tuple[Tensor, Tensor]:
     return values_O, vectors_OO
 
 
+@contextlib.contextmanager
+def _without_tf32() -> Iterator[None]:
+    """Multiply in whole float32. With TF32's rounding an eigenvalue could be negative, and diverge."""
+    was_allowed = torch.backends.cuda.matmul.allow_tf32
+    torch.backends.cuda.matmul.allow_tf32 = False
+    try:
+        yield
+    finally:
+        torch.backends.cuda.matmul.allow_tf32 = was_allowed
+
+
+@_without_tf32()
 def orthogonal_by_products(matrices: Sequence[Tensor]) -> list[Tensor]:
     """Return :func:`orthogonal` of each matrix by products alone; ``eigh`` would make the host wait.
 
     The inverse root of the Gram matrix comes from the coupled Newton-Schulz iteration, for all matrices of
     one size at once. Each round is scaled to lift the smallest possible singular value as far as it can.
+    It needs no float64, which most GPUs for desktops compute 32 or 64 times more slowly.
     """
     wide = [x.T if len(x) > x.shape[1] else x for x in matrices]
     steps = list(wide)
     for size in {len(x_OI) for x_OI in wide}:
         indices = [index for index, x_OI in enumerate(wide) if len(x_OI) == size]
-        # In float64 from the start: with TF32's rounding an eigenvalue could be negative, and diverge.
-        gram_BOO = torch.stack([x_OI @ x_OI.T for x_OI in (wide[index].double() for index in indices)])
+        gram_BOO = torch.stack([wide[index] @ wide[index].T for index in indices])
         norm_B11 = gram_BOO.diagonal(dim1=1, dim2=2).sum(1).sqrt().view(-1, 1, 1) + 1e-9
-        identity_OO = torch.eye(size, dtype=torch.float64, device=gram_BOO.device)
+        identity_OO = torch.eye(size, dtype=gram_BOO.dtype, device=gram_BOO.device)
         y_BOO = (gram_BOO / norm_B11**2 + _NOISE * identity_OO) / (1 + _NOISE)
         z_BOO = identity_OO.expand_as(y_BOO)
         least = (_NOISE / (1 + _NOISE)) ** 0.5
@@ -71,7 +83,7 @@ def orthogonal_by_products(matrices: Sequence[Tensor]) -> list[Tensor]:
             least = 1.5 * scale * least - 0.5 * (scale * least) ** 3
         roots_BOO = z_BOO / (norm_B11 * (1 + _NOISE) ** 0.5)
         for index, root_OO in zip(indices, roots_BOO, strict=True):
-            steps[index] = (root_OO @ wide[index].double()).to(wide[index].dtype)
+            steps[index] = root_OO @ wide[index]
     return [step.T if len(x) > x.shape[1] else step for x, step in zip(matrices, steps, strict=True)]
 
 

@@ -51,6 +51,12 @@ def timed(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -
     torch.set_num_threads(before)
 
 
+def test_muon_is_a_small_share_of_the_operations() -> None:
+    found = smoke("muon")
+    assert 0 < found["operations"] < 0.1
+    assert 0 < found["ratio"] < 1
+
+
 def test_decode_reports_its_worst_ratio_and_hides_less_damage() -> None:
     found = smoke("decode")
     ratios = [speed["ours"] / speed["cv2"] for speed in found["frames_per_s"].values()]

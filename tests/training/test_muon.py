@@ -1,4 +1,5 @@
 import copy
+from types import SimpleNamespace
 
 import pytest
 import torch
@@ -20,10 +21,22 @@ def test_products_alone_give_the_same_step() -> None:
     generator = torch.Generator().manual_seed(0)
     matrices = [torch.randn(shape, generator=generator) for shape in [(8, 27), (40, 8), (5, 5), (1, 9)]]
     uneven = torch.logspace(0, -6, 8)[:, None] * matrices[0]
-    matrices += [uneven, 1e6 * matrices[1], 1e-6 * matrices[1], torch.zeros(3, 4), torch.ones(8, 8)]
+    low_rank = torch.rand(256, 2, generator=generator) @ torch.rand(2, 2000, generator=generator)
+    matrices += [uneven, low_rank, 1e6 * matrices[1], 1e-6 * matrices[1], torch.zeros(3, 4), torch.ones(8, 8)]
     for x, found in zip(matrices, orthogonal_by_products(matrices), strict=True):
-        torch.testing.assert_close(found, orthogonal(x.double()).float(), atol=1e-5, rtol=0)
+        exact = orthogonal(x.double())
+        assert (found - exact).norm() <= 0.005 * exact.norm()
     assert orthogonal_by_products([matrices[0] / 0])[0].isnan().all()
+
+
+def test_products_leave_the_precision_of_other_products_as_it_was(monkeypatch: pytest.MonkeyPatch) -> None:
+    matmul = SimpleNamespace(allow_tf32=True)
+    monkeypatch.setattr(torch.backends.cuda, "matmul", matmul)
+    allowed = []
+    stack = torch.stack
+    monkeypatch.setattr(torch, "stack", lambda x: allowed.append(matmul.allow_tf32) or stack(x))
+    orthogonal_by_products([torch.eye(2)])
+    assert (allowed, matmul.allow_tf32) == ([False], True)
 
 
 def step(layer: nn.Module, optimiser: Muon, seed: int) -> None:

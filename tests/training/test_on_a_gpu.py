@@ -35,7 +35,13 @@ def test_no_step_with_gradient_caching_synchronises(context: Any, amp: str) -> N
     _no_wait(pretraining(context("cuda"), "cocon", 2, amp=amp, stage2=stage))
 
 
-@pytest.mark.parametrize("optimiser", ["adam", "sgd"])
+def test_no_step_of_our_recipe_synchronises(context: Any) -> None:
+    stage = {"batch_size": 2, "global_batch_size": 4}
+    settings = {"optimiser": "muon", "decoupled_weight_decay": True, "loss": {"earned": 20}}
+    _no_wait(pretraining(context("cuda"), "cmc_sync", 2, stage2=stage, **settings))
+
+
+@pytest.mark.parametrize("optimiser", ["adam", "sgd", "muon"])
 def test_no_step_of_fine_tuning_synchronises(context: Any, optimiser: str) -> None:
     trainer = finetuning(context("cuda"), 8, optimiser=optimiser, jitter=0.5, clip_gradient=1.0)
     _no_wait(trainer)
