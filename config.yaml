@@ -7,7 +7,8 @@
 #   datasets:
 #     mine: {kind: folder, recipe: small, shards: 1, videos: /path/to/videos, table: /path/to/table.csv}
 
-include: [config/paper.yaml, config/hmdb51_small.yaml]   # ucf101, hmdb51, kinetics400 and the paper's recipes; hmdb51_small
+# ucf101, hmdb51, kinetics400 and the paper's recipes; ucf101_improved and hmdb51_improved; hmdb51_small
+include: [config/paper.yaml, config/improved.yaml, config/hmdb51_small.yaml]
 
 plugins: []                    # Python files with your own encoders, losses or views
 results: results               # folder for everything that is computed
@@ -269,7 +270,7 @@ recipes:
       pretrainings: [random, cmc]
       protocols: [segmentation]
 
-  # ---- Contrastive learning across views, at the paper's size of network and frames, for a thousand videos or more.
+  # ---- The pretraining of config/improved.yaml, at the paper's size of network and frames, for a thousand videos or more.
   # Command:   cocon run eval_<name> of your own dataset, with `recipe: large`
   # Hardware:  one GPU; we have not run it
   large:
@@ -281,18 +282,24 @@ recipes:
     clip: {frames_per_block: 3}
     pretraining:
       stage1: {steps: 4000, batch_size: 32}
-      stage2: {steps: 20000, batch_size: 32}
+      stage2: {steps: 20000, batch_size: 32, learning_rate: 5.0e-3}
+      optimiser: muon
+      decoupled_weight_decay: true
       schedule: cosine
       warmup_steps: 1000
       loss:
         temperature: 0.07
         cooperation: 1
+        earned: 20
+      augmentation: {flow_flip: 0.5, mask_flip: 0.5, pose_flip: 0.5, resized_crop: [rgb],
+        grey: 0, brightness: 0.2, contrast: 0.2, saturation: 0.2, hue: 0}
       amp: bf16
       channels_last_3d: true
     evaluation:
-      pretrainings: [random, cmc]
-      finetune_pretrainings: [random, cmc]
+      pretrainings: [random, cmc_sync]
+      finetune_pretrainings: [random, cmc_sync]
       skeleton: true
+      learn_direction: true
       ensemble_views: weighted
       self_training: true
       cheapest_views: true

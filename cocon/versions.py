@@ -26,6 +26,7 @@ STAGES: dict[str, int] = {
     "linear": 5,
     "retrieval": 2,
     "finetune": 1,
+    "evaluate_finetuned": 2,
     "ensemble": 1,
     "relations": 1,
     "neighbours": 1,

@@ -41,8 +41,8 @@ jobs:  # How the stages run: threads, memory and time. Only the number of GPUs c
     trial: true  # run a smoke test of every stage on a few videos, before the long extraction of a public dataset
   pretrain_stage1:  # Resources for pretraining; threads and memory are those of a node, for all its processes.
     # epochs between two measurements of the encoders on labelled training videos, by a linear probe, k-NN and
-    # neighbours; 0: none; auto: as often as 3 % of the time allow, in long trainings whose length is given in epochs
-    # [integer ≥ 0 or auto]
+    # neighbours; 0: none; auto: first, last and as 3 % of the time allow, in long trainings whose length is given in
+    # epochs [integer ≥ 0 or auto]
     probe_every: auto
     # number of training videos in such a measurement; null: 400, and with auto half of them, up to 2,000 [integer ≥ 8
     # or null]
@@ -90,6 +90,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     recipe: r18_128  # name of the recipe, under recipes, that this dataset is processed with
     shards: 1  # HDF5 files per view; aim at 100-300 videos each, 600 beyond 100,000 [integer 1 to 100000]
     splits: ['1']  # official splits to evaluate on [list, each text]
+    # those of the splits on which protocols train on frames; empty: all of them [list, each text]
+    finetune_splits: []
     # the views of this dataset, a subset of the top-level key views; empty: all of them [list, each rgb, flow, mask or
     # pose]
     views: []
@@ -106,6 +108,9 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # false}} [for any name: files, rate, training_only, read_as, content, grey_levels]
     observed: {}
     precomputed: {}  # folders of images that replace inference: {flow: rawframes} [for flow or mask: path]
+    # dataset whose keys, recipe and shards this one takes, but not its encoders; the own recipe gives only what
+    # differs, and the report compares both
+    based_on: ''
     shards_of: ''  # dataset of the same videos whose shards are used; empty: its own
     pretrain_on: ''  # dataset whose encoders are evaluated; empty: this one
     encoders: null  # the folder pretrain of another project, whose encoders replace the pretraining [path or null]
@@ -131,8 +136,9 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     truth_flow_every: 6  # ground-truth flow is rendered once in so many frames [integer ≥ 1]
     compare_backends: false  # the report compares every installed backend with the ground truth, as score_<name> does
   ucf101:  # UCF101 in videos/<Class>/v_<Class>_gXX_cYY.avi and its official split lists.
-    # as in datasets.demo: splits, views, model_views, published_models, published_teachers, observed, precomputed,
-    # shards_of, pretrain_on, encoders, start_from, evaluate_on, pretrain_split, track_videos, card_accuracies
+    # as in datasets.demo: splits, finetune_splits, views, model_views, published_models, published_teachers, observed,
+    # precomputed, based_on, shards_of, pretrain_on, encoders, start_from, evaluate_on, pretrain_split, track_videos,
+    # card_accuracies
     recipe: r18_128
     shards: 1
     archives: null  # where get_<name> puts its archives, or finds yours; null: next to the videos [path or null]
@@ -159,8 +165,8 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     videos: data/kinetics400/videos  # folder with <id>_<start>_<end>.mp4 anywhere below [path]
     lists: data/kinetics400/lists  # folder with train.csv and val.csv (test.csv if it has labels) [path]
   folder:  # Your own videos: a folder and a CSV table with the columns video, label, split (or split_1, ...).
-    # as in datasets.demo: views, model_views, published_models, published_teachers, observed, precomputed, shards_of,
-    # pretrain_on, encoders, start_from, evaluate_on, track_videos, card_accuracies
+    # as in datasets.demo: finetune_splits, views, model_views, published_models, published_teachers, observed,
+    # precomputed, based_on, shards_of, pretrain_on, encoders, start_from, evaluate_on, track_videos, card_accuracies
     recipe: r18_128
     shards: 1
     splits: []  # those to evaluate on; empty: all of the table [list, each text]
@@ -605,7 +611,9 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
         label_smoothing: 0.0  # share of a label that is spread over all classes [number 0 to 1]
         # probability of a colour jitter of rgb, equal for all frames of a clip (Rai et al. 2021) [number 0 to 1]
         jitter: 0.3
-        test_crops: 1  # crops averaged per window: 1, the centre; 10, centre and corners, each mirrored too [1 or 10]
+        # crops averaged per window: 1, the centre; 10, centre and corners, each mirrored too if the training mirrors [1
+        # or 10]
+        test_crops: 1
       linear_sgd:  # A linear layer on the frozen encoder, trained on augmented clips by SGD, as in CoCLR.
         # as in evaluation.finetune: every key that is not given below
         weight_decay: 0.001
@@ -629,14 +637,14 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
         # as in evaluation.finetune: every key that is not given below
         weight_decay: 0.001
         epochs: 300
-        milestones: [0.2, 0.26666666666666666, 0.3333333333333333]
+        milestones: [0.2, 0.26666666666666666]
         as_authors: false
         dropout: 0.5
       finetune_memdpc:  # Fine-tuning as in MemDPC (Han et al. 2020); epochs and milestones for UCF101.
         # as in evaluation.finetune: every key that is not given below
         weight_decay: 0.001
         epochs: 500
-        milestones: [0.6, 0.8]
+        milestones: [0.6]
         as_authors: false
         dropout: 0.9
         test_crops: 10

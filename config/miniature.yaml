@@ -1,7 +1,8 @@
 # The paper's pipeline in miniature, to try everything on a laptop before a run of three days.
 # Command:   snakemake --cores 8 eval_hmdb51 --configfile config/miniature.yaml
+#            The same with eval_hmdb51_improved trains by our recipe, config/improved.yaml.
 # Hardware:  no GPU is needed; a dry run (-n) says how long it takes
-# Smaller:   the number of classes, the frames, the networks, the batch and the schedule
+# Smaller:   the number of classes, the frames, the networks, the batch, the schedule, and fine-tuning's dropout
 # The paper's: the loss, the optimiser, both stages, the clips' timing, the augmentation, the four views, fine-tuning
 results: results/miniature       # the whole datasets keep their own results
 
@@ -18,7 +19,7 @@ datasets:
       shoot_ball, shoot_bow, shoot_gun, sit, stand, swing_baseball, throw, walk, wave]
     recipe: miniature_every_frame
     shards: 8
-    splits: ["1"]
+    finetune_splits: ["1"]       # frozen encoders are tested on all three
   # These read the shards of the two above.
   ucf101_by_kinetics: {classes: *ten, recipe: miniature, shards: 8}
   hmdb51_by_kinetics: {classes: *jhmdb, recipe: miniature_every_frame, shards: 8}
@@ -30,9 +31,15 @@ datasets:
   # A short stage 2, after ablation_ten has trained stage 1.
   ucf101_short: {<<: *two_views, recipe: miniature, start_from: results/miniature/ucf101_ten/pretrain/stage1}
 
-# Command:   snakemake --cores 8 ablation_ten ablation_ten_finetuned --configfile config/miniature.yaml
-# Expected:  see docs/results.md
+# Commands and results: docs/results.md
 ablations:
+  # README's table
+  hmdb51: &paper {dataset: hmdb51, seeds: 3, pretrainings: [random, cpc, cocon]}
+  hmdb51_improved: &ours {dataset: hmdb51_improved, seeds: 3, pretrainings: [cmc_sync]}
+  ucf101_frozen: {<<: *paper, dataset: ucf101}
+  ucf101_improved: {<<: *ours, dataset: ucf101_improved}
+  contrast_alone: {dataset: hmdb51_improved, seeds: 1, pretrainings: [cmc, cmc_sync]}
+  # With two views
   ten: &table
     dataset: ucf101_ten
     seeds: 1
@@ -46,6 +53,7 @@ ablations:
     protocols: [linear]
     sweep: {pretraining.loss.centred: [false, true], pretraining.loss.sync: [l1, squared]}
 
+release: 0.19.0  # the last release that changed these recipes; an existing project keeps its own
 recipes:
   miniature: &miniature
     extraction: &extraction
@@ -67,7 +75,8 @@ recipes:
       stage1: {epochs: 15, batch_size: 16, global_batch_size: 16}
       stage2: {epochs: 9, batch_size: 16, global_batch_size: 16}
     evaluation: &evaluation
-      finetune: {epochs: 10, batch_size: 8}
+      pretrainings: [random, cpc, cocon]
+      finetune: {epochs: 40, batch_size: 8, dropout: 0.2}   # 0.7 would leave 19 of the 64 features
 
   # Most videos of HMDB51 are shorter than a clip, which then takes their frames with a smaller stride.
   miniature_every_frame:

@@ -1,7 +1,7 @@
 """``cocon finetune``: fine-tune encoder and aggregator with labels, and test the classifier.
 
 Scores (.npz), log (.log.jsonl) and the classifier (.safetensors) are written next to the metrics. The same
-command resumes an interrupted run.
+command resumes an interrupted run. `--no-test` only trains, and `--classifier` only tests.
 """
 
 import argparse
@@ -9,6 +9,9 @@ from pathlib import Path
 
 from cocon.commands.arguments import EncodedViews, add_device, add_shards
 from cocon.config.load import parse_settings
+from cocon.config.schema import Finetune
+from cocon.datasets.manifest import TEST, VALIDATION
+from cocon.errors import ConfigError
 from cocon.files import output_file, output_folder
 from cocon.registry.protocols import FRAMES, PROTOCOLS, described, protocols_on
 from cocon.registry.views import VIEWS
@@ -20,7 +23,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--manifest", type=Path, required=True, help="table of videos")
     add_shards(parser)
     add("--view", required=True, choices=EncodedViews(VIEWS))
-    add("--checkpoint", type=Path, required=True, help="the encoder, <view>.safetensors")
+    network = parser.add_mutually_exclusive_group(required=True)
+    network.add_argument("--checkpoint", type=Path, help="the encoder, <view>.safetensors")
+    network.add_argument("--classifier", type=Path, help="a fine-tuned classifier, which is only tested")
     add("--split", required=True, help="name of the split, for instance 1")
     add(
         "--output",
@@ -28,7 +33,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         required=True,
         help=".json of metrics; the other files are written next to it",
     )
-    add("--state", type=output_folder, required=True, help="folder for unfinished runs")
+    add("--state", type=output_folder, help="folder for unfinished runs; needed with --checkpoint")
+    add("--no-test", action="store_true", help="write only the classifier and the log")
+    about = "the table's test videos are validation videos, and give the validation curve"
+    add("--validation", action="store_true", help=about)
     add("--protocol", default="finetune", choices=protocols_on(FRAMES), help=described(FRAMES))
     add("--name", default="", help="name of the row in the table; default: the protocol")
     add("--settings", default="{}", help="JSON or a file: <the protocol>, clip")
@@ -37,8 +45,19 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(args: argparse.Namespace) -> None:
-    """Train and test; write metrics, scores and log."""
-    from cocon.evaluation.finetune import FinetuneJob
+    """Train, test, or both."""
+    if args.checkpoint and args.state is None:
+        raise ConfigError("a fine-tuning needs a folder for its unfinished run", "give --state")
+    if args.classifier and args.no_test:
+        raise ConfigError("--classifier trains nothing, and --no-test tests nothing", "leave one of them out")
+    if args.classifier:
+        _test(args)
+    else:
+        _train(args)
+
+
+def _train(args: argparse.Namespace) -> None:
+    from cocon.evaluation.finetune import FinetuneJob, train_classifier
     from cocon.evaluation.settings import FinetuneSettings
     from cocon.training.devices import world
 
@@ -55,6 +74,29 @@ def run(args: argparse.Namespace) -> None:
         seed=args.seed,
         protocol=args.protocol,
         name=args.name,
+        validation_role=TEST if args.validation else VALIDATION,
     )
+    finetune = train_classifier if args.no_test else PROTOCOLS[args.protocol].load()
     with world(args.device, args.threads) as process:
-        PROTOCOLS[args.protocol].load()(job, process.device)
+        finetune(job, process.device)
+
+
+def _test(args: argparse.Namespace) -> None:
+    from cocon.evaluation.finetuned import evaluate_classifier
+    from cocon.evaluation.settings import FinetuneSettings
+    from cocon.training.devices import world
+
+    settings = parse_settings(args.settings, FinetuneSettings).of(args.protocol)
+    assert isinstance(settings, Finetune), args.protocol
+    with world(args.device, args.threads) as process:
+        evaluate_classifier(
+            args.classifier,
+            manifest=args.manifest,
+            shards=args.shards,
+            shard_count=args.shard_count,
+            view=args.view,
+            split=args.split,
+            settings=settings,
+            output=args.output,
+            device=process.device,
+        )

@@ -14,6 +14,7 @@ from pathlib import Path
 from pydantic import RootModel
 
 from cocon.commands.arguments import add_table_files
+from cocon.config.advised_commands import run_command
 from cocon.config.load import parse_settings
 from cocon.config.schema import Config
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest, splits_of
@@ -22,6 +23,7 @@ from cocon.datasets.splits import ON_VALIDATION, divided_groups
 from cocon.errors import ConfigError
 from cocon.evaluation.audit import Audit, Duplicates, read_audit
 from cocon.evaluation.by_class import ByClass, judge_classes
+from cocon.evaluation.convergence import notes_on_convergence
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.multi_label import LabelScores, MultiLabelResult, write_label_predictions
 from cocon.evaluation.paper import Setting, whole_table
@@ -36,6 +38,7 @@ from cocon.evaluation.summary import (
     with_intervals,
     write_summary,
 )
+from cocon.evaluation.summary_comparisons import with_comparisons
 from cocon.evaluation.summary_text import format_cells, format_summary
 from cocon.evaluation.training_notes import notes_of_training, notes_on
 from cocon.files import output_file, write_csv, write_json
@@ -84,6 +87,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     about = "the metrics are of clips with several labels, which --manifest has"
     parser.add_argument("--multi-label", action="store_true", help=about)
+    about = "folder with one folder of features per pretraining: adds how well the views agree on classes"
+    parser.add_argument("--features", type=Path, metavar="FOLDER", help=about)
+    about = "the summary of another run on the same videos, which is compared with this one if it exists"
+    parser.add_argument("--beside", type=Path, metavar="SUMMARY", help=about)
     add_table_files(parser)
     about = "a .csv to write with the main prediction for each test clip (not with --show or --paper)"
     parser.add_argument("--predictions", type=output_file, metavar="FILE", help=about)
@@ -116,6 +123,7 @@ def run(args: argparse.Namespace) -> None:
     setting = parse_settings(args.setting, Setting) if args.setting else None
     seen = parse_settings(args.seen, Seen).root
     notes = notes_on(results, args.encoders)
+    notes += notes_on_convergence({result.task: path for path, result in stored.items()})
     if args.given_encoders:
         notes.append("The encoders were trained elsewhere, and may have seen the test videos.")
     if args.validation:
@@ -137,6 +145,7 @@ def run(args: argparse.Namespace) -> None:
             gains = pretraining_gains(summary.reported, scores, groups)
             by_class = _by_class(summary, scores, audit, videos)
             summary = replace(summary, gains=gains, by_class=by_class)
+            summary = with_comparisons(summary, scores, videos, args.features, args.beside)
         if args.predictions:
             write_predictions(args.predictions, _headline_scores(summary, scores) or [], videos)
     write_summary(summary, args.output, args.csv)
@@ -215,6 +224,13 @@ def format_results(results: Path) -> str:
     )
 
 
+def _unfinished_on_top_of(config: Config, dataset: str) -> list[str]:
+    """Return the data sets that are based on this one, and have no summary yet."""
+    derived = [name for name, section in config.datasets.items() if section.based_on == dataset]
+    unfinished = [name for name in derived if not (config.results / name / "summary.json").exists()]
+    return [name for name in unfinished if name not in config.variants]
+
+
 def say_results(config: Config, targets: Collection[str]) -> bool:
     """Print the tables and the path of the report of every target ``eval_<data set>`` of a run.
 
@@ -232,6 +248,9 @@ def say_results(config: Config, targets: Collection[str]) -> bool:
         form = form_named(config.datasets[name].form)
         tables = code_or(form.results, format_results)(folder)
         say(f"\n{tables}\n\nreport: {(folder / 'report.html').absolute()}")
+        for other in _unfinished_on_top_of(config, name):
+            command = run_command(f"eval_{other}")
+            say(f"`{command}` trains by the recipe {config.datasets[other].recipe} on the same shards.")
     ablations = [name for name in config.ablations if f"ablation_{name}" in targets]
     for name in ablations:
         table = config.results / config.ablations[name].dataset / f"ablation_{name}.csv"

@@ -29,7 +29,7 @@ def unconfigured_views(config: Config, dataset: str) -> list[str]:
 
     A recipe that sets options of the light backend, as ``small`` does, has decided for that backend.
     """
-    extraction = config.recipes[config.datasets[dataset].recipe].extraction
+    extraction = config.written_recipe_of(dataset).extraction
     return [
         view
         for view, light in LIGHT_BACKENDS.items()

@@ -54,6 +54,12 @@ def json_schema() -> Node:
             if "$ref" in key:
                 key.pop("default", None)
     del schema["required"]
+    for dataset in schema["$defs"].values():
+        if "based_on" in dataset["properties"]:  # it then takes the required keys from its base
+            dataset["anyOf"] = [
+                {"required": dataset.pop("required")},
+                {"required": ["based_on", "kind", "recipe"]},
+            ]
     return schema
 
 

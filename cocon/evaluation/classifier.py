@@ -118,6 +118,11 @@ def reads_whole_height(classifier: Classifier, view: str) -> bool:
     return classifier.as_authors and view_named(view).content in ("silhouette", "heatmaps")
 
 
+def has_seen_mirror_images(classifier: Classifier, view: str) -> bool:
+    """Return whether a classifier's training mirrors clips. That of the authors mirrors only rgb."""
+    return classifier.mirror and not (classifier.as_authors and view_named(view).sparse)
+
+
 def window_probabilities(
     classifier: nn.Module, shards: ShardSet, video_ids: Sequence[str], clip: Clip, **options: Any
 ) -> Iterator[np.ndarray]:
@@ -130,8 +135,14 @@ def window_probabilities(
         logits_BC: Tensor = classifier(x_BNCKHW)
         return logits_BC.float().softmax(1)
 
-    whole_height = isinstance(classifier, Classifier) and reads_whole_height(classifier, shards.view)
-    return apply_to_windows(classify, shards, video_ids, clip, whole_height=whole_height, **options)
+    mirrored = options.get("crops") == 10
+    whole_height = False
+    if isinstance(classifier, Classifier):
+        mirrored = mirrored and has_seen_mirror_images(classifier, shards.view)
+        whole_height = reads_whole_height(classifier, shards.view)
+    return apply_to_windows(
+        classify, shards, video_ids, clip, mirrored=mirrored, whole_height=whole_height, **options
+    )
 
 
 def class_probabilities(
@@ -155,7 +166,7 @@ def class_probabilities(
         device: The device that the classifier is on.
         batch_size: Windows per forward pass.
         workers: Processes that decode; 0: this one; auto: several on a GPU.
-        crops: 1 for the centre; 10 for the centre and the corners, each also mirrored.
+        crops: 1 for the centre; 10 for the centre and the corners, each also mirrored if the training was.
 
     Raises:
         DatasetError: Probabilities are not finite numbers.

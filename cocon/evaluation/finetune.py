@@ -4,11 +4,14 @@ The protocols (CoCon's own, section 4 of the paper, those of DPC, MemDPC and CoC
 differ in their settings only, see docs/evaluation.md.
 """
 
-from contextlib import AbstractContextManager
+import math
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import torch
 import torch.nn.functional as F
 from torch import Tensor
@@ -21,12 +24,14 @@ from cocon.data.framing import shards_of_box
 from cocon.data.loader import clip_bytes, number_of_workers, steps_per_epoch
 from cocon.data.signal_clips import open_view
 from cocon.datasets.labelled_split import dataset_name, labelled_split
-from cocon.datasets.manifest import read_manifest
+from cocon.datasets.manifest import VALIDATION, Video, read_manifest, videos_of
+from cocon.errors import ConfigError
 from cocon.evaluation.classifier import ClassifierInfo, class_probabilities, save_classifier
+from cocon.evaluation.convergence import CONVERGED, has_converged
+from cocon.evaluation.finetuned import evaluate_classifier
 from cocon.evaluation.labelled_clips import LabelledClip, LabelledClips, augment_clips
 from cocon.evaluation.metrics import Result, Task
 from cocon.evaluation.probe_head import refit_head, start_from_probe
-from cocon.evaluation.scores import ClassScores, write_result
 from cocon.evaluation.settings import FinetuneSettings
 from cocon.features.clips.encode import usable_videos
 from cocon.files import check_output, fingerprint, sha256_of
@@ -36,7 +41,7 @@ from cocon.registry.protocols import PROTOCOLS
 from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters, read_with
 from cocon.training.devices import World
-from cocon.training.log import Reporter, write_log
+from cocon.training.log import Reporter, Row, write_log
 from cocon.training.loggers import Loggers, Run
 from cocon.training.loop import Loop, RunContext
 from cocon.training.muon import Muon
@@ -49,6 +54,10 @@ from cocon.training.state import RunState
 from cocon.training.switches import Switches
 from cocon.versions import STAGES
 
+#: The validation videos are classified at most so often, and always after the last epoch.
+_POINTS_OF_CURVE = 20
+_LEAST_PROBABILITY = 1e-30  # its logarithm is finite in float32
+
 
 class ClassifierTrainer(Loop[LabelledClip]):
     """Trains a classifier; the loop itself is :class:`Loop`.
@@ -60,6 +69,7 @@ class ClassifierTrainer(Loop[LabelledClip]):
         settings: Optimiser and schedule.
         section: Name of these settings below ``evaluation``, for hints.
         balanced: Whether every class weighs the same in the loss, instead of every clip.
+        validation: The class number of each video of the validation curve, which changes no weight.
     """
 
     def __init__(
@@ -71,8 +81,10 @@ class ClassifierTrainer(Loop[LabelledClip]):
         *,
         section: str,
         balanced: bool = False,
+        validation: Mapping[str, int] | None = None,
     ) -> None:
         self.classifier = classifier
+        self.validation = validation or {}
         self.clips = clips
         self.labelling = settings
         batch_size = min(settings.batch_size, len(clips))
@@ -158,6 +170,27 @@ class ClassifierTrainer(Loop[LabelledClip]):
             loss = (self._weights_C[labels_B] * losses_B).mean()
         return {"loss": loss, "accuracy/train": accuracy}
 
+    def evaluate(self) -> Row:
+        """Return the loss and the accuracy on the validation videos, if they are due in this epoch."""
+        epochs_left = self.epochs - self.epoch - 1
+        if not self.validation or epochs_left % math.ceil(self.epochs / _POINTS_OF_CURVE):
+            return {}
+        probabilities_NC = class_probabilities(
+            self.classifier,
+            self.clips.shards,
+            list(self.validation),
+            self.clips.clip,
+            device=self.world.device,
+            batch_size=self.batch_size,
+            workers=self.labelling.workers,
+        )
+        labels_N = np.array(list(self.validation.values()))
+        of_true_class_N = probabilities_NC[np.arange(len(labels_N)), labels_N]
+        return {
+            "validation/loss": -float(np.log(of_true_class_N.clip(min=_LEAST_PROBABILITY)).mean()),
+            "validation/accuracy": float((probabilities_NC.argmax(1) == labels_N).mean()),
+        }
+
 
 @dataclass(frozen=True)
 class FinetuneJob:
@@ -169,13 +202,15 @@ class FinetuneJob:
         view: The view to train and test on.
         checkpoint: The encoder to start from.
         split: Name of the split.
-        output: The ``.json`` of metrics; scores (.npz) and log (.log.jsonl) go to the same folder.
+        output: The ``.json`` of metrics. Scores (.npz), log (.log.jsonl) and classifier (.safetensors) get
+            its name.
         state: Folder for the states of unfinished runs.
         settings: The settings of the protocol and the clip.
         seed: The seed of everything random.
         protocol: Selects the section of the settings.
         name: Name of the row in the table; empty: the protocol.
         shard_count: Shards of the view; None: all that are there.
+        validation_role: The role that the videos of the validation curve have in the manifest.
     """
 
     manifest: Path
@@ -190,6 +225,7 @@ class FinetuneJob:
     protocol: str = "finetune"
     name: str = ""
     shard_count: int | None = None
+    validation_role: str = VALIDATION
 
     @property
     def row(self) -> str:
@@ -205,9 +241,25 @@ class FinetuneJob:
 
 
 def finetune(job: FinetuneJob, device: torch.device) -> Result:
-    """Train a classifier, test it, and write metrics, scores, log and the classifier itself.
+    """Train a classifier and test it; raises as :func:`train_classifier` and ``evaluate_classifier`` do."""
+    for suffix in (".json", ".npz"):
+        check_output(job.output.with_suffix(suffix))
+    with _trained(job, device) as classifier:
+        return evaluate_classifier(
+            classifier,
+            manifest=job.manifest,
+            shards=job.shards,
+            shard_count=job.shard_count,
+            view=job.view,
+            split=job.split,
+            settings=job.section,
+            output=job.output,
+            device=device,
+        )
 
-    The same call resumes an interrupted run.
+
+def train_classifier(job: FinetuneJob, device: torch.device) -> Path:
+    """Train a classifier, write it and its log, and return its file. The same call resumes a stopped run.
 
     Raises:
         CheckpointError: The encoder is missing, something else or of another view.
@@ -219,10 +271,19 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
         TrainingDivergedError: The loss is not finite.
         CoConError: Another process is training the same run.
     """
+    with _trained(job, device) as classifier:
+        return classifier
+
+
+@contextmanager
+def _trained(job: FinetuneJob, device: torch.device) -> Iterator[Path]:
+    """Yield the file of the trained classifier. The checkpoints stay unless the block succeeds."""
     settings = job.section
     balanced = job.settings.balance_classes
-    for suffix in (".json", ".npz", ".log.jsonl", ".safetensors"):
-        check_output(job.output.with_suffix(suffix))
+    output = job.output.with_suffix(".safetensors")
+    log = job.output.with_suffix(".log.jsonl")
+    check_output(output)
+    check_output(log)
     network, info = load_network(job.checkpoint, view=job.view)
     clip = job.settings.clip or info.clip
     shards = open_view(job.shards, job.view, job.shard_count)
@@ -265,26 +326,23 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
     )
     with state.locked():
         reporter = Reporter(f"{job.row} {info.pretraining} {job.view} split {job.split}")
-        log = job.output.with_suffix(".log.jsonl")
         run = Run(reporter.name, state.key, log, state.rows, state.description)
         context = RunContext(World(device), job.seed, state, reporter, Loggers(run, settings.loggers))
+        validation = _validation_labels(job, videos, split.classes, shards, clip)
         trainer = ClassifierTrainer(
-            context, classifier, clips, settings, section=job.protocol, balanced=balanced
+            context,
+            classifier,
+            clips,
+            settings,
+            section=job.protocol,
+            balanced=balanced,
+            validation=validation,
         )
         rows = trainer.fit()
-        groups = {video.id: video.group for video in videos}
         if settings.head == "probe" and settings.refit:
+            groups = {video.id: video.group for video in videos}
             refit_head(classifier, clips, shards, settings, device, groups, balanced=balanced)
-        probabilities_NC = class_probabilities(
-            classifier,
-            shards,
-            test,
-            clip,
-            device=device,
-            batch_size=settings.batch_size,
-            workers=settings.workers,
-            crops=settings.test_crops,
-        )
+        rows[-1][CONVERGED] = has_converged(settings, rows[-1]["accuracy/train"], labels.values())
         write_log(log, rows)
         followed = common_parameters(shards_of_box(shards, clip.follows).shards) if clip.follows else {}
         trained = ClassifierInfo(
@@ -299,11 +357,25 @@ def finetune(job: FinetuneJob, device: torch.device) -> Result:
             classifier.mirror,
             classifier.as_authors,
         )
-        save_classifier(job.output.with_suffix(".safetensors"), classifier, trained)
-        scores = ClassScores.of(task, split, test, probabilities_NC)
-        result = write_result(scores, job.output, groups)
+        save_classifier(output, classifier, trained)
+        yield output
         state.finish()
-    return result
+
+
+def _validation_labels(
+    job: FinetuneJob, videos: Sequence[Video], classes: Sequence[str], shards: ShardSet, clip: Clip
+) -> dict[str, int]:
+    """Return the class number of each validation video that the classifier can be asked about."""
+    numbers = {name: number for number, name in enumerate(classes)}
+    labels = {}
+    for video in videos_of(videos, job.split, job.validation_role, labelled=True):
+        if video.label not in numbers or not shards.has(video.id):
+            continue
+        stored = shards.videos[video.id]
+        with suppress(ConfigError):  # a curve is no reason to refuse the training
+            check_crop(stored.height, stored.width, clip, shards.view)
+            labels[video.id] = numbers[video.label]
+    return labels
 
 
 def _description(

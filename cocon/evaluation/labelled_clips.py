@@ -81,7 +81,7 @@ class LabelledClips(Dataset[LabelledClip]):
         self.video_ids = list(labels)
         self.clip = clip
         self.seed = seed
-        self._shards = shards
+        self.shards = shards
         self._keeps_scale = as_authors and view_named(self.view).sparse
         self._reader = ClipReader({self.view: shards}, clip, cache_bytes)
 
@@ -94,8 +94,8 @@ class LabelledClips(Dataset[LabelledClip]):
         generator = np.random.default_rng([self.seed, epoch, number])
         length = self._reader.frames_of(self.view, video)
         indices = clip_frames(length, self.clip, generator=generator)
-        if isinstance(self._shards, SignalClips):
-            x_NKC = self._shards.blocks(video, places_of(indices, length), self.clip, generator)
+        if isinstance(self.shards, SignalClips):
+            x_NKC = self.shards.blocks(video, places_of(indices, length), self.clip, generator)
             return LabelledClip(video, torch.from_numpy(x_NKC), self.labels[video])
         frames_FHWC, rows = self._reader.read(video, indices, slack=True)[self.view]
         size = crop_size(self.clip, self.view)

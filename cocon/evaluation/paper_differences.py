@@ -86,7 +86,7 @@ def _data_differences(config: Config, dataset: str, by_kinetics: bool) -> Iterat
     ours = {
         "pretrain_on": pretrained.kind,
         "pretrain_split": pretrained.pretrain_split,
-        "splits": sorted(evaluated.splits),
+        "splits": sorted(config.finetuned_splits(dataset, evaluated.splits)),
         "evaluate_on": evaluated.evaluate_on,
     }
     paper = {

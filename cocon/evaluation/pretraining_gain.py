@@ -35,7 +35,7 @@ def pretraining_gains(
         cells = cells_by_view.get(view, {})
         if RANDOM not in cells or len(cells) == 1:
             continue
-        hits = {pretraining: _hits(cell, scores) for pretraining, cell in cells.items()}
+        hits = {pretraining: hits_of_rows(cell.rows, scores) for pretraining, cell in cells.items()}
         untrained = hits.pop(RANDOM)
         gains[protocol] = {
             pretraining: compare(RANDOM, pretrained, untrained, groups, seed=0)
@@ -64,9 +64,10 @@ def gain_sentence(pretrained: Accuracy, gain: PairedDifference, table: AccuracyT
     )
 
 
-def _hits(cell: Accuracy, scores: Mapping[Task, Path]) -> Hits:
+def hits_of_rows(rows: Sequence[Result], scores: Mapping[Task, Path]) -> Hits:
+    """Read the hits behind some rows of one encoder; raises DatasetError if a file is missing or damaged."""
     repetitions = {}
-    for row in cell.rows:
+    for row in rows:
         arrays = read_scores(scores[row.task])
         repetitions[row.task.seed, row.task.split] = (arrays["ids"].tolist(), hits_in(arrays))
     return hits_of(repetitions)

@@ -10,7 +10,7 @@ between videos of one class than between others, and finds videos of the same cl
 """
 
 import logging
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from math import comb
 
@@ -25,6 +25,8 @@ from cocon.training.class_similarity import NEAREST, Pairs, mean_products, neare
 log = logging.getLogger(__name__)
 _SAME = 1e-9
 """Cosines closer to 1 count as equal to 1: the precision of float32 features."""
+_FEWEST_CLASSES = 4
+"""Three classes have three pairs, whose correlation says nothing."""
 
 
 @dataclass(frozen=True)
@@ -89,9 +91,7 @@ def relate(split: Split, features: Mapping[str, Features], settings: Relations) 
     cosines = {}
     nearest = {}
     for view, table in features.items():
-        unit_ND = unit_rows(table.select("encoder", ids).astype(np.float64))
-        means_CD = unit_rows(np.stack([unit_ND[labels_N == label].mean(0) for label in present]))
-        cosines[view] = means_CD @ means_CD.T
+        cosines[view] = _class_cosines(table.select("encoder", ids), labels_N)
         others_CC = np.where(np.eye(len(present), dtype=bool), -np.inf, cosines[view])
         nearest[view] = np.argsort(-others_CC, axis=1, kind="stable")[:, : settings.neighbours]
     collapsed = tuple(view for view, cosines_CC in cosines.items() if cosines_CC.min() > 1 - _SAME)
@@ -113,6 +113,47 @@ def relate(split: Split, features: Mapping[str, Features], settings: Relations) 
         chance=len(present) * chance_per_class,
         collapsed=collapsed,
     )
+
+
+def _class_cosines(x_ND: np.ndarray, labels_N: np.ndarray) -> np.ndarray:
+    """Return the cosines (C, C) between the classes that occur, in the order of their labels."""
+    unit_ND = unit_rows(x_ND.astype(np.float64))
+    means_CD = unit_rows(np.stack([unit_ND[labels_N == label].mean(0) for label in np.unique(labels_N)]))
+    cosines_CC: np.ndarray = means_CD @ means_CD.T
+    return cosines_CC
+
+
+def agreement_on_classes(tables: Iterable[Features], labels: Mapping[str, str]) -> float | None:
+    """Return the correlation of two views' cosines between classes, averaged over the pairs of views.
+
+    It is 0 for views that have nothing in common. Unlike the paper's count in :func:`relate`, it also shows
+    an agreement that is slight.
+
+    Args:
+        tables: the features of each view. They are read one after the other.
+        labels: the class of each video to compare. Only those that all views have count.
+
+    Returns:
+        None for a single view, for fewer than four classes, and if a view makes all classes equal.
+    """
+    vectors = []
+    for table in tables:
+        ids = [video for video in labels if video in table.rows]
+        vectors.append(dict(zip(ids, table.select("encoder", ids), strict=True)))
+    ids = [video for video in labels if all(video in of_view for of_view in vectors)]
+    labels_N = np.array([labels[video] for video in ids])
+    classes = len(set(labels_N))
+    if len(vectors) < 2 or classes < _FEWEST_CLASSES:
+        return None
+    pairs_of_classes = np.triu_indices(classes, 1)
+    cosines = []
+    for of_view in vectors:
+        x_ND = np.stack([of_view[video] for video in ids])
+        cosines.append(_class_cosines(x_ND, labels_N)[pairs_of_classes])
+    if min(map(np.ptp, cosines)) < _SAME:
+        return None
+    pairs_of_views = np.triu_indices(len(vectors), 1)
+    return float(np.corrcoef(cosines)[pairs_of_views].mean())
 
 
 def chance_of_sharing(others: int, views: int, k: int, least: int) -> float:

@@ -23,6 +23,7 @@ from cocon.evaluation.accuracy_table import (
 from cocon.evaluation.audit import Duplicates, without_advice
 from cocon.evaluation.by_class import ByClass
 from cocon.evaluation.class_tables import class_warnings
+from cocon.evaluation.comparison import Comparison
 from cocon.evaluation.headline import Headline
 from cocon.evaluation.intervals import Sample, accuracy_interval
 from cocon.evaluation.metrics import OPTIONAL, Result, Task, deviation, mean_class_accuracy, ranks_of
@@ -62,6 +63,8 @@ class Summary:
         protocol: The protocol of the headline, if the model is a fine-tuned one.
         by_class: The headline by class and by threshold, if it is that of a classifier of clips.
         multi_label: The result of clips that may have several labels, which has no rows.
+        agreements: How well the views agree on related classes, by pretraining, where some are compared.
+        comparisons: The main pretraining beside CPC, and beside that of the data set under ``based_on``.
     """
 
     results: list[Result]
@@ -74,6 +77,8 @@ class Summary:
     protocol: str = ""
     by_class: ByClass | None = None
     multi_label: MultiLabelResult | None = None
+    agreements: dict[str, float] = field(default_factory=dict)
+    comparisons: list[Comparison] = field(default_factory=list)
 
     @property
     def own(self) -> bool:
@@ -308,11 +313,13 @@ def write_summary(summary: Summary, output: Path, csv: Path) -> None:
         write_csv(csv, labels, list(labels[0]))
     else:
         write_csv(csv, flat, [*_IDENTITY, *_FIGURES, *ranks, *optional])
-    for key in ("seen", "notes", "warnings", "label_issues", "no_accuracy", "protocol"):
+    for key in ("seen", "notes", "warnings", "label_issues", "no_accuracy", "protocol", "agreements"):
         if value := getattr(summary, key):
             document[key] = value
     if summary.by_class:
         document["by_class"] = asdict(summary.by_class)
+    if summary.comparisons:
+        document["comparisons"] = [asdict(comparison) for comparison in summary.comparisons]
     if summary.gains:
         document["gains"] = {
             protocol: {pretraining: asdict(gain) for pretraining, gain in gains.items()}

@@ -12,6 +12,7 @@ from cocon.evaluation.accuracy_table import (
     wrapped,
 )
 from cocon.evaluation.class_tables import class_note, class_table
+from cocon.evaluation.comparison import Comparison
 from cocon.evaluation.headline import Headline
 from cocon.evaluation.paper import OURS, SOURCES, PaperCell
 from cocon.evaluation.summary import Summary
@@ -47,6 +48,10 @@ def format_summary(summary: Summary, *, brief: bool = False) -> str:
         paragraphs.append(format_cells(summary.published))
         paragraphs.append(wrapped([*summary.training_data, *summary.facts], width))
         lines = _result_lines(summary, brief)
+    if summary.comparisons:
+        paragraphs.append(wrapped(lines, width))
+        paragraphs += [_format_comparison(comparison, width) for comparison in summary.comparisons]
+        lines = []
     if summary.own and summary.by_class:
         table = aligned(class_table(summary.by_class, _MOST_CLASSES))
         note = wrapped([class_note(summary.by_class, _MOST_CLASSES)], width)
@@ -56,6 +61,12 @@ def format_summary(summary: Summary, *, brief: bool = False) -> str:
     if summary.label_issues and not summary.public:
         lines.append(_about_label_issues(summary))
     return "\n\n".join(filter(None, [*paragraphs, wrapped(lines, width)]))
+
+
+def _format_comparison(comparison: Comparison, width: int) -> str:
+    title = wrapped([f"{comparison.title}:"], width)
+    parts = [title, in_blocks(comparison.table(), width), wrapped([comparison.on_classes], width)]
+    return "\n".join(filter(None, parts))
 
 
 def _about_label_issues(summary: Summary) -> str:

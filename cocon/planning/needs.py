@@ -52,6 +52,12 @@ class Needs:
             memory.of_classifier(self._videos(dataset), 0, self._classes(dataset)), _TABLES_MB
         )
 
+    def summary_mb(self, dataset: str) -> int:
+        """Return the memory of a summary, which reads features only where it compares pretrainings."""
+        if self._config.compares_pretrainings(dataset):
+            return max(self.scores_mb(dataset), self.classifier_mb(dataset))
+        return self.scores_mb(dataset)
+
     def networks_mb(self, dataset: str) -> int:
         """Return the memory of a job that exports the encoders."""
         return self._declared(memory.of_networks(self._config, dataset), _OTHERS_MB)

@@ -20,6 +20,8 @@ if not TYPE_CHECKING:
 
 RANDOM = "random"
 STAGE1 = "stage1"
+#: The baseline without cooperation, which has the budget of the other methods.
+CPC = "cpc"
 # The kinds of input of a term: each view's predictions, each view's whole clips, or the blocks of two views.
 PREDICTIONS = "predictions"
 CLIPS = "clips"
@@ -203,7 +205,7 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
         terms=("cpc",),
         start=RANDOM,
     ),
-    "cpc": PretrainingMethod(
+    CPC: PretrainingMethod(
         "CPC",
         "every view by itself, in both stages",
         _DPC,

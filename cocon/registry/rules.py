@@ -37,7 +37,8 @@ class Rule(NamedTuple):
         uses_backend: whether they run the backend of their wildcard ``view``, or else that of mask and pose.
             Its weights, its conda environment and its check of the GPU are then prepared before the run.
         writes_videos: whether they write videos, which other data sets may share.
-        stands_for: in the smoke test, the rule that is tried. A profile's resources for it apply to both.
+        stands_for: the rule that is tried, or whose result is tested. A profile's resources for it apply to
+            both.
     """
 
     stage: str = ""
@@ -80,6 +81,7 @@ RULES = {
     "features": Rule(RunStage.ACCURACIES),
     "evaluate_features": Rule(RunStage.ACCURACIES),
     "finetune": Rule(RunStage.ACCURACIES, trains=FINETUNING),
+    "evaluate_finetuned": Rule(RunStage.ACCURACIES, stands_for="finetune"),
     "ensemble": Rule(RunStage.ACCURACIES),
     "relations": Rule(RunStage.ACCURACIES),
     "neighbours": Rule(RunStage.ACCURACIES),

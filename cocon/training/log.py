@@ -95,6 +95,8 @@ class Reporter:
             if accuracies := _percent_by_view(row, metric):
                 parts.append(f"{title} {' '.join(accuracies)}")
         parts += _percent_by_view(row, "accuracy")
+        if "validation/accuracy" in row:
+            parts.append(f"validation {row['validation/accuracy']:.0%}")
         if "data_seconds" in row:
             parts.append(f"data {row['data_seconds']:.1f} s, compute {row['compute_seconds']:.1f} s")
         self.say(", ".join(parts))

@@ -78,7 +78,10 @@ class Bindings:
             may_hide_inputs = workflow.is_main_process and not workflow.touch
             if may_hide_inputs and kind in job.ignored_inputs(self._session.reruns.is_forced):
                 return []
-            return self.stored(files) if kind == "shards" else files
+            files = self.stored(files) if kind == "shards" else files
+            if may_hide_inputs and kind in job.ancient_inputs(self._session.reruns.is_forced):
+                return ancient(files)
+            return files
 
         return with_signature(files_of)
 

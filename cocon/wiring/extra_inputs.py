@@ -7,7 +7,8 @@ from cocon.datasets.public.get import is_lacking
 from cocon.registry.pretrainings import PRESETS
 from cocon.registry.views import MOVEMENT
 from cocon.wiring.session import Session
-from cocon.workflow.stages import evaluation, extraction, one_pass
+from cocon.workflow.stages import evaluation, extraction, form_jobs, one_pass
+from cocon.workflow.stages.training_data import is_newer
 
 
 def lost_videos(session: Session, dataset: str) -> list[str]:
@@ -111,6 +112,23 @@ def after_mobilenet_pass(session: Session, dataset: str, run: str, pretraining: 
     if os.path.exists(movement) or os.path.exists(paths.features(dataset, run, pretraining, view)):
         return []
     return [movement]
+
+
+def summary_of_base(session: Session, dataset: str) -> list[str]:
+    """Return the input by which a summary follows that of the data set under ``based_on``.
+
+    It waits for that summary only if the run makes it anyway. Otherwise it is repeated if that one is newer.
+    """
+    base = session.config.datasets[dataset].based_on
+    if not base or not session.workflow.is_main_process:
+        return []
+    paths = session.project.paths
+    if any(goal.dataset == base and goal.verb == "eval" for goal in session.request.goals):
+        return [paths.summary(base)]
+    if not is_newer(session.project, paths.summary(base), paths.summary(dataset)):
+        return []
+    session.reruns.say_once(f"summary of {dataset}: that of {base}, which it is compared with, is newer")
+    return session.reruns.marker_of_change(form_jobs.summary(session.project, dataset))
 
 
 def only_if_one_network(session: Session, dataset: str) -> list[str]:

@@ -102,6 +102,7 @@ class Request:
         for goal in self.goals:
             source = config.trained_on(goal.dataset)
             datasets |= {goal.dataset, source, config.owner_of_shards(goal.dataset)}
+            datasets |= {config.datasets[name].based_on for name in (goal.dataset, source)} - {""}
             if not config.datasets[source].encoders:
                 pretrainings[source].update(goal.pretrainings)
         given = given_settings(self._workflow)

@@ -140,6 +140,10 @@ class Reruns:
             self.say_once(f"{job.title}: its record is damaged")
         else:
             self.say_once(f"{job.dataset}: a rerun was interrupted, and is continued; --touch cancels it")
+        return self.marker_of_change(job)
+
+    def marker_of_change(self, job: Job) -> list[str]:
+        """Return the input that repeats a job whose results are out of date, and not merely damaged."""
         self._changed_results.add(job.results)
         return self.marker()
 

@@ -13,13 +13,15 @@ from cocon.training.source_code import CodeVersion
 
 #: among the settings of a job: the checksums of the encoders that it reads, if they were trained elsewhere
 GIVEN_ENCODERS = "given encoders"
+#: among the settings of a fine-tuning: a fingerprint of its training videos and their labels
+LABELLED_VIDEOS = "labelled videos"
 
 Inputs = Mapping[str, str | list[str]]
 IsForced = Callable[[Collection[str], Collection[str]], bool]
 """Takes names of rules and files that they make, and tells whether the command line repeats any of these."""
 
 
-def _no_ignored_inputs(is_forced: IsForced) -> Collection[str]:
+def _no_inputs(is_forced: IsForced) -> Collection[str]:
     return ()
 
 
@@ -36,6 +38,7 @@ class Job:
         read_provenance: recovers parts of ``depends`` from a result that has no record.
         file: a file that exists once the job has finished, if ``results`` are no real files.
         ignored_inputs: returns the kinds of inputs to leave out, since newer ones must not repeat the job.
+        ancient_inputs: returns the kinds that likewise must not repeat it, but that it needs if it does run.
         code: the version of the source code whose edits would change the results.
         is_training: whether finished results are so costly that they are kept until new ones are complete.
         caches: files from which the job takes over its former work, unless it is forced.
@@ -53,7 +56,8 @@ class Job:
     title: str = ""
     read_provenance: Callable[[], Document] = field(default=dict, compare=False)
     file: str = ""
-    ignored_inputs: Callable[[IsForced], Collection[str]] = field(default=_no_ignored_inputs, compare=False)
+    ignored_inputs: Callable[[IsForced], Collection[str]] = field(default=_no_inputs, compare=False)
+    ancient_inputs: Callable[[IsForced], Collection[str]] = field(default=_no_inputs, compare=False)
     code: CodeVersion = field(default_factory=dict)
     is_training: bool = False
     caches: Sequence[Path] = ()

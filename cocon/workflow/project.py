@@ -212,6 +212,12 @@ class Paths:
         """Return the file with the scores of every test video, which lies beside the metrics."""
         return self.metrics(dataset, run, pretraining, view, protocol, split).removesuffix(".json") + ".npz"
 
+    def classifier(
+        self, dataset: str, run: str, pretraining: str, view: str, protocol: str, split: str
+    ) -> str:
+        """Return the classifier that a protocol trains on frames."""
+        return f"{self.evaluation(dataset, run, pretraining)}/{view}/{protocol}_split{split}.safetensors"
+
     def relations(self, dataset: str, run: str, pretraining: str, split: str) -> str:
         """Return the file that says which classes are similar in each view."""
         return f"{self.evaluation(dataset, run, pretraining)}/relations_split{split}.json"

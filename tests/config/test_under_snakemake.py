@@ -101,7 +101,7 @@ def test_configurations_of_earlier_releases_mean_what_they_meant(
     with tarfile.open(repository / "tests" / "releases" / f"{release}.tar.gz") as archive:
         member = next(each for each in archive.getmembers() if Path(each.name).name == name)
         Path(name).write_bytes(archive.extractfile(member).read())  # type: ignore[union-attr]
-    included = [repository / "config" / file for file in ("paper.yaml", "hmdb51_small.yaml")]
+    included = [repository / "config" / file for file in ("paper.yaml", "improved.yaml", "hmdb51_small.yaml")]
     program = [*included, repository / "config.yaml"] if name == "mine.yaml" else []
     then = merged(*map(as_snakemake_reads, [*program, Path(name)]))
     assert Config.model_validate(stacked([*program[-1:], Path(name)])[0]) == Config.model_validate(then)

@@ -30,7 +30,7 @@ from cocon.training.interrupt import TrainingInterruptedError
 from cocon.training.network_file import load_network
 from cocon.training.state import RunState
 from cocon.training.step import StepValues, TrainingDivergedError
-from tests.evaluation.conftest import CPU, TINY_CLIP, on_masks
+from tests.evaluation.conftest import CPU, TINY_CLIP, on_masks, run
 from tests.training.small import read_log
 
 
@@ -203,11 +203,63 @@ def test_test_crops_change_the_test_and_not_the_training(striped: Path) -> None:
 
 
 @pytest.mark.parametrize(
+    ("protocol", "mirror", "passes"),
+    [("finetune", True, 5), ("finetune_dpc", False, 5), ("finetune_dpc", True, 10)],
+)
+def test_ten_crops_are_mirrored_only_if_the_training_was(
+    striped: Path, shards: ShardSet, protocol: str, mirror: bool, passes: int
+) -> None:
+    job = _job(striped, epochs=1, protocol=protocol)
+    job = replace(job, settings=job.settings.model_copy(update={"mirror": mirror}))
+    classifier, info = load_classifier(module.train_classifier(job, CPU), "mask")
+    sizes = []
+    classifier.register_forward_hook(lambda _, __, logits_BC: sizes.append(len(logits_BC)))
+    options = {"device": CPU, "batch_size": 64, "workers": 0}
+    for crops in (1, 10):
+        class_probabilities(classifier, shards, ["jump/test0"], info.clip, crops=crops, **options)
+    assert sum(sizes[1:]) == passes * sizes[0]
+
+
+def test_the_validation_curve_changes_no_weight_and_ends_at_the_result(striped: Path) -> None:
+    plain = _job(striped, epochs=22, folder="plain")
+    validated = replace(_job(striped, epochs=22), validation_role="test")
+    finetune(plain, CPU)
+    result = finetune(validated, CPU)
+    np.testing.assert_array_equal(_probabilities(plain), _probabilities(validated))
+    assert not any("validation/loss" in row for row in read_log(plain.output.with_suffix(".log.jsonl")))
+    rows = read_log(validated.output.with_suffix(".log.jsonl"))
+    assert [row["epoch"] for row in rows if "validation/loss" in row] == list(range(2, 23, 2))
+    scores = ClassScores.load(validated.output.with_suffix(".npz"))
+    loss = -np.log(scores.probabilities[np.arange(result.n), scores.labels]).mean()
+    assert rows[-1]["validation/loss"] == pytest.approx(loss, abs=1e-4)
+    assert rows[-1]["validation/accuracy"] == result.top1
+
+
+def test_the_command_trains_and_tests_in_two_steps_as_in_one(
+    striped: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    options = ["--split", 1, "--settings", '{"finetune": {"epochs": 1, "batch_size": 6}}']
+    training = [*options, "--state", striped / "state"]
+    assert on_masks(striped, "finetune", "one/a.json", *training) == 0
+    assert on_masks(striped, "finetune", "two/a.json", *training, "--no-test") == 0
+    assert sorted(path.name for path in (striped / "two").glob("a.*")) == ["a.log.jsonl", "a.safetensors"]
+    data = ["--manifest", striped / "manifest.csv", "--shards", striped / "shards", "--view", "mask"]
+    files = ["--classifier", striped / "two/a.safetensors", "--output", striped / "two/a.json"]
+    assert run("finetune", *data, *files, *options, "--device", "cpu") == 0
+    assert read_json(striped / "two/a.json") == read_json(striped / "one/a.json")
+
+    manifest = striped / "manifest.csv"
+    manifest.write_text(manifest.read_text().replace(",walk,", ",stroll,"))
+    assert run("finetune", *data, *files, *options, "--device", "cpu") == 2
+    assert "was trained for other classes" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
     ("protocol", "figures", "milestones"),
     [
         ("finetune", (100, 0.7, 1e-5, 1e-3, 1, 1), [50, 70]),
-        ("finetune_dpc", (300, 0.5, 1e-3, 1e-3, 1, 1), [60, 80, 100]),
-        ("finetune_memdpc", (500, 0.9, 1e-3, 1e-3, 1, 10), [300, 400]),
+        ("finetune_dpc", (300, 0.5, 1e-3, 1e-3, 1, 1), [60, 80]),
+        ("finetune_memdpc", (500, 0.9, 1e-3, 1e-3, 1, 10), [300]),
         ("finetune_coclr", (500, 0.9, 1e-3, 1e-3, 0.1, 10), [400, 450]),
         ("linear_sgd", (100, 0, 1e-3, 0.1, 0, 1), [60, 80]),
     ],
@@ -258,11 +310,11 @@ def test_interruption_during_the_test_does_not_cost_the_training(
 ) -> None:
     job = _job(striped)
     with monkeypatch.context() as patch:
-        patch.setattr(module, "class_probabilities", lambda *_, **__: 1 / 0)
+        patch.setattr(module, "evaluate_classifier", lambda *_, **__: 1 / 0)
         with pytest.raises(ZeroDivisionError):
             finetune(job, CPU)
     log = job.output.with_suffix(".log.jsonl")
-    assert not log.exists(), "its name is for a run that is done"
+    assert not job.output.exists()
     assert len(read_log(next(job.state.glob("*/log.jsonl")))) == 3
     monkeypatch.setattr(ClassifierTrainer, "train_step", lambda *_: pytest.fail("trains again"))
     assert finetune(job, CPU).n == 5
@@ -278,7 +330,7 @@ def test_two_at_once_are_refused(striped: Path, monkeypatch: pytest.MonkeyPatch)
             finetune(job, CPU)
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(module, "class_probabilities", meanwhile)
+    monkeypatch.setattr(module, "evaluate_classifier", meanwhile)
     with pytest.raises(KeyboardInterrupt):
         finetune(job, CPU)
 

@@ -91,6 +91,7 @@ def test_the_miniature_differs_from_the_paper_only_in_size(repository: Path) -> 
         "pretraining.stage1.global_batch_size",
         "pretraining.stage2.global_batch_size",
         "evaluation.finetune.epochs",
+        "evaluation.finetune.dropout",
     }
     ucf101 = config.recipe_of("ucf101")
     assert ucf101.clip.stride * 25 / ucf101.extraction.fps == pytest.approx(3, abs=1e-3)

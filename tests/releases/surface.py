@@ -99,8 +99,8 @@ def _parameters(name: str) -> list[str]:
 
 
 def shipped_recipes() -> dict[str, Any]:
-    """The recipes of config.yaml and of the files that it includes, with the keys that they set."""
-    recipes = load_config(REPOSITORY / "config.yaml").recipes
+    """The recipes of config.yaml, its included files and the miniature, with the keys that they set."""
+    recipes = load_config(REPOSITORY / "config.yaml", REPOSITORY / "config" / "miniature.yaml").recipes
     return {
         name: recipe.model_dump(mode="json", by_alias=True, exclude_unset=True)
         for name, recipe in recipes.items()

@@ -208,6 +208,24 @@ def test_a_new_test_video_trains_nothing(project: Callable[[str], Project], rele
     assert not [rule for rule in planned if rule.startswith("pretrain")]
 
 
+@pytest.mark.parametrize("is_copied", [False, True])
+def test_a_classifier_that_one_job_trained_and_tested_is_only_tested_again(
+    project: Callable[[str], Project], is_copied: bool
+) -> None:
+    finished = project("0.14.0")
+    if is_copied:
+        make_all_files_new(finished.folder)
+    assert "Nothing to be done" in finished.run("eval_clips")
+    assert finished.plan("eval_clips") == {}
+    short = finished.folder / "short.yaml"
+    settings = short.read_text()
+    short.write_text(settings.replace("{epochs: 3}", "{epochs: 3, test_crops: 10}"))
+    planned = finished.plan("eval_clips")
+    assert (planned["evaluate_finetuned"], planned.get("finetune")) == (1, None)
+    short.write_text(settings.replace("{epochs: 3}", "{epochs: 4}"))
+    assert finished.plan("eval_clips")["finetune"] == 1
+
+
 @pytest.mark.thorough
 @pytest.mark.parametrize("release", RELEASES)
 def test_the_manual_s_step_for_older_results_extracts_and_trains_nothing(

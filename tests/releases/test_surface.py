@@ -65,9 +65,10 @@ def test_the_recipes_of_today_are_recorded() -> None:
     assert load_config(PROGRAM / "config.yaml").release == __version__
     today = {name: flat(recipe) for name, recipe in shipped_recipes().items()}
     assert frozen_recipes(__version__) == today, "run python -m tests.releases.surface"
-    paper = yaml.safe_load((PROGRAM / "config" / "paper.yaml").read_text())
-    for name in paper["recipes"]:
-        assert frozen_recipes(paper["release"])[name] == today[name], "raise `release` in config/paper.yaml"
+    for file in ("config/paper.yaml", "config/improved.yaml", "config/miniature.yaml"):
+        shipped = yaml.safe_load((PROGRAM / file).read_text())
+        for name in shipped["recipes"]:
+            assert frozen_recipes(shipped["release"])[name] == today[name], f"raise `release` in {file}"
 
 
 @pytest.mark.parametrize(

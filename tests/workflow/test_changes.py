@@ -82,6 +82,7 @@ def follows(
     linear: bool = False,
     retrieval: bool = False,
     finetune: bool = False,
+    test: bool = False,
     fusion: bool = False,
     more: dict[str, int] | None = None,
     summary: bool = False,
@@ -105,8 +106,10 @@ def follows(
     jobs["features"] = len(found)
     jobs["evaluate_features"] = len(everything if linear else found) + len(everything if retrieval else found)
     jobs["finetune"] = len(tuned)
+    tested = {(name, view) for name, view in (everything if test else tuned) if name in FINETUNED}
+    jobs["evaluate_finetuned"] = len(tested)
     by_linear = set(PRETRAININGS) if linear or fusion else by_features
-    by_tuned = set(FINETUNED) if fusion else {name for name, _ in tuned}
+    by_tuned = set(FINETUNED) if fusion else {name for name, _ in tested}
     by_retrieval = set(PRETRAININGS) if retrieval or fusion else by_features
     jobs["ensemble"] = len(by_linear) + len(by_tuned) + len(by_retrieval)
     if any(jobs.values()) or summary:
@@ -206,6 +209,8 @@ def of_evaluation(path: str) -> dict[str, int]:
             return follows(linear=True)
         case "retrieval":
             return follows(retrieval=True)
+        case "finetune" if key == "test_crops":
+            return follows(test=True)
         case "finetune":
             is_idle = key in (*RUNNING, "momentum", "min_epochs", "refit")
             return NOTHING if is_idle else follows(finetune=True)
@@ -389,6 +394,7 @@ def depends(document: dict[str, Any], presets: Iterable[str] = ("cocon",)) -> li
             evaluation.evaluate_features(*run, "cocon", view, "linear", "1"),
             evaluation.evaluate_features(*run, "cocon", view, "retrieval", "1"),
             evaluation.finetune(*run, "cocon", view, "finetune", "1"),
+            evaluation.evaluate_finetuned(*run, "cocon", view, "finetune", "1"),
         ]
     found += [evaluation.ensemble(*run, "cocon", name, "1") for name in ("linear", "retrieval", "finetune")]
     return [job.depends for job in found]
@@ -431,7 +437,7 @@ def test_a_video_is_replaced(project: Finished, file: dict[str, Any]) -> None:
 
 
 #: what one more test video plans: its shard of every view, the manifest, and the evaluations
-ONE_TEST_VIDEO = EVALUATED_AGAIN | {"index": 1} | extracted(*VIEWS, shards=1)
+ONE_TEST_VIDEO = follows(features=True, test=True) | {"index": 1} | extracted(*VIEWS, shards=1)
 
 
 def test_a_test_video_trains_nothing(copied: Finished) -> None:
@@ -547,7 +553,9 @@ def test_a_configuration_that_cannot_be_trained_is_an_error_of_a_finished_projec
 
 def test_a_protocol_more_evaluates_only_that(project: Finished) -> None:
     keys = {"recipes.r.evaluation.protocols": ["linear", "retrieval", "finetune", "linear_sgd"]}
-    assert project.after(keys) == {"finetune": 8, "ensemble": 2} | follows(summary=True)
+    assert project.after(keys) == {"finetune": 8, "evaluate_finetuned": 8, "ensemble": 2} | follows(
+        summary=True
+    )
 
 
 def test_a_pretraining_more_trains_only_that(project: Finished) -> None:

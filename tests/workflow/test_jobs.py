@@ -444,3 +444,24 @@ def test_only_fine_tuning_from_the_probe_mirrors_as_the_recipe_does(
     settings = job.options[job.options.index("--settings") + 1]
     assert FinetuneSettings.model_validate_json(settings).mirror == mirror
     assert job.depends.get("mirror", True) == mirror
+
+
+@pytest.mark.parametrize("protocol", ["finetune", "finetune_dpc", "finetune_probe", "linear_sgd"])
+@pytest.mark.parametrize(
+    ("flips", "mirrored"),
+    [
+        ({}, ["rgb", "flow"]),
+        ({"rgb_flip": 0}, []),
+        ({"flow_flip": 0}, ["rgb"]),
+        ({"rgb_flip": 0, "flow_flip": 0.5}, ["flow"]),
+    ],
+)
+def test_flips_that_are_turned_off_are_off_in_every_protocol(
+    folder: Path, protocol: str, flips: dict[str, float], mirrored: list[str]
+) -> None:
+    project = Project(mine({"pretraining": {"augmentation": flips}}))
+    for view in ("rgb", "flow"):
+        job = evaluation.finetune(project, "mine", "", "random", view, protocol, "1")
+        settings = job.options[job.options.index("--settings") + 1]
+        assert FinetuneSettings.model_validate_json(settings).mirror == (view in mirrored)
+        assert job.depends["flips"] == (view in mirrored)

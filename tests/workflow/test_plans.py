@@ -59,6 +59,7 @@ def whole_plan(dataset: str, shards: int, splits: int) -> dict[str, int]:
         "features": 3 * 4,
         "evaluate_features": 2 * 3 * 4 * splits,  # linear probe and retrieval
         "finetune": 2 * 4 * splits,
+        "evaluate_finetuned": 2 * 4 * splits,
         "ensemble": (2 * 3 + 2) * splits,
         "audit": 1,
         "summary": 1,
@@ -380,7 +381,7 @@ def test_the_paper_s_table_is_one_plan(workflow) -> None:
         "pretrain_stage2": 3,
         "encoder": 4 + 2 + 2,
         # Per split, cocon in all views; random networks twice; stage 1 wherever DPC's figure is published.
-        "finetune": 3 * ((4 + 2) + (4 + 1) + 4 * (2 + 1)),
+        **dict.fromkeys(("finetune", "evaluate_finetuned"), 3 * ((4 + 2) + (4 + 1) + 4 * (2 + 1))),
         "ensemble": 3 * 6,
         "paper_cells": 6,
         "reproduce_paper": 1,

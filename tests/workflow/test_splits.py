@@ -63,7 +63,7 @@ def changed(number: int, **values: str) -> list[str]:
 
 
 #: of one split: two views, and their ensemble, by linear probe and retrieval, and by fine-tuning
-JUDGED = {"evaluate_features": 4 + 4, "finetune": 2, "ensemble": 5}
+JUDGED = {"evaluate_features": 4 + 4, "finetune": 2, "evaluate_finetuned": 2, "ensemble": 5}
 TRAINED = {"pretrain_stage1": 2, "pretrain_stage2": 1, "encoder": 2}
 END = {"audit": 1, "summary": 1, "page": 1, TARGET: 1}
 BOTH_JUDGED = {name: 2 * count for name, count in JUDGED.items()}

@@ -67,8 +67,6 @@ rule finetune:
         encoder=input_of(evaluation.finetune, "encoder"),  # pretrain/{pretraining}/{view}.safetensors
         changed=rerun_marker(evaluation.finetune),
     output:
-        metrics=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.json",
-        scores=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.npz",
         classifier=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.safetensors",
     log:
         f"{RUN}logs/evaluation/{{protocol}}_{{pretraining}}_{{view}}_split{{split}}.log",
@@ -79,12 +77,7 @@ rule finetune:
         view=TRAINED_VIEWS,
     threads: bind_wildcards(GPUS.threads, job=JOBS.finetune)
     resources:
-        **growing(mem_mb=bind_wildcards(NEEDS.finetuning_mb)),
-        gpu=bind_wildcards(GPUS.of_job),
-        mpi=CALLS_SRUN,
-        sbatch_options=bind_wildcards(GPUS.slurm_options, nodes=1, per_node=1),
-        disk_mb=DISK_MB,
-        runtime=JOBS.finetune.runtime_minutes,
+        **resources_of_finetuning(),
     params:
         options=options_of(evaluation.finetune),
         shards=shards_folder,
@@ -96,6 +89,40 @@ rule finetune:
         "cocon launch --threads {threads} --gpus {resources.gpu} --"
         " cocon finetune {params.options:q} --manifest {input.manifest:q} --shards {params.shards:q}"
         " --view {wildcards.view} --checkpoint {input.encoder:q} --threads {threads}"
+        " --no-test --output {output.classifier:q} > {log:q} 2>&1 && {params.record}"
+
+
+rule evaluate_finetuned:
+    input:
+        manifest=input_of(evaluation.evaluate_finetuned, "manifest"),  # manifest.csv
+        shards=input_of(evaluation.evaluate_finetuned, "shards"),  # shards/{view}/*.h5
+        encoder=input_of(evaluation.evaluate_finetuned, "encoder"),  # what the classifier was trained from
+        classifier=input_of(evaluation.evaluate_finetuned, "classifier"),  # the output of the rule finetune
+        changed=rerun_marker(evaluation.evaluate_finetuned),
+    output:
+        metrics=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.json",
+        scores=f"{EVALUATION}/{{view}}/{{protocol}}_split{{split}}.npz",
+    log:
+        f"{RUN}logs/evaluation/test_{{protocol}}_{{pretraining}}_{{view}}_split{{split}}.log",
+    benchmark:
+        f"{RUN}benchmarks/evaluation/test_{{protocol}}_{{pretraining}}_{{view}}_split{{split}}.tsv"
+    wildcard_constraints:
+        protocol=values.any_of(values.protocols_with_input(CONFIG, FRAMES)),
+        view=TRAINED_VIEWS,
+    threads: bind_wildcards(GPUS.threads, job=JOBS.finetune)
+    resources:
+        **resources_of_finetuning(),
+    params:
+        options=options_of(evaluation.evaluate_finetuned),
+        shards=shards_folder,
+        seed=bind_wildcards(ablations.seed_in_words),
+        record=record_of(evaluation.evaluate_finetuned),
+    message:
+        "Testing {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}: {wildcards.protocol}, split {wildcards.split}{params.seed}"
+    shell:
+        "cocon launch --threads {threads} --gpus {resources.gpu} --"
+        " cocon finetune {params.options:q} --manifest {input.manifest:q} --shards {params.shards:q}"
+        " --view {wildcards.view} --classifier {input.classifier:q} --threads {threads}"
         " --output {output.metrics:q} > {log:q} 2>&1 && {params.record}"
 
 

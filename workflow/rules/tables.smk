@@ -35,6 +35,8 @@ rule summary:
         metrics=input_of(form_jobs.summary, "metrics"),  # evaluation/*/*/*.json
         audit=input_of(form_jobs.summary, "audit"),  # audit.json
         manifest=input_of(form_jobs.summary, "manifest"),  # manifest.csv
+        features=input_of(form_jobs.summary, "features"),  # features/*/*.h5, if pretrainings are compared
+        base=bind_wildcards(extra_inputs.summary_of_base),
         changed=rerun_marker(form_jobs.summary),
     output:
         json=f"{RESULTS}/{{dataset}}/summary.json",
@@ -49,7 +51,7 @@ rule summary:
     benchmark:
         f"{RESULTS}/{{dataset}}/benchmarks/summary.tsv"
     resources:
-        **growing(mem_mb=bind_wildcards(NEEDS.scores_mb), runtime=10),
+        **growing(mem_mb=bind_wildcards(NEEDS.summary_mb), runtime=10),
     params:
         options=options_of(form_jobs.summary),
         record=record_of(form_jobs.summary),

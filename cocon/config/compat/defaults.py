@@ -23,6 +23,7 @@ from cocon.config.reading import read_file
 from cocon.config.schema import Config, Dataset, Recipe
 from cocon.config.schema.observed import ObservedView
 from cocon.errors import ConfigError
+from cocon.registry.protocols import FRAMES, protocols_on
 from cocon.registry.views import SIGNAL
 from cocon.text.tables import read_text
 from cocon.versions import __version__
@@ -46,6 +47,10 @@ FORMER: dict[str, Values] = {
     "0.13.0": {"extraction.published.legacy_networks": True},
     "0.14.0": {"evaluation.legacy_classifier": True},
     "0.17.0": {"extraction.legacy_borders": True},
+    "0.18.0": {
+        "evaluation.finetune_dpc.milestones": [60 / 300, 80 / 300, 100 / 300],
+        "evaluation.finetune_memdpc.milestones": [0.6, 0.8],
+    },
 }
 #: The former defaults of a data set's keys. Each applies only to the kinds that have the key.
 FORMER_LISTING: dict[str, Values] = {
@@ -89,7 +94,8 @@ def with_kept_defaults(config: Config, files: Sequence[Path] = (), *, lenient: b
             kept["observed"] = _observed_as_stored(section, config.results / name)
         config.datasets[name] = section.model_copy(update=kept)
         try:
-            config.keep_recipe(name, recipe_as_of(release, config, section.recipe, files))
+            base = config.datasets[section.based_on].recipe if section.based_on else ""
+            config.keep_recipe(name, recipe_as_of(release, config, section.recipe, files, base))
         except ConfigError as error:
             if not lenient:
                 raise
@@ -107,7 +113,7 @@ def _observed_as_stored(section: Dataset, results: Path) -> dict[str, ObservedVi
     return observed
 
 
-def recipe_as_of(release: str, config: Config, name: str, files: Sequence[Path]) -> Recipe:
+def recipe_as_of(release: str, config: Config, name: str, files: Sequence[Path], base: str = "") -> Recipe:
     """Return a recipe in which every key that the user has not set has the value of a release.
 
     Args:
@@ -115,6 +121,7 @@ def recipe_as_of(release: str, config: Config, name: str, files: Sequence[Path])
         config: the configuration with the current defaults.
         name: the name of the recipe.
         files: the files that the configuration was read from.
+        base: the name of the recipe that it is laid on top of, if any.
 
     Raises:
         ConfigError: the user's values conflict with those of the release.
@@ -123,6 +130,8 @@ def recipe_as_of(release: str, config: Config, name: str, files: Sequence[Path])
     values = flat(document)
     _set_dotted_keys(document, _former_recipe_values(release, name, values, files))
     _set_dotted_keys(document, _before_marks(release, name, values, _marks_in(files)))
+    if base:
+        document = recipe_as_of(release, config, base, files).document_with(flat(document))
     given = flat(document)
     former = _former_defaults(release, FORMER)
     for own_name, section in config.recipes[name].evaluation.own.items():
@@ -169,8 +178,9 @@ def kept_keys(config: Config, dataset: str) -> dict[str, tuple[Any, Any]]:
         del values["extraction.legacy_borders"]
     if not config.published_views_of(dataset):
         del values["extraction.published.legacy_networks"]
-    if "finetune" not in today["evaluation.protocols"] and dataset not in config.paper:
-        values = {key: pair for key, pair in values.items() if not key.startswith("evaluation.finetune.")}
+    used = {*today["evaluation.protocols"], *(["finetune"] if dataset in config.paper else [])}
+    unused = tuple(f"evaluation.{protocol}." for protocol in protocols_on(FRAMES) if protocol not in used)
+    values = {key: pair for key, pair in values.items() if not key.startswith(unused)}
     return {key: pair for key, pair in values.items() if pair[0] != pair[1]}
 
 

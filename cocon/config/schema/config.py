@@ -1,12 +1,20 @@
 """The top level of ``config.yaml``, its recipes and ablations, and the checks across sections."""
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Literal, NamedTuple, Self
 
-from pydantic import Field, PrivateAttr, ValidationInfo, field_validator, model_validator
+from pydantic import (
+    Field,
+    PrivateAttr,
+    ValidationError,
+    ValidationInfo,
+    ValidatorFunctionWrapHandler,
+    field_validator,
+    model_validator,
+)
 
-from cocon.config import merged
+from cocon.config import flat, merged
 from cocon.config.schema.base import Name, Place, PositiveInt, Section, ViewName
 from cocon.config.schema.clip import Clip
 from cocon.config.schema.datasets import Dataset, DemoDataset, FolderDataset
@@ -22,12 +30,14 @@ from cocon.config.typed import expanded
 from cocon.errors import CoConError
 from cocon.registry.backends import FROM_FILES
 from cocon.registry.forms import CLIPS
-from cocon.registry.pretrainings import PRESETS, PRETRAININGS, RANDOM, WITHOUT_STAGE1
+from cocon.registry.pretrainings import CPC, PRESETS, PRETRAININGS, RANDOM, WITHOUT_STAGE1
 from cocon.registry.published_models import is_student, view_name
 from cocon.registry.views import MOBILENET, SKELETON, STATISTICS, TAUGHT_VIEWS, view_named
 
 #: A data set with one of these names would have a target named like a rule, such as pretrain_stage1.
 _NAMES_OF_RULES = {"stage1", "persons", "shards", "backends", "pairs"}
+#: The keys that say where encoders come from, which ``based_on`` does not hand on.
+_KEYS_OF_ENCODERS = {"pretrain_on", "encoders", "start_from"}
 
 
 class Recipe(Section):
@@ -148,6 +158,7 @@ class Config(Section):
     ablations: dict[Name, Ablation] = Field({}, description="by name; each gives the target ablation_<name>")
     paper: tuple[str, ...] = Field((), description="datasets that fill the paper's table of results")
     _kept: dict[str, Recipe] = PrivateAttr(default_factory=dict)
+    _completed_recipes: dict[str, Recipe] = PrivateAttr(default_factory=dict)
     _chosen_backends: dict[str, dict[str, str]] = PrivateAttr(default_factory=dict)
     _variants: dict[str, Variant] = PrivateAttr(default_factory=dict)
     _variant_recipes: dict[tuple[str, ...], Recipe] = PrivateAttr(default_factory=dict)
@@ -159,6 +170,28 @@ class Config(Section):
     def _expanded(cls, value: Any) -> Any:
         return expanded(value) if isinstance(value, str) else value
 
+    @field_validator("datasets", mode="wrap")
+    @classmethod
+    def _with_keys_of_bases(cls, sections: Any, validate: ValidatorFunctionWrapHandler) -> Any:
+        """Complete the data sets that have ``based_on``, after the others, so that a fault is named once."""
+        if not isinstance(sections, Mapping):
+            return validate(sections)
+        derived = {
+            name: section
+            for name, section in sections.items()
+            if isinstance(section, Mapping) and section.get("based_on")
+        }
+        bases = {name: section for name, section in sections.items() if name not in derived}
+        datasets = validate(bases)
+        for name, section in derived.items():
+            base = str(section["based_on"])
+            if base not in bases:
+                raise ValueError(f"{name}.based_on: there is no dataset '{base}' that stands by itself")
+            inherited = datasets[base].model_dump(mode="json", exclude_unset=True, exclude=_KEYS_OF_ENCODERS)
+            inherited["shards_of"] = datasets[base].shards_of or base
+            datasets |= validate({name: {**inherited, **section}})
+        return {name: datasets[name] for name in sections}
+
     @model_validator(mode="after")
     def _fits_together(self, info: ValidationInfo) -> Self:
         """Check that the sections are consistent, and raise the first fault, since later checks rely on it.
@@ -167,7 +200,7 @@ class Config(Section):
         and ablations are then set aside instead.
         """
         self._listed = dict(self.datasets)
-        for check in (_unknown_names, _faults_of_trainings, _faults_of_data_sets, _clashes):
+        for check in (_unknown_names, _faults_of_bases, _faults_of_trainings, _faults_of_data_sets, _clashes):
             for fault in list(check(self)):
                 if info.context is None or fault.stops is None:
                     raise ValueError(fault.text)
@@ -352,7 +385,7 @@ class Config(Section):
         If the model's crops would follow a view that it lacks, they show whole frames, in pretraining too.
         Without ``kept_defaults``, the recipe has the current defaults, not those of the data set's release.
         """
-        recipe = self.recipes[self.datasets[dataset].recipe]
+        recipe = self.written_recipe_of(dataset)
         recipe = self._kept.get(dataset, recipe) if kept_defaults else recipe
         if dataset in self._variants:
             recipe = self._recipe_of_variant(dataset)
@@ -365,6 +398,18 @@ class Config(Section):
         if recipe.clip.follows and recipe.clip.follows not in predicting and not has_only_pretrained:
             return recipe.model_copy(update={"clip": recipe.clip.model_copy(update={"framing": "whole"})})
         return recipe
+
+    def written_recipe_of(self, dataset: str) -> Recipe:
+        """Return a data set's recipe as the files give it; with ``based_on``, on top of that of its base."""
+        section = self.datasets[dataset]
+        recipe = self.recipes[section.recipe]
+        if not section.based_on:
+            return recipe
+        if dataset not in self._completed_recipes:
+            changes = flat(recipe.model_dump(mode="json", by_alias=True, exclude_unset=True))
+            document = self.written_recipe_of(section.based_on).document_with(changes)
+            self._completed_recipes[dataset] = Recipe.model_validate(document)
+        return self._completed_recipes[dataset]
 
     def _recipe_of_variant(self, dataset: str) -> Recipe:
         original, changes = self._variants[dataset]
@@ -398,6 +443,16 @@ class Config(Section):
             return self.jobs.extract.max_failed_fraction
         return self.recipe_of(dataset).extraction.max_failed_fraction
 
+    def finetuned_splits(self, dataset: str, splits: Sequence[str]) -> list[str]:
+        """Return those of a data set's evaluated ``splits`` on which protocols train on frames."""
+        chosen = self.datasets[dataset].finetune_splits
+        return [split for split in splits if split in chosen] or list(splits)
+
+    def compares_pretrainings(self, dataset: str) -> bool:
+        """Return whether a data set's frozen encoders are compared with CPC, or with those of its base."""
+        trained = PRESETS.keys() & self.recipe_of(dataset).evaluation.pretrainings
+        return trained > {CPC} or bool(self.datasets[dataset].based_on)
+
     def trained_on(self, dataset: str) -> str:
         """Return the data set whose encoders a data set evaluates: its ``pretrain_on``, or itself."""
         return self.datasets[dataset].pretrain_on or dataset
@@ -423,6 +478,8 @@ def _references(config: Config) -> Iterator[tuple[str, str, str]]:
     for name in config.datasets:
         yield f"datasets.{name}", f"datasets.{name}.pretrain_on", config.trained_on(name)
         yield f"datasets.{name}", f"datasets.{name}.shards_of", config.owner_of_shards(name)
+        if base := config.datasets[name].based_on:
+            yield f"datasets.{name}", f"datasets.{name}.based_on", base
 
 
 def _unknown_names(config: Config) -> Iterator[_Fault]:
@@ -435,6 +492,17 @@ def _unknown_names(config: Config) -> Iterator[_Fault]:
     for user, key, name in _references(config):
         if name not in config.datasets:
             yield _Fault(f"{key}: no dataset '{name}'", [user])
+
+
+def _faults_of_bases(config: Config) -> Iterator[_Fault]:
+    """Yield faults for recipes that contradict those which they are laid on top of."""
+    for name, dataset in config.datasets.items():
+        try:
+            config.written_recipe_of(name)
+        except ValidationError as error:
+            problem = error.errors()[0]["msg"].removeprefix("Value error, ")
+            text = f"recipes.{dataset.recipe} does not fit the recipe of {dataset.based_on}: {problem}"
+            yield _Fault(text, [f"datasets.{name}"])
 
 
 def _faults_of_data_sets(config: Config) -> Iterator[_Fault]:
@@ -453,7 +521,7 @@ def _misfits(config: Config, name: str) -> Iterator[str]:
     other = config.owner_of_shards(name)
     source = config.trained_on(name)
     owner = config.datasets[other]
-    recipe = config.recipes[dataset.recipe]
+    recipe = config.written_recipe_of(name)
     if owner.shards_of or owner.kind != dataset.kind:
         yield f"{key}.shards_of: '{other}' must be of the kind {dataset.kind}, with its own shards"
     if isinstance(owner, DemoDataset) and isinstance(dataset, DemoDataset):
@@ -471,6 +539,8 @@ def _misfits(config: Config, name: str) -> Iterator[str]:
         yield f"{key}: its view {min(lacking)} is not pretrained on '{source}'"
     if unused := dataset.precomputed.keys() - set(config.views):
         yield f"{key}.precomputed: {min(unused)} is not among the top-level views"
+    if dataset.splits and (others := set(dataset.finetune_splits) - set(dataset.splits)):
+        yield f"{key}.finetune_splits: '{min(others)}' is not among its splits"
     is_source = any(section.pretrain_on == name for section in config.datasets.values())
     if dataset.observed and dataset.form != CLIPS and recipe.evaluation.of_clips:
         yield f"{key}.observed: the recipe '{dataset.recipe}' evaluates clips; choose the recipe 'recordings'"
@@ -482,7 +552,7 @@ def _misfits(config: Config, name: str) -> Iterator[str]:
         return
     for view in views:
         crop = recipe.clip.crop_of(view)
-        stored = getattr(config.recipes[owner.recipe].extraction, view).short_side
+        stored = getattr(config.written_recipe_of(other).extraction, view).short_side
         if crop > stored and not (is_source and recipe.pretraining.scales_all_crops_of(view)):
             yield (
                 f"recipes.{dataset.recipe}.clip.crop.{view}: {crop} px do not fit into the frames of "

@@ -89,6 +89,9 @@ class _Dataset(Section):
         description="HDF5 files per view; aim at 100-300 videos each, 600 beyond 100,000",
     )
     splits: tuple[Name, ...] = Field(("1",), min_length=1, description="official splits to evaluate on")
+    finetune_splits: tuple[Name, ...] = Field(
+        (), description="those of the splits on which protocols train on frames; empty: all of them"
+    )
     views: tuple[ViewName, ...] = Field(
         (), description="the views of this dataset, a subset of the top-level key views; empty: all of them"
     )
@@ -114,6 +117,11 @@ class _Dataset(Section):
     )
     precomputed: dict[PrecomputedName, Path] = Field(
         {}, description="folders of images that replace inference: {flow: rawframes}"
+    )
+    based_on: str = Field(
+        "",
+        description="dataset whose keys, recipe and shards this one takes, but not its encoders; the own "
+        "recipe gives only what differs, and the report compares both",
     )
     shards_of: str = Field("", description="dataset of the same videos whose shards are used; empty: its own")
     pretrain_on: str = Field("", description="dataset whose encoders are evaluated; empty: this one")

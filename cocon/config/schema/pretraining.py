@@ -18,7 +18,7 @@ from cocon.config.schema.training import Epochs, LearningRate, Length, Probing, 
 from cocon.errors import ConfigError
 from cocon.registry.parts import parts_of
 from cocon.registry.pretrainings import PRESETS, STAGE1, TERMS, WITHOUT_STAGE1, keys_read
-from cocon.registry.views import VIEWS, View
+from cocon.registry.views import VIEWS, View, view_named
 
 
 class Loss(Extensible):
@@ -177,6 +177,15 @@ class Augmentation(_Flips):
     def flips(self) -> dict[str, float]:
         """Probability of a horizontal flip, by view."""
         return {view: getattr(self, f"{view}_flip") for view in VIEWS}
+
+    def allows_flips(self, view: str) -> bool:
+        """Return whether protocols may mirror a view: not if its flip is set to 0, or no view is flipped.
+
+        A flip that is 0 only by default leaves the protocols as their authors have published them.
+        """
+        key = f"{view_named(view).like}_flip"
+        is_turned_off = key in self.model_fields_set and not getattr(self, key)
+        return any(self.flips.values()) and not is_turned_off
 
     @property
     def idle(self) -> dict[str, str]:

@@ -79,7 +79,10 @@ AsAuthors = Annotated[
 ]
 TestCrops = Annotated[
     Literal[1, 10],
-    Field(description="crops averaged per window: 1, the centre; 10, centre and corners, each mirrored too"),
+    Field(
+        description="crops averaged per window: 1, the centre; 10, centre and corners, each mirrored too if "
+        "the training mirrors"
+    ),
 ]
 
 
@@ -128,7 +131,7 @@ class FinetuneDpc(Finetune):
 
     epochs: Epochs = 300
     weight_decay: WeightDecay = 1e-3
-    milestones: Milestones = (60 / 300, 80 / 300, 100 / 300)
+    milestones: Milestones = (60 / 300, 80 / 300)
     as_authors: AsAuthors = False
     dropout: Dropout = 0.5
 
@@ -138,7 +141,7 @@ class FinetuneMemdpc(Finetune):
 
     epochs: Epochs = 500
     weight_decay: WeightDecay = 1e-3
-    milestones: Milestones = (0.6, 0.8)
+    milestones: Milestones = (0.6,)
     as_authors: AsAuthors = False
     dropout: Dropout = 0.9
     test_crops: TestCrops = 10

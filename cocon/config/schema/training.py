@@ -57,7 +57,7 @@ class Probing(Section):
     probe_every: Annotated[int, Field(ge=0)] | Literal["auto"] = Field(
         "auto",
         description="epochs between two measurements of the encoders on labelled training videos, by a "
-        "linear probe, k-NN and neighbours; 0: none; auto: as often as 3 % of the time allow, in long "
+        "linear probe, k-NN and neighbours; 0: none; auto: first, last and as 3 % of the time allow, in long "
         "trainings whose length is given in epochs",
     )
     probe_videos: Annotated[int, Field(ge=8)] | None = Field(

@@ -227,8 +227,8 @@ def apply_to_windows(
         device: Where ``apply`` computes.
         batch_size: Windows per call, across videos.
         workers: Processes that decode; 0: this one; auto: several on a GPU.
-        crops: 1: the middle of each window; 10: the middle and the corners, each unchanged and mirrored.
-        mirrored: Whether one crop is mirrored as well.
+        crops: 1: the middle of each window; 10: the middle and the corners, which are ten if ``mirrored``.
+        mirrored: Whether every crop is mirrored as well.
         whole_height: Whether the middle crop is the largest square of the frames, scaled down.
         unmirrored: Whether the output of the window alone is appended to the mean with its mirror image.
 
@@ -244,7 +244,7 @@ def apply_to_windows(
         x_u8_BTCHW = _uploaded([window for _, window in batch], device)
         with torch.inference_mode():
             outputs = apply(to_network_input(x_u8_BTCHW, shards.view, clip))
-            if (crops == 10 or mirrored) and view_named(shards.view).is_picture:
+            if mirrored and view_named(shards.view).is_picture:
                 x_BTCHW = mirror(unit_range(x_u8_BTCHW), shards.view)
                 mean = (outputs + apply(normalise(x_BTCHW, shards.view, clip))) / 2
                 outputs = torch.cat([mean, outputs], dim=-1) if unmirrored else mean

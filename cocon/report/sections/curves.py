@@ -1,10 +1,12 @@
-"""Loss curves from the ``log.jsonl`` files of pretraining."""
+"""Curves from the ``log.jsonl`` files of pretraining and fine-tuning."""
 
+from operator import attrgetter
 from pathlib import Path
 
-from cocon.evaluation.accuracy_table import ordered
+from cocon.evaluation.accuracy_table import column_title, grouped, ordered
 from cocon.evaluation.training_notes import read_lines
 from cocon.registry.pretrainings import PAIRS, RANDOM, STAGE1, TERMS, WITHOUT_STAGE1
+from cocon.registry.protocols import PROTOCOLS
 from cocon.registry.views import MOBILENET
 from cocon.report.charts import HUGE, Scale, Series, line_chart
 from cocon.report.inputs import Inputs, Missing, Values
@@ -41,6 +43,11 @@ _OTHER_CHARTS: dict[str, _Chart] = {
     "neighbours": ("Probe: same class among the 5 nearest", "percent", "share of the videos of other groups"),
     "cosine_same": ("Probe: cosines, same class", "number", "mean over pairs of the same class"),
     "cosine_other": ("Probe: cosines, other classes", "number", "mean over pairs of different classes"),
+}
+_CHARTS_OF_FINETUNING: dict[str, _Chart] = {
+    "accuracy": ("Accuracy", "percent", "on the augmented training clips, with dropout"),
+    "loss": ("Loss", "number", "cross-entropy"),
+    "learning_rate": _OTHER_CHARTS["learning_rate"],
 }
 
 Lines = dict[tuple[str, str], list[tuple[float, float]]]
@@ -79,7 +86,7 @@ def _read_log(path: Path, terms: dict[str, Lines], view: str = "") -> None:
 
 def _line_of(key: str) -> tuple[str, str, str]:
     """Return the chart and the line of a log's key, and ``validation`` or ``untrained`` for a dotted line."""
-    term, _, name = key.partition("/")
+    term, _, name = key.removesuffix("/train").partition("/")
     if term == _UNTRAINED:
         return _PROBE, name, _UNTRAINED
     if term == _VALIDATION:
@@ -126,16 +133,43 @@ def section(inputs: Inputs, missing: Missing) -> Values:
             runs.append(
                 _run(inputs, "Distillation: training MobileNet's heatmap head", teaching, unfolded=not runs)
             )
+    runs += _finetunings(inputs, missing)
     if not runs and not missing:
         missing.append("No encoder was trained, so there are no training curves.")
     return {"runs": runs}
 
 
-def _run(inputs: Inputs, name: str, log: dict[str, Lines], *, unfolded: bool) -> Values:
-    """Return the charts of one training, each with its title and note."""
+def _finetunings(inputs: Inputs, missing: Missing) -> list[Values]:
+    """Draw the first split's training of each protocol on frames and each pretraining, a line per view."""
+    tasks = [row.task for row in inputs.summary.results]
+    runs = []
+    for (protocol, pretraining), trained in grouped(tasks, attrgetter("protocol", "pretraining")).items():
+        log: dict[str, Lines] = {}
+        for view in dict.fromkeys(task.view for task in trained):
+            folder = inputs.results / "evaluation" / pretraining / view
+            path = folder / f"{protocol}_split{trained[0].split}.log.jsonl"
+            if path.is_file():
+                with missing.on_failure(f"The log {path} cannot be read"):
+                    _read_log(path, log, view)
+        if log:
+            title = PROTOCOLS[protocol].title if protocol in PROTOCOLS else protocol
+            name = f"{title}: {column_title(pretraining)}"
+            runs.append(_run(inputs, name, log, unfolded=False, charts=_CHARTS_OF_FINETUNING))
+    return runs
+
+
+def _run(
+    inputs: Inputs,
+    name: str,
+    log: dict[str, Lines],
+    *,
+    unfolded: bool,
+    charts: dict[str, _Chart] | None = None,
+) -> Values:
+    """Return the charts of one training, by default those of a pretraining, each with its title and note."""
     panels = []
     drawn = []
-    for term, (title, scale, note) in _charts().items():
+    for term, (title, scale, note) in (charts or _charts()).items():
         lines = _lines(log.get(term, {}), inputs.views)
         if chart := line_chart(lines, scale):
             panels.append((title, note, chart))

@@ -289,7 +289,7 @@ def settings_for_estimate(config: Config, dataset: str) -> Document:
     datasets = {}
     for name in names:
         section = config.datasets[name]
-        datasets[name] = changed_keys(section) | {"kind": section.kind, "recipe": name}
+        datasets[name] = changed_keys(section, {"based_on"}) | {"kind": section.kind, "recipe": name}
     return {
         "views": list(config.views),
         "device": config.device,

@@ -26,7 +26,7 @@ from cocon.config.compat.releases import release_of
 from cocon.config.keys_read import Document, differences
 from cocon.files import full_disk_named
 from cocon.training.source_code import edited_folders, upgraded
-from cocon.workflow.jobs import GIVEN_ENCODERS, Job
+from cocon.workflow.jobs import GIVEN_ENCODERS, LABELLED_VIDEOS, Job
 
 FOLDER = "made"
 _BEFORE_FEATURES = ("received", "downloads/", "manifest", "shards/", "pretrain")
@@ -243,6 +243,12 @@ def in_words(key: str, then: Any, now: Any, rows: str) -> str:
         return f"{then:,} {rows} → {now:,}"
     if key == "videos.rows":
         return "other videos, groups, labels or splits"
+    if key == LABELLED_VIDEOS:
+        return "other training videos or labels"
+    if key == "flips":
+        return f"the flips were turned {'on' if now else 'off'}"
+    if key.startswith("frames."):
+        return "other frames"
     if key == "events":
         return "other rows, or another meaning of unmarked time"
     if key.startswith(("signals", "training signals")):

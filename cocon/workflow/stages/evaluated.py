@@ -140,8 +140,18 @@ def cells_of(paths: Paths, dataset: str, splits: Sequence[str]) -> list[Cell]:
         for protocol in evaluation.protocols
         for pretraining in dict.fromkeys(evaluation.evaluated_by(protocol))
         for view in summary_rows(paths.config, dataset, pretraining, protocol)
-        for split in (splits[:1] if evaluation.reads_steps(protocol) else splits)
+        for split in _splits_of(paths.config, dataset, protocol, splits)
     ]
+
+
+def _splits_of(config: Config, dataset: str, protocol: str, splits: Sequence[str]) -> Sequence[str]:
+    """Return those of a data set's splits on which a protocol evaluates it."""
+    evaluation = config.recipe_of(dataset).evaluation
+    if evaluation.reads_steps(protocol):
+        return splits[:1]
+    if PROTOCOLS[evaluation.kind(protocol)].reads == FRAMES:
+        return config.finetuned_splits(dataset, splits)
+    return splits
 
 
 def _multi_label_cells(paths: Paths, dataset: str, splits: Sequence[str]) -> list[Cell]:
@@ -211,5 +221,5 @@ def cells_of_paper(paths: Paths, dataset: str, splits: Sequence[str]) -> list[Ce
         Cell(paths.run_for(dataset, pretraining, split), pretraining, view, "finetune", split)
         for pretraining, view in rows
         if view in summary_rows(paths.config, dataset, pretraining, "finetune")
-        for split in splits
+        for split in paths.config.finetuned_splits(dataset, splits)
     ]

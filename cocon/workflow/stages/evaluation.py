@@ -14,10 +14,11 @@ from cocon.config.keys_read import (
     mirror_settings,
     protocol_settings,
     running_settings,
+    training_settings,
 )
 from cocon.config.schema import Config, Finetune, FolderDataset
 from cocon.config.schema.evaluation import NO_HEADS, ClassifierSwitches
-from cocon.datasets.manifest import TRAIN
+from cocon.datasets.manifest import TRAIN, VALIDATION
 from cocon.datasets.own.unlabelled import is_untrimmed, uses_unlabelled
 from cocon.datasets.splits import ANY
 from cocon.registry.protocols import PROTOCOLS
@@ -33,9 +34,11 @@ from cocon.registry.views import (
 )
 from cocon.training.source_code import network_code, plugin_code, training_code
 from cocon.versions import STAGES, version_of
-from cocon.workflow.jobs import Inputs, Job, changed_keys, chosen_keys
+from cocon.workflow.compat.classifiers import take_over_classifier
+from cocon.workflow.jobs import Inputs, IsForced, Job, changed_keys, chosen_keys
 from cocon.workflow.project import Project
 from cocon.workflow.stages.evaluated import Cell, joined_views
+from cocon.workflow.stages.finetuning_data import FinetuningData
 
 _NONE: Document = {}
 #: MobileNet runs once for its three views: the job of its movement fills the feature caches of these two.
@@ -177,32 +180,88 @@ def evaluate_features(
 def finetune(
     project: Project, dataset: str, run: str, pretraining: str, view: str, protocol: str, split: str
 ) -> Job:
-    """Return the job of a protocol that trains a classifier on frames."""
+    """Return the job that trains the classifier of a protocol on frames."""
     config = project.config
-    recipe = project.config.recipe_of(dataset)
+    recipe = config.recipe_of(dataset)
+    cell = Cell(run, pretraining, view, protocol, split)
     kind = recipe.evaluation.kind(protocol)
     section = recipe.evaluation.section(protocol)
-    job = getattr(config.jobs, PROTOCOLS[kind].job)
-    # The published protocols always mirror.
-    starts_from_probe = isinstance(section, Finetune) and section.head == "probe"
-    mirror = mirror_settings(recipe, [view]) if starts_from_probe else {}
-    depends = _clips(config, dataset, view) | mirror
-    settings = {"clip": changed_keys(recipe.clip), kind: running_settings(job, section), **mirror}
-    if starts_from_probe and config.datasets[dataset].own:
-        depends["evaluation"] = {"legacy_classifier": recipe.evaluation.legacy_classifier}
+    assert isinstance(section, Finetune), protocol
+    classifier = project.paths.classifier(dataset, *cell)
+    data = FinetuningData(project, dataset, split, project.paths.views_read(dataset, [view]), classifier)
+    depends = _finetuning_depends(config, dataset, view, section)
+    flips = recipe.pretraining.augmentation.allows_flips(view)
+    settings = {
+        "clip": changed_keys(recipe.clip),
+        kind: changed_keys(section, {"like"}) | running_settings(config.jobs.finetune, section),
+        "mirror": flips and depends.get("mirror", True),
+    }
+    if section.head == "probe" and config.datasets[dataset].own:
         settings["balance_classes"] = not recipe.evaluation.legacy_classifier
-    training = _metrics(
-        project,
-        dataset,
-        Cell(run, pretraining, view, protocol, split),
+    seed = project.paths.seed_of(run)
+    training = project.job(
+        classifier,
+        _title(dataset, protocol),
         _frames(project, dataset, run, pretraining, view, split),
-        depends,
-        settings,
+        merged(
+            {"version": STAGES["finetune"], "kind": kind, "seed": seed, "flips": flips},
+            {"evaluation": {kind: training_settings(section)}},
+            depends,
+            data.depends(),
+        ),
+        protocol=kind,
+        name=protocol,
+        split=split,
+        seed=seed,
+        settings=settings,
         state=f"{project.paths.run(dataset, run)}evaluation/.state",
         device=project.device_of(dataset),
         shard_count=config.shard_count(dataset),
+        validation=config.datasets[dataset].evaluate_on == VALIDATION,
     )
-    return replace(training, code=training_code("finetune", [recipe.network.of(view)]), is_training=True)
+    training = replace(training, code=training_code("finetune", [recipe.network.of(view)]), is_training=True)
+    take_over_classifier(project.records, training, data.read_provenance)
+
+    def ancient_inputs(is_forced: IsForced) -> tuple[str, ...]:
+        return ("manifest", "shards") if data.outlasts_change_of_videos(training, is_forced) else ()
+
+    return replace(training, ancient_inputs=ancient_inputs)
+
+
+def evaluate_finetuned(
+    project: Project, dataset: str, run: str, pretraining: str, view: str, protocol: str, split: str
+) -> Job:
+    """Return the job that tests the classifier of :func:`finetune`."""
+    config = project.config
+    evaluation = config.recipe_of(dataset).evaluation
+    cell = Cell(run, pretraining, view, protocol, split)
+    section = evaluation.section(protocol)
+    assert isinstance(section, Finetune), protocol
+    # Its record has the settings of the training too, which show a change if the classifier is deleted.
+    return _metrics(
+        project,
+        dataset,
+        cell,
+        {
+            **_frames(project, dataset, run, pretraining, view, split),
+            "classifier": project.paths.classifier(dataset, *cell),
+        },
+        _finetuning_depends(config, dataset, view, section),
+        {evaluation.kind(protocol): running_settings(config.jobs.finetune, section)},
+        device=project.device_of(dataset),
+        shard_count=config.shard_count(dataset),
+    )
+
+
+def _finetuning_depends(config: Config, dataset: str, view: str, section: Finetune) -> Document:
+    """Return the settings outside of a protocol's section that its training and its test depend on."""
+    recipe = config.recipe_of(dataset)
+    depends = _clips(config, dataset, view)
+    if section.head == "probe":
+        depends |= mirror_settings(recipe, [view])
+        if config.datasets[dataset].own:
+            depends["evaluation"] = {"legacy_classifier": recipe.evaluation.legacy_classifier}
+    return depends
 
 
 def ensemble(
@@ -276,6 +335,10 @@ def _clips(config: Config, dataset: str, view: str) -> Document:
     }
 
 
+def _title(dataset: str, protocol: str) -> str:
+    return f"evaluation ({protocol}) of {dataset}"
+
+
 def _metrics(
     project: Project,
     dataset: str,
@@ -296,11 +359,11 @@ def _metrics(
     if cell.view not in ENSEMBLES or evaluation.fuses_features(cell.protocol):
         recorded[kind] = protocol_settings(section)
         settings[kind] = changed_keys(section, {"like"})
-    finetune_version = STAGES["ensemble" if cell.view in ENSEMBLES else "finetune"]
+    finetune_version = STAGES["ensemble" if cell.view in ENSEMBLES else "evaluate_finetuned"]
     version = finetune_version if isinstance(section, Finetune) else version_of(kind)
     job = project.job(
         project.paths.metrics(dataset, *cell),
-        f"evaluation ({cell.protocol}) of {dataset}",
+        _title(dataset, cell.protocol),
         inputs,
         merged({"version": version, "kind": kind, "seed": seed, "evaluation": recorded}, depends),
         protocol=kind,

@@ -46,12 +46,12 @@ def _finetuned_classifiers(project: Project, dataset: str) -> dict[str, str]:
     if not evaluation.saves_finetuned:
         return {}
     paths = project.paths
-    split = project.lists.splits(dataset)[0]
+    split = project.config.finetuned_splits(dataset, project.lists.splits(dataset))[0]
     run = paths.run_for(dataset, evaluation.delivered, split)
     files = {}
     for view in project.config.encoded_views_of(dataset):
-        metrics = paths.metrics(dataset, run, evaluation.delivered, view, evaluation.model_protocol, split)
-        files[view] = metrics.removesuffix(".json") + ".safetensors"
+        cell = (run, evaluation.delivered, view, evaluation.model_protocol, split)
+        files[view] = paths.classifier(dataset, *cell)
     return files
 
 

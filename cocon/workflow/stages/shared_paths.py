@@ -61,6 +61,13 @@ class SharedPaths(Paths):
         cell = (run, pretraining, view, protocol, split)
         return super().metrics(self.owner(dataset, _metrics_job, *cell), *cell)
 
+    def classifier(
+        self, dataset: str, run: str, pretraining: str, view: str, protocol: str, split: str
+    ) -> str:
+        """Return the owner's fine-tuned classifier."""
+        cell = (run, pretraining, view, protocol, split)
+        return super().classifier(self.owner(dataset, evaluation.finetune, *cell), *cell)
+
     def relations(self, dataset: str, run: str, pretraining: str, split: str) -> str:
         """Return the owner's relations of classes."""
         owner = self.owner(dataset, ablations.relations, run, pretraining, split)
@@ -126,5 +133,5 @@ def _metrics_job(
     if view in ENSEMBLES:
         return evaluation.ensemble(project, dataset, run, pretraining, protocol, split, view)
     if PROTOCOLS[settings.kind(protocol)].reads == FRAMES:
-        return evaluation.finetune(project, dataset, run, pretraining, view, protocol, split)
+        return evaluation.evaluate_finetuned(project, dataset, run, pretraining, view, protocol, split)
     return evaluation.evaluate_features(project, dataset, run, pretraining, view, protocol, split)

@@ -14,7 +14,7 @@ from cocon.errors import DatasetError
 from cocon.evaluation.paper import TESTED_ON
 from cocon.evaluation.paper_differences import paper_differences
 from cocon.registry.protocols import FEATURES, PROTOCOLS
-from cocon.registry.views import PHOTOGRAPH
+from cocon.registry.views import PHOTOGRAPH, view_named
 from cocon.versions import STAGES
 from cocon.workflow.jobs import Job, changed_keys
 from cocon.workflow.project import Project
@@ -85,6 +85,7 @@ def summary(project: Project, dataset: str) -> Job:
     manifest = project.paths.manifest(dataset)
     evaluation = project.config.recipe_of(dataset).evaluation
     predictions = f"{project.paths.dataset(dataset)}/test_predictions.csv"
+    job = _with_comparisons(project, dataset, job, cells)
     return replace(job, side_outputs=[predictions]).extended(
         {"manifest": manifest},
         {"evaluation": {"model_protocol": evaluation.model_protocol}},
@@ -92,6 +93,31 @@ def summary(project: Project, dataset: str) -> Job:
         protocol=evaluation.model_protocol if evaluation.saves_finetuned else None,
         predictions=predictions,
         multi_label=project.config.datasets[dataset].is_multi_label,
+    )
+
+
+def _with_comparisons(project: Project, dataset: str, job: Job, cells: Sequence[Cell]) -> Job:
+    """Give a summary what it needs to compare its pretraining with CPC, or with the run of ``based_on``.
+
+    That run's summary is no input, which would train it unasked; see :mod:`cocon.wiring.extra_inputs`.
+    """
+    config = project.config
+    paths = project.paths
+    base = config.datasets[dataset].based_on
+    if not config.compares_pretrainings(dataset):
+        return job
+    evaluation = config.recipe_of(dataset).evaluation
+    features = [
+        paths.features(dataset, cell.run, cell.pretraining, cell.view)
+        for cell in cells
+        if PROTOCOLS[evaluation.kind(cell.protocol)].reads == FEATURES
+        and view_named(cell.view).is_encoded
+        and not cell.run
+    ]
+    return job.extended(
+        {"features": sorted(set(features))},
+        features=f"{paths.dataset(dataset)}/features" if features else None,
+        beside=paths.summary(base) if base else None,
     )
 
 

@@ -52,12 +52,9 @@ class TrainingData:
         config = self.project.config
         lists = self.project.lists
         owner = config.owner_of_shards(self.dataset)
-        extracted = config.extraction_of(owner).in_use(self._pictures)
-        for origin in by_origin(self._pictures):
-            extracted |= reading_settings(self.project, owner, origin)
         identity = {
             "videos": lists.training(self.dataset, self.split),
-            "extraction": extracted,
+            "extraction": extraction_settings(self.project, self.dataset, self.views),
             "shards": config.shard_count(self.dataset),
         }
         if self._observed:
@@ -98,21 +95,8 @@ class TrainingData:
 
     def is_made_again(self, is_forced: IsForced) -> bool:
         """Return whether the command line forces the table or any shard that the training reads."""
-        config = self.project.config
-        owner = config.owner_of_shards(self.dataset)
-        passes = extraction.passes(config.recipe_of(owner), config.views_of(owner))
-        for view in self.views:
-            extracted_together = next((views for views in passes if view in views), (view,))
-            rule = "extract_persons" if len(extracted_together) > 1 else "extract"
-            if view in self._observed:
-                rule = "extract_signals"
-            shards = [
-                shard
-                for name in extracted_together
-                for shard in self.project.paths.shards(self.dataset, name)
-            ]
-            if is_forced([rule], shards):
-                return True
+        if is_extraction_forced(self.project, self.dataset, self.views, is_forced):
+            return True
         return is_forced(["index_for_pretraining"], [self.table])
 
     def read_provenance(self, training: Job) -> Document:
@@ -181,10 +165,42 @@ class TrainingData:
 
     def _newer(self, path: str) -> bool:
         """Return whether a file was written after the training."""
-        try:
-            return self._time_of(path) > self._time_of(self.result)
-        except OSError:
-            return False
+        return is_newer(self.project, path, self.result)
 
-    def _time_of(self, path: str) -> float:
-        return self.project.times.of(path) or os.path.getmtime(path)
+
+def extraction_settings(project: Project, dataset: str, views: Iterable[str]) -> Document:
+    """Return the settings with which the pictures among some views of a data set are extracted."""
+    owner = project.config.owner_of_shards(dataset)
+    pictures = [view for view in views if view_named(view).is_picture]
+    settings = project.config.extraction_of(owner).in_use(pictures)
+    for origin in by_origin(pictures):
+        settings |= reading_settings(project, owner, origin)
+    return settings
+
+
+def is_extraction_forced(project: Project, dataset: str, views: Iterable[str], is_forced: IsForced) -> bool:
+    """Return whether the command line forces any shard of some views of a data set."""
+    config = project.config
+    owner = config.owner_of_shards(dataset)
+    passes = extraction.passes(config.recipe_of(owner), config.views_of(owner))
+    for view in views:
+        extracted_together = next((together for together in passes if view in together), (view,))
+        rule = "extract_persons" if len(extracted_together) > 1 else "extract"
+        if view in config.stored_signals_of(dataset):
+            rule = "extract_signals"
+        shards = [shard for name in extracted_together for shard in project.paths.shards(dataset, name)]
+        if is_forced([rule], shards):
+            return True
+    return False
+
+
+def is_newer(project: Project, path: str, other: str) -> bool:
+    """Return whether the content of a file was made after that of another; False if either is missing."""
+
+    def time_of(file: str) -> float:
+        return project.times.of(file) or os.path.getmtime(file)
+
+    try:
+        return time_of(path) > time_of(other)
+    except OSError:
+        return False

@@ -38,7 +38,7 @@ DEMO = SMALL | {
     "pretraining.stage2.steps": (500, 500, 350, 200),
 }
 LARGE = {key: SMALL[key] for key in (COOPERATION, "evaluation.ensemble_views", *SCORES)}
-LARGE["evaluation.pretrainings"] = (SYNC, CMC, CMC, CMC)
+LARGE["evaluation.pretrainings"] = (SYNC, CMC, CMC, SYNC)
 
 
 TODAY, MARKED = (PROGRAM / "config.yaml").read_text(), Path(__file__).with_name("marked.yaml").read_text()

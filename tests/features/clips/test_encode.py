@@ -190,7 +190,7 @@ def test_ten_crops_are_centre_and_corners_as_they_are_and_mirrored(tmp_path: Pat
         edge = x_BNCKHW[:, 0, :, 0, 0, 0]
         return torch.stack([u.mean(1), v.mean(1), (u * v).mean(1), edge[:, 0], edge[:, 1]], 1).exp()
 
-    (found,) = apply_to_windows(judge, shards, ["v"], clip, device=CPU, batch_size=4, crops=10)
+    (found,) = apply_to_windows(judge, shards, ["v"], clip, device=CPU, batch_size=4, crops=10, mirrored=True)
     parts = []
     for start in (0, 2):
         for top, left in ((2, 4), (0, 0), (0, 8), (4, 0), (4, 8)):

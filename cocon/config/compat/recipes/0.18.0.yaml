@@ -1,3 +1,96 @@
 # How the recipes differ from those of 0.17.0. Written by tests/releases/surface.py.
-changed: {}
+changed:
+  miniature:
+    extraction.fps: 8.3333
+    extraction.rgb.short_side: 75
+    extraction.flow.short_side: 75
+    extraction.flow.compute_short_side: 96
+    extraction.flow.bound: 5.85
+    extraction.flow.reference_fps: 25.0
+    extraction.flow.tvl1.preset: fast
+    extraction.mask.short_side: 40
+    extraction.mask.selfie.movenet.follow: true
+    extraction.pose.short_side: 40
+    extraction.pose.sigma: 1.0
+    extraction.pose.movenet.follow: true
+    clip.stride: 1
+    clip.crop.rgb: 64
+    clip.crop.flow: 64
+    clip.crop.mask: 32
+    clip.crop.pose: 32
+    network.layers:
+    - 1
+    - 1
+    - 1
+    - 1
+    network.width: 16
+    network.features: 64
+    pretraining.stage1.epochs: 15
+    pretraining.stage1.batch_size: 16
+    pretraining.stage1.global_batch_size: 16
+    pretraining.stage2.epochs: 9
+    pretraining.stage2.batch_size: 16
+    pretraining.stage2.global_batch_size: 16
+    evaluation.finetune.epochs: 10
+    evaluation.finetune.batch_size: 8
+  miniature_every_frame:
+    extraction.fps: 0.0
+    extraction.rgb.short_side: 75
+    extraction.flow.short_side: 75
+    extraction.flow.compute_short_side: 96
+    extraction.flow.bound: 5.85
+    extraction.flow.reference_fps: 0.0
+    extraction.flow.tvl1.preset: fast
+    extraction.mask.short_side: 40
+    extraction.mask.selfie.movenet.follow: true
+    extraction.pose.short_side: 40
+    extraction.pose.sigma: 1.0
+    extraction.pose.movenet.follow: true
+    clip.stride: 3
+    clip.crop.rgb: 64
+    clip.crop.flow: 64
+    clip.crop.mask: 32
+    clip.crop.pose: 32
+    network.layers:
+    - 1
+    - 1
+    - 1
+    - 1
+    network.width: 16
+    network.features: 64
+    evaluation.finetune.epochs: 10
+    evaluation.finetune.batch_size: 8
+  miniature_longer:
+    extraction.fps: 8.3333
+    extraction.rgb.short_side: 75
+    extraction.flow.short_side: 75
+    extraction.flow.compute_short_side: 96
+    extraction.flow.bound: 5.85
+    extraction.flow.reference_fps: 25.0
+    extraction.flow.tvl1.preset: fast
+    extraction.mask.short_side: 40
+    extraction.mask.selfie.movenet.follow: true
+    extraction.pose.short_side: 40
+    extraction.pose.sigma: 1.0
+    extraction.pose.movenet.follow: true
+    clip.stride: 1
+    clip.crop.rgb: 64
+    clip.crop.flow: 64
+    clip.crop.mask: 32
+    clip.crop.pose: 32
+    network.layers:
+    - 1
+    - 1
+    - 1
+    - 1
+    network.width: 16
+    network.features: 64
+    pretraining.stage1.epochs: 50
+    pretraining.stage1.batch_size: 16
+    pretraining.stage1.global_batch_size: 16
+    pretraining.stage2.epochs: 30
+    pretraining.stage2.batch_size: 16
+    pretraining.stage2.global_batch_size: 16
+    evaluation.finetune.epochs: 50
+    evaluation.finetune.batch_size: 8
 removed: {}

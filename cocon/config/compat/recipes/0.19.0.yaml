@@ -1,3 +1,73 @@
 # How the recipes differ from those of 0.18.0. Written by tests/releases/surface.py.
-changed: {}
+changed:
+  large:
+    pretraining.stage2.learning_rate: 0.005
+    pretraining.loss.earned: 20.0
+    pretraining.augmentation.flow_flip: 0.5
+    pretraining.augmentation.mask_flip: 0.5
+    pretraining.augmentation.pose_flip: 0.5
+    pretraining.augmentation.resized_crop:
+    - rgb
+    pretraining.augmentation.grey: 0.0
+    pretraining.augmentation.brightness: 0.2
+    pretraining.augmentation.contrast: 0.2
+    pretraining.augmentation.saturation: 0.2
+    pretraining.augmentation.hue: 0.0
+    pretraining.optimiser: muon
+    pretraining.decoupled_weight_decay: true
+    evaluation.pretrainings:
+    - random
+    - cmc_sync
+    evaluation.finetune_pretrainings:
+    - random
+    - cmc_sync
+    evaluation.learn_direction: true
+  miniature:
+    evaluation.finetune.epochs: 40
+    evaluation.finetune.dropout: 0.2
+    evaluation.pretrainings:
+    - random
+    - cpc
+    - cocon
+  miniature_every_frame:
+    evaluation.finetune.epochs: 40
+    evaluation.finetune.dropout: 0.2
+    evaluation.pretrainings:
+    - random
+    - cpc
+    - cocon
+  improved:
+    pretraining.warmup_epochs: 1.25
+    pretraining.warmup_steps: 0
+    pretraining.stage2.learning_rate: 0.005
+    pretraining.loss.cooperation: 1.0
+    pretraining.loss.earned: 20.0
+    pretraining.augmentation.flow_flip: 0.5
+    pretraining.augmentation.mask_flip: 0.5
+    pretraining.augmentation.pose_flip: 0.5
+    pretraining.augmentation.resized_crop:
+    - rgb
+    pretraining.augmentation.grey: 0.0
+    pretraining.augmentation.brightness: 0.2
+    pretraining.augmentation.contrast: 0.2
+    pretraining.augmentation.saturation: 0.2
+    pretraining.augmentation.hue: 0.0
+    pretraining.optimiser: muon
+    pretraining.decoupled_weight_decay: true
+    pretraining.schedule: cosine
+    pretraining.validation_fraction: 0.0
+    pretraining.result: last
+    evaluation.finetune_probe.learning_rate: 0.005
+    evaluation.finetune_probe.optimiser: muon
+    evaluation.finetune_probe.refit: true
+    evaluation.pretrainings:
+    - random
+    - cmc_sync
+    evaluation.protocols:
+    - linear
+    - retrieval
+    - finetune_probe
+    evaluation.finetune_pretrainings:
+    - cmc_sync
+    evaluation.model_protocol: linear
 removed: {}

@@ -1,0 +1,40 @@
+# yaml-language-server: $schema=../workflow/schemas/config.schema.json
+# Our recipe on the paper's views, clips and networks, for as many epochs. config.yaml includes this file.
+# Command:   snakemake --cores 8 eval_hmdb51_improved, or eval_ucf101_improved
+#            The same in miniature: add --configfile config/miniature.yaml
+# Hardware:  that of the paper's run, whose shards it reads; we have run it only in miniature
+# Expected:  see README.md
+datasets:
+  ucf101_improved: {kind: ucf101, based_on: ucf101, recipe: improved}
+  hmdb51_improved: {kind: hmdb51, based_on: hmdb51, recipe: improved, pretrain_on: ucf101_improved}
+
+release: 0.19.0  # the last release that changed this recipe; an existing project keeps its own
+recipes:
+  # Only what differs from the recipe of the dataset under based_on.
+  improved:
+    pretraining:
+      stage2: {learning_rate: 5.0e-3}   # cmc_sync has no stage 1, and trains for the epochs of both stages
+      optimiser: muon
+      decoupled_weight_decay: true
+      schedule: cosine
+      warmup_epochs: 1.25
+      warmup_steps: 0
+      validation_fraction: 0.0          # a cosine needs no validation loss
+      result: last
+      loss: {cooperation: 1, earned: 20}
+      augmentation:
+        flow_flip: 0.5
+        mask_flip: 0.5
+        pose_flip: 0.5
+        resized_crop: [rgb]
+        grey: 0                         # between views, colour is no shortcut that needs hiding
+        brightness: 0.2
+        contrast: 0.2
+        saturation: 0.2
+        hue: 0
+    evaluation:
+      pretrainings: [random, cmc_sync]
+      protocols: [linear, retrieval, finetune_probe]
+      finetune_pretrainings: [cmc_sync]
+      model_protocol: linear
+      finetune_probe: {optimiser: muon, learning_rate: 5.0e-3, refit: true}
