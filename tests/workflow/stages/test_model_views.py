@@ -39,6 +39,24 @@ def warnings_of(config: Config, target: str) -> str:
     return "\n".join(warnings_of_pretrain_on(config, goal))
 
 
+def test_borrowed_encoders_name_the_settings_that_they_did_not_learn_with() -> None:
+    other = {
+        "extraction": {"fps": 5, "flow": {"bound": 4}},
+        "clip": {"crop": {"rgb": 64}, "stride": 1},
+        "network": {"width": 8},
+    }
+    datasets = {"demo": DEMO, "other": DEMO | {"recipe": "other", "pretrain_on": "demo"}}
+    config = config_with(datasets=datasets, recipes={"r": {}, "other": other}, views=["rgb", "flow"])
+    said = warnings_of(config, "eval_other")
+    for difference in ("flow.bound 20.0 (here 4.0)", "clip.crop.rgb 128 (here 64)", "width 64 (here 8)"):
+        assert difference in said
+    assert "stride" not in said, "every third frame may well be 5 frames per second"
+    recipes = {"r": {"extraction": {"fps": 5}}, "other": other}
+    assert "clip.stride 3 (here 1)" in warnings_of(
+        config_with(datasets=datasets, recipes=recipes), "eval_other"
+    )
+
+
 def test_all_views_teach_on_the_framing_of_the_model() -> None:
     project = Project(demo_with(model_views=["rgb"], published_models=["xclip"]))
     training = encoders.pretrain_stage2(project, "demo", "", "cocon").depends
