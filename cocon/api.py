@@ -354,7 +354,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         """Return the accuracy; a video that cannot be read counts as wrong.
 
         If the model was fitted on some of the videos, a warning counts them and gives the others' accuracy.
-        With several labels per video, all must be right, as in scikit-learn.
+        With several labels per video, all must be right, as in scikit-learn. A video whose label is missing
+        is left out.
 
         Examples:
             >>> cocon.load("run/results/videos/model").score(["new/a.mp4", "gone.mp4"], ["jump", "walk"])
@@ -363,8 +364,12 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         with self._given(X, None, None) as (model, listed):
             results = _results(Predictor.of_model(model), listed, self._labels)
             is_learned = self._learned_among(listed)
-        correct_N = self._are_correct(results, y)
+        true = self._label_reader().of_values(y, len(results))
+        correct_N = self._are_correct(results, true)
         weights_N = np.ones(len(results)) if sample_weight is None else np.asarray(sample_weight)
+        is_labelled_N = np.array([label not in (None, "") for label in true])
+        if weights_N[is_labelled_N].any():
+            weights_N = weights_N * is_labelled_N
         accuracy = float(np.average(correct_N, weights=weights_N))
         if is_learned and any(is_learned):
             new_N = ~np.array(is_learned)
@@ -374,9 +379,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             warn_of_learned(sum(is_learned), len(is_learned), others)
         return accuracy
 
-    def _are_correct(self, results: Results, y: Iterable[Any]) -> np.ndarray:
+    def _are_correct(self, results: Results, true: list[Any]) -> np.ndarray:
         predicted = self._likeliest(self._probabilities(results)).tolist()
-        true = self._label_reader().of_values(y, len(results))
         if self._model.config.multi_label:
             predicted = [cell_of(map(str, result.labels)) if result.usable else None for result in results]
         else:

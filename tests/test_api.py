@@ -131,6 +131,7 @@ def test_labels_keep_their_type_and_every_input_its_row(
     assert len(roles) == 6, "no group is divided"
     assert {("4", "test"), ("5", "test")} <= roles
     assert model.score(["new/a.mp4", "new/b.mp4", "new/a.mp4"], [10, 9, 10]) == 1
+    assert model.score(["new/a.mp4", "new/b.mp4"], [10, None]) == 1
     assert model.predict(["gone.mp4", "new"]).tolist() == [None, 10, 9]
     assert "gone.mp4 cannot be read: file is missing" in caplog.text
     assert np.isnan(model.embed(["gone.mp4", "new/a.mp4"])).all(1).tolist() == [True, False]

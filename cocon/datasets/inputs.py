@@ -64,7 +64,8 @@ def videos_from(
         paths: videos, folders of videos or of numbered pictures, and tables with a column ``video``. A
             video's name may end in a range, as ``a.mp4@12-15.5`` does.
         root: where relative paths of tables start; default: the working folder, the table's, or the one
-            beside the table that has its name, whichever has the most of them.
+            beside the table that has its name, whichever has the most of them. If none has any, it is
+            the only other folder beside the table that has them.
         columns: the names of the tables' columns, where they are not the usual ones.
         signals: whether the recordings are files of a tracker or a sensor instead of videos.
         labels: the reader of the tables' labels, if these matter. Its ``columns`` then count.

@@ -1,10 +1,11 @@
 """Reads a table of videos. A row may be a range or a region of its file; rows with one id are joined."""
 
 import contextlib
+import logging
 import math
 import os
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -26,14 +27,19 @@ from cocon.datasets.typed_ranges import with_typed_range, without_range
 from cocon.errors import DatasetError
 from cocon.files.videos import refuse_url
 from cocon.text.tables import Table
+from cocon.text.terminal import printable
 from cocon.text.words import listed
 from cocon.video import Footage, VideoError, open_video
 from cocon.video.opening import per_file
+
+log = logging.getLogger(__name__)
 
 #: The names of a column that numbers the files of a recording.
 _PART_COLUMNS = ("part", "part number", "order", "chapter", "segment", "file number")
 #: A duration within this many seconds of the file's length describes the file, and cuts nothing.
 _DURATION_TOLERANCE = 1.0
+#: So many files of a table are looked for in each folder beside it, of which there may be hundreds.
+_SAMPLED_NAMES = 10
 
 
 def read_videos(
@@ -76,11 +82,7 @@ def read_videos(
         refuse_url(row["video"], f"{where}: ")
         if not regions:
             refuse_packed_region(row, where)
-    names = {row["video"] for _, row in rows}
-    folder = root or max(
-        (Path(), path.parent, path.with_suffix("")),
-        key=lambda folder: sum(os.path.exists(without_range(place_of(folder, name)[1])) for name in names),
-    )
+    folder = root or _folder_of_paths(path, {row["video"] for _, row in rows})
     if completes_names:
         folder = _complete_names(table, rows, folder, folders)
     part_column = next(iter(named(user_columns, _PART_COLUMNS).values()), "")
@@ -139,6 +141,24 @@ def _rows_to_predict(table: Table, keys: Sequence[str]) -> list[Row]:
         return rows
     distinct = {tuple(row[column] for column in (*keys, "label")) for _, row in rows}
     return joined_rows(rows, keys) if len(distinct) == len(rows) else rows  # a repeated row is reported
+
+
+def _folder_of_paths(table: Path, names: Collection[str]) -> Path:
+    """Return the folder that the relative paths of a table start from."""
+
+    def files_in(folder: Path, wanted: Iterable[str] = names) -> int:
+        return sum(os.path.exists(without_range(place_of(folder, name)[1])) for name in wanted)
+
+    usual = max((Path(), table.parent, table.with_suffix("")), key=files_in)
+    if files_in(usual):
+        return usual
+    # A training is told the folder of its videos, which commonly lies beside the table.
+    sample = sorted(names)[:_SAMPLED_NAMES]
+    holders = [folder for folder in table.parent.glob("*/") if files_in(folder, sample)]
+    if len(holders) != 1 or files_in(holders[0]) <= len(names) / 2:
+        return usual
+    log.info("the videos of %s are taken from %s", printable(table), printable(holders[0]))
+    return holders[0]
 
 
 def _complete_names(table: Table, rows: Sequence[Row], folder: Path, others: Sequence[Path]) -> Path:

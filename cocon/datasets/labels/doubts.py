@@ -2,7 +2,7 @@
 
 import re
 import shlex
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 
 from cocon.config.schema import Columns, FolderDataset
@@ -80,11 +80,16 @@ def _possibly_combined(classes: set[str]) -> list[str]:
     combined = list(combined_labels(classes))
     parts = {name: {part.strip() for part in SIGN.split(name)} for name in sorted(classes - set(combined))}
     part_counts = Counter(part for of_class in parts.values() for part in of_class)
-    vocabulary = {word for name in classes for word in name.split()}
+    classes_by_word: dict[str, set[str]] = defaultdict(set)
+    for name in classes:
+        for word in name.split():
+            classes_by_word[word].add(name)
     recurring = []
     for name in parts:
         words = name.split()
-        is_of_words = len(words) > 1 and (classes.issuperset(words) or len(vocabulary) < len(classes))
+        # Words that never occur apart, as those of "sit down", are one name.
+        occur_apart = any(classes_by_word[word] != classes_by_word[words[0]] for word in words)
+        is_of_words = occur_apart and (classes.issuperset(words) or len(classes_by_word) < len(classes))
         is_enumeration = " and " in name and classes.issuperset(_AND.split(name))
         is_list = items_of(name) is not None and name.endswith(("']", '"]', "'}", "',)"))
         if is_of_words or is_enumeration or is_list or _SEVERAL_NUMBERS.fullmatch(name):

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any, Self
 
 from cocon.config.schema import Columns, FolderDataset
-from cocon.datasets.columns import EMPTY, Row, named, read_rows
+from cocon.datasets.columns import EMPTY, Row, named, read_rows, to_type
 from cocon.datasets.labels.cells import classes_in, combined_labels, items_of, manifest_cells
 from cocon.datasets.labels.class_columns import UNDECIDED, stray_cell
 from cocon.datasets.labels.folders import true_labels
@@ -168,11 +168,7 @@ class LabelReader:
             DatasetError: there is no row, or observers give a clip different classes.
         """
         if "label" not in table.columns:
-            if table.unread and not self.classes:
-                log.warning(
-                    "%s has no column of labels, so no class is learned; if it is '%s', add columns=%r",
-                    *(table.path.name, printable(table.unread[0]), {"label": table.unread[0]}),
-                )
+            self._advise_column_of_labels(table)
             return read_rows(table)
         if self.several is None:
             self.several = bool(self.sign_of_several_labels(table, keys))
@@ -238,8 +234,8 @@ class LabelReader:
     def of_videos(self, videos: Sequence[Video]) -> list[str | None]:
         """Return the true label of each video by its row or its folder, for a model; None if it has none.
 
-        With several labels, each is a cell of a manifest. A file that lies in several folders then has all
-        their labels, and its further copies have None.
+        With several labels, each is a cell of a manifest. Equal files, as in several class folders, then
+        give all their labels to the first, and the others have None.
 
         Raises:
             DatasetError: no video has one of the classes.
@@ -248,8 +244,8 @@ class LabelReader:
             return true_labels(videos, self.classes)
         written = [video.label for video in videos]
         if not all(video.origin for video in videos):
-            written = self._with_copies_joined(videos, true_labels(videos, self.classes, several=True))
-        cells = self._as_classes(written)
+            written = self._cells_of_folders(videos)
+        cells = _with_copies_joined(videos, self._as_classes(written))
         if set(labels_in(*cells)).isdisjoint(self.classes):
             raise DatasetError(
                 f"no video has one of the labels {printable(listed(self.classes))}",
@@ -257,17 +253,32 @@ class LabelReader:
             )
         return [cell or None for cell in cells]
 
-    def _with_copies_joined(self, videos: Sequence[Video], labels: Sequence[str | None]) -> list[str]:
+    def _cells_of_folders(self, videos: Sequence[Video]) -> list[str]:
+        """Return each video's labels by its folder, as a manifest holds them. A row keeps its own."""
+        labels = true_labels(videos, self.classes, several=True)
         cells = manifest_cells(filter(None, labels), self.columns_for([]), self.classes)
-        labelled = [
-            replace(video, label=cells[label], splits={"1": "test"})
+        return [
+            video.label if video.origin else cells[label] if label else ""
             for video, label in zip(videos, labels, strict=True)
-            if label and not video.origin
         ]
-        facts = {video.id: glance(video.path) for video in labelled}
-        marked = with_copies_marked(labelled, facts, several=True)
-        joined = {video.id: video.label for video in marked if not video.copy_of}
-        return [video.label if video.origin else joined.get(video.id, "") for video in videos]
+
+    def _advise_column_of_labels(self, table: Table) -> None:
+        """Warn of an unread column that may hold the labels, for a table in which none was found."""
+        if table.unread and not self.classes:
+            log.warning(
+                "%s has no column of labels, so no class is learned; if it is '%s', add columns=%r",
+                *(table.path.name, printable(table.unread[0]), {"label": table.unread[0]}),
+            )
+            return
+        rows = table.peek().values()
+        for column in table.unread:
+            cells = {row[column] for row in rows}
+            if any(name in self.classes for cell in cells for name in classes_in(cell, self.classes)):
+                log.warning(
+                    "%s has no column of labels; if it is '%s', add %s",
+                    *(table.path.name, printable(column), printable(to_type("label", column))),
+                )
+                return
 
     def _as_class(self, label: Any) -> Any:
         return None if label is None else class_named(str(label), self.classes) or label
@@ -286,3 +297,19 @@ class LabelReader:
             cell and cell_of(name for label in labels_in(cell) for name in classes_by_label[label])
             for cell in cells
         ]
+
+
+def _with_copies_joined(videos: Sequence[Video], cells: Sequence[str]) -> list[str]:
+    """Return the cells, with those of equal files joined in the first one's, and the others empty."""
+    labelled = [
+        replace(video, label=cell, splits={"1": "test"})
+        for video, cell in zip(videos, cells, strict=True)
+        if cell
+    ]
+    facts = {video.id: glance(video.path) for video in labelled}
+    marked = iter(with_copies_marked(labelled, facts, several=True))
+    joined = []
+    for cell in cells:
+        video = next(marked) if cell else None
+        joined.append(video.label if video and not video.copy_of else "")
+    return joined

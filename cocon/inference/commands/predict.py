@@ -255,7 +255,7 @@ def _from_videos(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels
             yield results, true
     with own_files(videos):
         predictor.warn_of_pseudo_labelled(videos)
-        if evaluate:
+        if evaluate and any(result.usable for result in results):
             say(evaluate(results) if args.output and not args.timeline else f"\n{evaluate(results)}")
 
 

@@ -86,6 +86,11 @@ def test_semicolons_where_every_separator_would_tear_a_name() -> None:
     assert read(columns=options_in(said)) == (["walk", "talk", "talk;walk", "sit down"], "")
 
 
+def test_words_that_never_occur_apart_are_one_name() -> None:
+    write_cells(["walk", "sit down", "walk sit down", "wave", "walk wave"])
+    assert "'walk sit down', 'walk wave'; to learn the single labels, write a semicolon" in read()[1]
+
+
 def test_combinations_as_classes() -> None:
     write_cells(["walk", "walk|talk"])
     assert "write 'literal_labels: true'" in read()[1]
@@ -176,6 +181,14 @@ def test_a_reference_for_an_evaluation() -> None:
     with pytest.raises(DatasetError) as raised:
         evaluated(False)
     assert evaluated(False, **options_in(raised.value.hint.replace("NAME", "B"))) == ["talk"]
+
+
+@pytest.mark.parametrize("several", [False, True])
+def test_the_column_of_an_evaluation(several: bool, caplog: pytest.LogCaptureFixture) -> None:
+    TABLE.write_text("video,camera,Verhalten\na.mp4,left,Walk\nb.mp4,right,talk")
+    with pytest.raises(DatasetError):
+        evaluated(several)
+    assert evaluated(several, **options_in(caplog.text)) == ["walk", "talk"]
 
 
 def test_empty_and_unclear_cells_of_an_evaluation(caplog: pytest.LogCaptureFixture) -> None:

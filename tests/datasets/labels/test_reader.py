@@ -142,3 +142,19 @@ def test_a_clip_in_two_class_folders_is_scored_once_with_both_labels() -> None:
         Path("new", f"{path}.mp4").write_text(1000 * content)
     reader = LabelReader(several=True, classes=["talk", "walk"])
     assert reader.of_videos(listed_videos("new")) == [NONE, "talk", "talk;walk", None]
+
+
+def test_equal_files_of_a_table_are_scored_once_with_both_labels() -> None:
+    for name, content in {"a.mp4": "same", "b.mp4": "else", "c.mp4": "same"}.items():
+        Path(name).write_text(content)
+    Path("new.csv").write_text("video,label\na.mp4,walk\nb.mp4,talk\nc.mp4,talk")
+    reader = LabelReader(several=True, classes=["talk", "walk"])
+    assert reader.of_videos(listed_videos("new.csv", labels=reader)) == ["talk;walk", "talk", None]
+
+
+def test_the_videos_of_a_table_are_found_in_the_only_folder_beside_it_that_has_them() -> None:
+    Path("labels.csv").write_text("video,label\na.mp4,walk")
+    for folder, expected in (("videos", "videos/a.mp4"), ("others", "a.mp4")):
+        Path(folder).mkdir()
+        Path(folder, "a.mp4").touch()
+        assert [video.path for video in listed_videos("labels.csv")] == [Path(expected)]
