@@ -77,18 +77,6 @@ def resources_of_training(stage):
     )
 
 
-def resources_of_finetuning():
-    """Return the resources of a job that trains or tests a classifier on frames."""
-    return dict(
-        **growing(mem_mb=bind_wildcards(NEEDS.finetuning_mb)),
-        gpu=bind_wildcards(GPUS.of_job),
-        mpi=CALLS_SRUN,
-        sbatch_options=bind_wildcards(GPUS.slurm_options, nodes=1, per_node=1),
-        disk_mb=DISK_MB,
-        runtime=JOBS.finetune.runtime_minutes,
-    )
-
-
 def resources_of_probe():
     """Return the resources of a job that holds the features of all videos."""
     return growing(

@@ -77,7 +77,12 @@ rule finetune:
         view=TRAINED_VIEWS,
     threads: bind_wildcards(GPUS.threads, job=JOBS.finetune)
     resources:
-        **resources_of_finetuning(),
+        **growing(mem_mb=bind_wildcards(NEEDS.finetuning_mb)),
+        gpu=bind_wildcards(GPUS.of_job),
+        mpi=CALLS_SRUN,
+        sbatch_options=bind_wildcards(GPUS.slurm_options, nodes=1, per_node=1),
+        disk_mb=DISK_MB,
+        runtime=JOBS.finetune.runtime_minutes,
     params:
         options=options_of(evaluation.finetune),
         shards=shards_folder,
@@ -111,7 +116,10 @@ rule evaluate_finetuned:
         view=TRAINED_VIEWS,
     threads: bind_wildcards(GPUS.threads, job=JOBS.finetune)
     resources:
-        **resources_of_finetuning(),
+        **growing(mem_mb=bind_wildcards(NEEDS.finetuning_mb)),
+        gpu=bind_wildcards(GPUS.of_job),
+        disk_mb=DISK_MB,
+        runtime=JOBS.finetune.runtime_minutes,
     params:
         options=options_of(evaluation.evaluate_finetuned),
         shards=shards_folder,
@@ -120,7 +128,7 @@ rule evaluate_finetuned:
     message:
         "Testing {wildcards.pretraining}/{wildcards.view} on {wildcards.dataset}: {wildcards.protocol}, split {wildcards.split}{params.seed}"
     shell:
-        "cocon launch --threads {threads} --gpus {resources.gpu} --"
+        "cocon lease --gpus {resources.gpu} --"
         " cocon finetune {params.options:q} --manifest {input.manifest:q} --shards {params.shards:q}"
         " --view {wildcards.view} --classifier {input.classifier:q} --threads {threads}"
         " --output {output.metrics:q} > {log:q} 2>&1 && {params.record}"
