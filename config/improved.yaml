@@ -37,4 +37,3 @@ recipes:
       protocols: [linear, retrieval, finetune_probe]
       finetune_pretrainings: [cmc_sync]
       model_protocol: linear
-      finetune_probe: {optimiser: muon, learning_rate: 5.0e-3, refit: true}

@@ -57,9 +57,6 @@ changed:
     pretraining.schedule: cosine
     pretraining.validation_fraction: 0.0
     pretraining.result: last
-    evaluation.finetune_probe.learning_rate: 0.005
-    evaluation.finetune_probe.optimiser: muon
-    evaluation.finetune_probe.refit: true
     evaluation.pretrainings:
     - random
     - cmc_sync
