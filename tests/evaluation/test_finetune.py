@@ -152,7 +152,7 @@ def test_linear_sgd_leaves_the_encoder_as_it_is(striped: Path, trainers: list[Cl
 def test_the_head_starts_as_the_linear_probe(
     mirror: bool, striped: Path, shards: ShardSet, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(ClassifierTrainer, "fit", lambda self: [])
+    monkeypatch.setattr(ClassifierTrainer, "fit", lambda self: [{"accuracy/train": 1.0}])
     job = _job(striped, protocol="finetune_probe")
     job = replace(job, settings=job.settings.model_copy(update={"mirror": mirror}))
     task = finetune(job, CPU).task

@@ -183,8 +183,8 @@ def test_the_probe_changes_nothing_else(job: Job, labelled: Job) -> None:
     probed = {*shares, "cosine_same/rgb", "cosine_other/rgb"}
     assert start.keys() == {"epoch", "step", "probe_seconds", *probed}
     assert (start["epoch"], start["step"]) == (0, 0)
-    assert [probed <= row.keys() for row in rows] == [False, True, False]
-    for row in (start, rows[1]):
+    assert [probed <= row.keys() for row in rows] == [False, True, True]  # the last epoch is always probed
+    for row in (start, *rows[1:]):
         assert all(0 <= row[name] <= 1 for name in shares)
         assert -1 <= row["cosine_other/rgb"] <= 1
     assert without(MEASURED | probed, rows) == without(MEASURED, plain)

@@ -215,7 +215,8 @@ def test_the_shipped_demo(shipped) -> None:
     # Random and trained encoders of four views; the skeleton joins each in a further ensemble.
     two_encoders = {"features": 8 + 1, "evaluate_features": 2 * (8 + 1), "ensemble": 2 * 4}
     expected = whole_plan("demo", 2, 1) | two_encoders | {"render": 1, "score_shards": 1}
-    for unused in ("pretrain_stage1", "finetune"):  # it trains cmc_sync, and has no fine-tuning
+    # It trains cmc_sync, and has no fine-tuning.
+    for unused in ("pretrain_stage1", "finetune", "evaluate_finetuned"):
         del expected[unused]
     assert plan == expected
     del plan["eval_demo"]

@@ -63,11 +63,12 @@ def changed(number: int, **values: str) -> list[str]:
 
 
 #: of one split: two views, and their ensemble, by linear probe and retrieval, and by fine-tuning
-JUDGED = {"evaluate_features": 4 + 4, "finetune": 2, "evaluate_finetuned": 2, "ensemble": 5}
+JUDGED = {"evaluate_features": 4 + 4, "evaluate_finetuned": 2, "ensemble": 5}
+FINETUNED = {"finetune": 2}
 TRAINED = {"pretrain_stage1": 2, "pretrain_stage2": 1, "encoder": 2}
 END = {"audit": 1, "summary": 1, "page": 1, TARGET: 1}
 BOTH_JUDGED = {name: 2 * count for name, count in JUDGED.items()}
-ONE_SPLIT = {"index": 2, "index_for_pretraining": 1, **TRAINED, "features": 2, **JUDGED, **END}
+ONE_SPLIT = {"index": 2, "index_for_pretraining": 1, **TRAINED, "features": 2, **FINETUNED, **JUDGED, **END}
 
 
 def test_every_split_has_encoders_of_its_own(tmp_path: Path) -> None:
@@ -76,7 +77,7 @@ def test_every_split_has_encoders_of_its_own(tmp_path: Path) -> None:
     output = project.shown("pretrain_mine")
     datasets = yaml.safe_dump(document(pretrain_split="all")["datasets"], default_flow_style=True).strip()
     once = project.plan("pretrain_mine", "--config", f"datasets={datasets}")
-    twice = {name: 2 * count for name, count in {**JUDGED, **TRAINED}.items()}
+    twice = {name: 2 * count for name, count in {**JUDGED, **FINETUNED, **TRAINED}.items()}
     tables = {"index": 4, "index_for_pretraining": 2}  # of all, of either, and of any split
     shards, random = {"extract": 4}, {"initialise": 2}
     assert plan == {**twice, **tables, **shards, **random, "features": 2 + 2 * 2, **END}
@@ -117,7 +118,7 @@ def test_untrained_encoders_have_seen_no_test_video(tmp_path: Path) -> None:
         # in no split any more: features of all encoders are of one video less; split 1 had learned from it
         (changed(0, first="", second=""), ONE_SPLIT | BOTH_JUDGED | {"index": 4, "features": 6}),
         (ROWS[::-1], {}),
-        (changed(0, label="b"), {"index": 3, **BOTH_JUDGED, **END}),
+        (changed(0, label="b"), {"index": 3, **FINETUNED, **BOTH_JUDGED, **END}),
     ],
 )
 @pytest.mark.thorough
@@ -130,7 +131,7 @@ def test_a_change_of_one_split(each: Workflow, rows: list[str], plan: dict[str, 
     [
         (changed(0, second="none"), {"index": 2, **JUDGED, **END}),
         (changed(8, first="none"), {"index": 2, **JUDGED, **END}),
-        (changed(0, label="b"), {"index": 3, **BOTH_JUDGED, **END}),
+        (changed(0, label="b"), {"index": 3, **FINETUNED, **BOTH_JUDGED, **END}),
     ],
 )
 def test_encoders_of_all_videos_do_not_depend_on_splits(
