@@ -22,6 +22,7 @@ from cocon.datasets.manifest import read_manifest
 from cocon.evaluation.intervals import Hits, Sample
 from cocon.evaluation.paired import compare
 from cocon.evaluation.scores import hits_in, read_scores
+from cocon.files.atomic import atomic_text
 from cocon.text.terminal import aligned
 
 TABLE = Path(__file__).with_suffix(".csv")
@@ -57,8 +58,8 @@ def read_table(path: Path) -> Table:
 
 
 def write_table(path: Path, table: Table) -> None:
-    """Write the rows in their order."""
-    with path.open("w", newline="") as file:
+    """Write the rows in their order. A stop leaves the former table."""
+    with atomic_text(path) as file:
         writer = csv.writer(file, lineterminator="\n")
         writer.writerow([*Key._fields, "values"])
         writer.writerows([*key, table[key]] for key in sorted(table))
@@ -67,10 +68,13 @@ def write_table(path: Path, table: Table) -> None:
 def rows_of_results(results: Path, dataset: str) -> Iterator[tuple[Key, str]]:
     """Yield the rows of the results of a data set, by the paper's recipe and by ours."""
     for folder in (results / dataset, results / f"{dataset}_improved"):
-        for file in sorted(folder.glob("**/evaluation/*/*/*.npz")):
-            videos = read_manifest(folder / "manifest.csv")
-            groups = sorted({video.group for video in videos})
-            names = {video.id: f"{number}:{groups.index(video.group)}" for number, video in enumerate(videos)}
+        files = sorted(folder.glob("**/evaluation/*/*/*.npz"))
+        if not files:
+            continue
+        videos = read_manifest(folder / "manifest.csv")
+        groups = sorted({video.group for video in videos})
+        names = {video.id: f"{number}:{groups.index(video.group)}" for number, video in enumerate(videos)}
+        for file in files:
             scores = read_scores(file)
             task = json.loads(str(scores["task"]))
             key = Key(dataset, *(str(task[field]) for field in Key._fields[1:]))
