@@ -276,6 +276,14 @@ def test_copies_of_training_videos_are_counted_and_left_out(
     assert not re.search(r"\d_\d|videos|mp4", Path("model/learned.json").read_text())
 
 
+def test_no_accuracy_is_printed_if_no_video_can_be_read(capfd: pytest.CaptureFixture[str]) -> None:
+    Path("t.csv").write_text(f"video,label\ngone.mp4,{CLASSES[1]}")
+    assert cocon("predict", "t.csv", "--model", "model", "--evaluate", "--output", "x.csv") != 0
+    out, err = capfd.readouterr()
+    assert "cannot be read" in err
+    assert "accuracy" not in out
+
+
 def test_no_option_is_ignored_silently(capfd: pytest.CaptureFixture[str]) -> None:
     options = "--workers", 2, "--settings", "{a: 1}", "--interpreter", "raft", "python", "--fast"
     assert cocon("predict", "new/a.mp4", "--model", "model", *options) == 0
