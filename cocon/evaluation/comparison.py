@@ -35,14 +35,11 @@ class Encoders:
 
     def cells(self) -> dict[str, dict[str, Sequence[Result]]]:
         """Return its rows by protocol and view."""
-        cells = {}
+        cells: dict[str, dict[str, Sequence[Result]]] = {}
         for protocol, rows in grouped(self.results, lambda row: row.task.protocol).items():
-            by_view = AccuracyTable(rows).cells
-            own = {
-                view: row[self.pretraining].rows for view, row in by_view.items() if self.pretraining in row
-            }
-            if own:
-                cells[protocol] = own
+            for view, by_pretraining in AccuracyTable(rows).cells.items():
+                if self.pretraining in by_pretraining:
+                    cells.setdefault(protocol, {})[view] = by_pretraining[self.pretraining].rows
         return cells
 
 
@@ -87,7 +84,7 @@ class Comparison:
 
     @property
     def title(self) -> str:
-        """What the reference is."""
+        """The heading of the table, which says what the reference is."""
         if self.dataset:
             return f"Beside eval_{self.dataset}, on the same frames"
         return f"Beside {CPC}, in which every view learns alone, with the same budget"

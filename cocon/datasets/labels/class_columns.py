@@ -46,17 +46,17 @@ def class_columns(table: Table, *, is_strict: bool = True) -> list[str]:
     rows_by_line = table.peek()
     rows = rows_by_line.values()
     candidates = [column for column in _other_columns(table, rows) if not _tells_split_or_group(column)]
-    found = [column for column in candidates if _share_of_marks(rows, column, _USUAL_MARKS) > _MOSTLY]
-    if len(found) < 2:
-        found = [column for column in candidates if _share_of_marks(rows, column, _ALL_MARKS) > _MOSTLY]
-    with_strays = [column for column in found if not has_marks(rows, column)]
-    if is_strict and len(found) > 1 and with_strays:
+    marked = [column for column in candidates if _share_of_marks(rows, column, _USUAL_MARKS) > _MOSTLY]
+    if len(marked) < 2:
+        marked = [column for column in candidates if _share_of_marks(rows, column, _ALL_MARKS) > _MOSTLY]
+    with_strays = [column for column in marked if not has_marks(rows, column)]
+    if is_strict and len(marked) > 1 and with_strays:
         raise DatasetError(
             stray_cell(table, with_strays),
             "write 0 or 1; if it is no class, name the classes, each with --column label=NAME",
         )
-    found = [column for column in found if column not in with_strays]
-    return found if len(found) > 1 else []
+    marked = [column for column in marked if column not in with_strays]
+    return marked if len(marked) > 1 else []
 
 
 def columns_of_classes(table: Table, classes: Collection[str]) -> list[str]:

@@ -50,9 +50,9 @@ def true_labels(
             labels.append(None)
         else:
             labels.append(known or name or None)
-    found = sorted(set(filter(None, labels)))
-    if set(labels_in(*found) if several else found).isdisjoint(classes):
-        others = f": their folders or labels are {printable(listed(found))}" if found else ""
+    distinct = sorted(set(filter(None, labels)))
+    if set(labels_in(*distinct) if several else distinct).isdisjoint(classes):
+        others = f": their folders or labels are {printable(listed(distinct))}" if distinct else ""
         raise DatasetError(
             f"no video has one of the classes {', '.join(classes)}{others}",
             "give a folder with a folder per class, or a table with a column label",

@@ -35,8 +35,8 @@ def rows_of_reference(
     counts = Counter(row[column] for _, row in rows if column and row[column])
     reference = columns.reference or max(counts, key=counts.__getitem__, default="")
     if reference not in counts:
-        found = f"its observers are {listed(sorted(counts))}" if counts else "it names no observers"
-        log_once(log, logging.WARNING, table, f"{table}: the reference '{reference}' is ignored, as {found}")
+        reason = f"its observers are {listed(sorted(counts))}" if counts else "it names no observers"
+        log_once(log, logging.WARNING, table, f"{table}: the reference '{reference}' is ignored, as {reason}")
         return list(rows)
 
     def clip_of(row: Mapping[str, str]) -> tuple[str, ...]:

@@ -73,9 +73,9 @@ def test_projects_keep_their_recipe(shipped: str, recipe: str, expected: dict) -
 def test_large_has_our_loss_in_new_projects_unless_the_recipe_is_a_users_copy(shipped: str) -> None:
     keep_release(Path("results/later"), "0.3.0")
     keep_release(Path("results/recent"), "0.4.0")
-    found = [kept(name, shipped, recipe="large") for name in ("old", "later", "recent", "new")]
+    recipes = [kept(name, shipped, recipe="large") for name in ("old", "later", "recent", "new")]
     of_new_project = SYNC if shipped == TODAY else CMC
-    assert [recipe["evaluation.pretrainings"] for recipe in found] == [SYNC, CMC, CMC, of_new_project]
+    assert [recipe["evaluation.pretrainings"] for recipe in recipes] == [SYNC, CMC, CMC, of_new_project]
 
 
 @pytest.mark.parametrize(("release", "score"), [("0.1.0", 0.2), ("0.2.0", 0.2), ("0.3.0", 0.08)])
