@@ -157,7 +157,7 @@ lint: .venv/dev
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy
-	$(BIN)/snakefmt --check Snakefile workflow cocon/timelines/workflow
+	$(BIN)/snakefmt --check Snakefile workflow cocon/timelines/workflow cocon/inference/archive
 	$(BIN)/snakemake --lint --config container=exempt
 
 # The types as they are on Windows and on macOS.
@@ -169,7 +169,7 @@ lint-systems: .venv/dev
 format: .venv/dev
 	$(BIN)/ruff check --fix .
 	$(BIN)/ruff format .
-	$(BIN)/snakefmt Snakefile workflow cocon/timelines/workflow
+	$(BIN)/snakefmt Snakefile workflow cocon/timelines/workflow cocon/inference/archive
 
 schema: .venv/run
 	$(BIN)/cocon schema --output workflow/schemas/config.schema.json --defaults config/config.default.yaml \

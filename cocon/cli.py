@@ -101,6 +101,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         if not arguments:
             parser.exit(2, parser.format_help())
         args, others = parser.parse_known_args(arguments)
+        args.typed = list(map(str, arguments))  # the jobs of a command repeat it
         if chosen == "run":  # it passes unknown options on to Snakemake
             args.others = others
         elif others := without_plugin_option(args.command, others):

@@ -89,7 +89,7 @@ def add_shards(parser: argparse._ActionsContainer, *, required: bool = True, hel
     parser.add_argument("--shards", type=Path, required=required, help=help)
     parser.add_argument(
         "--shard-count",
-        type=_positive,
+        type=positive_number,
         metavar="N",
         help="number of shards per view: reads 00000.h5 and so on, ignores other files; default: all files",
     )
@@ -255,7 +255,8 @@ def motif_count(text: str) -> int:
     return int(text)
 
 
-def _positive(text: str) -> int:
+def positive_number(text: str) -> int:
+    """Parse a whole number of at least 1."""
     number = int(text)
     if number < 1:
         raise ValueError(text)
@@ -269,7 +270,7 @@ def _workers(text: str) -> Workers:
 
 
 # argparse names the type in its message about a wrong value.
-_positive.__name__ = "positive number"
+positive_number.__name__ = "positive number"
 _workers.__name__ = "number, or auto"
 
 

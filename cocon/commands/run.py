@@ -8,7 +8,6 @@ clips and run again: the table follows the folders, and only what has changed is
 
 import argparse
 import contextlib
-import io
 import logging
 import os
 import sys
@@ -30,6 +29,7 @@ from cocon.commands.run_guide import Choices, guide_for
 from cocon.commands.run_outcome import say_outcome
 from cocon.commands.run_progress import Progress, errors_held_back, register, single_jobs_held_back
 from cocon.commands.run_settings import data_sets_of, new_defaults, with_settings_of_targets
+from cocon.commands.snakemake_call import parse_options, run_snakemake
 from cocon.config import PROGRAM
 from cocon.config.schema.datasets import USUAL_MOTIFS
 from cocon.config.under_snakemake import with_joined_options
@@ -69,7 +69,6 @@ examples:
   cocon run recordings/ --table actions.xlsx        with labels and times from a table
   cocon run tracks/ --table events.csv --rate 30    keypoint tracks or a sensor, without videos
   cocon run eval_hmdb51 --cores 8"""
-_OPTIONS = "`cocon run --help` and `snakemake --help` list the options"
 #: options with which Snakemake runs no job and prints something else
 _RUNS_NOTHING = (
     "dryrun lint list_rules list_target_rules print_compilation containerize generate_unit_tests dag "
@@ -219,12 +218,12 @@ def run(args: argparse.Namespace) -> None:
                 running.enter_context(single_jobs_held_back())
             elif options.dryrun and options.quiet:  # our profile hides the reasons
                 options.quiet = {topic for topic in options.quiet if topic != snakemake.Quietness.REASON}
-            if not _run_snakemake(snakemake, options, parser):
+            if not run_snakemake(snakemake, options, parser):
                 raise _error("\n".join(errors) or "Snakemake ended with the error above", options.targets)
             return
         running.enter_context(progress)
         options.logger = [*options.logger, register(progress)]
-        done = _run_snakemake(snakemake, options, parser)
+        done = run_snakemake(snakemake, options, parser)
     if not done and (count := len(progress.failed)):
         fault = "1 job failed, see above" if count == 1 else f"{count} jobs failed, see above"
         raise CoConError(fault, "fix the cause; the same command resumes the run")
@@ -233,36 +232,9 @@ def run(args: argparse.Namespace) -> None:
     say_outcome(config, options, progress)
 
 
-def _run_snakemake(snakemake: Any, options: argparse.Namespace, parser: Any) -> bool:
-    """Run Snakemake and return whether it succeeded. It reports errors itself, except in options."""
-    from snakemake_interface_common.exceptions import InvalidPluginException, WorkflowError
-
-    try:
-        return bool(snakemake.args_to_api(options, parser))
-    except (snakemake.CliException, InvalidPluginException, WorkflowError) as error:
-        raise ConfigError(str(error), _OPTIONS) from None
-
-
 def _parsed(arguments: Sequence[str]) -> tuple[Any, Any, argparse.Namespace]:
-    """Return Snakemake's module ``cli``, its parser, and the options of command line and profiles."""
-    from snakemake import cli
-    from snakemake_interface_common.exceptions import WorkflowError
-
-    stderr = io.StringIO()
-    try:
-        with contextlib.redirect_stderr(stderr):
-            parser, options = cli.parse_args(["--snakefile", str(PROGRAM / "Snakefile"), *arguments])
-    except (WorkflowError, cli.CliException) as error:
-        raise ConfigError(str(error), _OPTIONS) from None
-    except SystemExit as end:
-        if not end.code:  # --version
-            raise
-        if isinstance(end.code, str):  # of the profile, about a configuration file
-            raise ConfigError(end.code.removeprefix("error: ")) from None
-        fault = stderr.getvalue().strip().rpartition("error: ")[2]
-        if fault.startswith("unrecognized arguments: ") and " -" not in fault:
-            raise ConfigError(fault, "name all folders and targets before the options") from None
-        raise ConfigError(fault, _OPTIONS) from None
+    """Return :func:`parse_options` for our workflow, and warn of options that replace each other."""
+    cli, parser, options = parse_options(PROGRAM / "Snakefile", arguments)
     warn_of_replaced([*uses_of_options(parser, arguments), *_uses_of_config(options.config or ())])
     return cli, parser, options
 

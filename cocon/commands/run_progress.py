@@ -81,6 +81,10 @@ class RunningJob:
 class Progress:
     """Takes the events of Snakemake's logger and shows them while the context lasts.
 
+    Args:
+        stream: where it writes; by default, standard error.
+        quiet: whether to show only warnings and failed jobs, as with ``--quiet``.
+
     Attributes:
         stopped: whether Ctrl-C or SIGTERM came. Snakemake then stops its jobs, and does not say why.
         results_differ: whether a warning has named a result that is missing, damaged or edited.
@@ -91,7 +95,7 @@ class Progress:
         said: what else Snakemake said, except for what it was about to do ("Building DAG of jobs...").
     """
 
-    def __init__(self, stream: TextIO | None = None) -> None:
+    def __init__(self, stream: TextIO | None = None, *, quiet: bool = False) -> None:
         self.stopped = False
         self.results_differ = False
         self.failed: list[str] = []
@@ -103,7 +107,7 @@ class Progress:
         self._warned: set[str] = set()
         self._jobs: dict[int, RunningJob] = {}
         self._stream = stream or sys.stderr
-        self._quiet = level() > logging.INFO
+        self._quiet = quiet or level() > logging.INFO
         self._terminal = self._stream.isatty() and not self._quiet
         self._began = time.monotonic()
         self._drawn = 0
@@ -124,6 +128,10 @@ class Progress:
     def stop(self) -> None:
         """Note that a signal has come, so that the jobs that end now have not failed."""
         self.stopped = True
+
+    def stage_of(self, rule: str) -> str:
+        """Return the line of the display for a rule's jobs; none for a target."""
+        return rule_named(rule).stage
 
     def take(self, record: logging.LogRecord) -> None:
         """Take one event: https://github.com/snakemake/snakemake-interface-logger-plugins lists them."""
@@ -165,12 +173,12 @@ class Progress:
         """Count the jobs of the run by stage; after a download, this is called again."""
         self.total = Counter()
         for rule, count in jobs_by_rule.items():
-            if stage := rule_named(rule).stage:
+            if stage := self.stage_of(rule):
                 self.total[stage] += count
 
     def _started(self, fields: dict[str, Any]) -> None:
         rule = fields["rule_name"]
-        if stage := rule_named(rule).stage:
+        if stage := self.stage_of(rule):
             text = printable(fields["rule_msg"] or rule)
             self._jobs[fields["jobid"]] = RunningJob(text, stage, [Path(log) for log in fields["log"]])
         else:

@@ -3,8 +3,9 @@
 import io
 import json
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import chain
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -94,7 +95,7 @@ def write_embeddings(
         paths: the files of all videos; the array ``video_paths`` holds them, absolute.
     """
     if path.suffix == ".csv":
-        _write_csv(path, embeddings)
+        write_table_of_embeddings(path, [embeddings])
         return
     arrays = _arrays(embeddings) | {"encoder": np.array(json.dumps(metadata, sort_keys=True))}
     if paths:
@@ -127,10 +128,21 @@ def _arrays(embeddings: Embeddings) -> dict[str, np.ndarray]:
     }
 
 
-def _write_csv(path: Path, embeddings: Embeddings) -> None:
-    columns = [f"{view}_{i}" for view, x_ND in embeddings.views.items() for i in range(x_ND.shape[1])]
-    rows = (
-        {
+def write_table_of_embeddings(path: Path, parts: Iterable[Embeddings]) -> None:
+    """Write the CSV of :func:`write_embeddings`, holding one part at a time. The first gives the columns."""
+    parts = iter(parts)
+    first = next(parts)
+    columns = [f"{view}_{i}" for view, x_ND in first.views.items() for i in range(x_ND.shape[1])]
+    rows = (row for part in chain([first], parts) for row in _rows(part, columns))
+    # Programs read this file, and many would take a byte order mark for a part of the first title.
+    write_csv(path, rows, ["id", "start", "end", "status", "reason", *columns], byte_order_mark=False)
+
+
+def _rows(embeddings: Embeddings, columns: Sequence[str]) -> Iterator[dict[str, Any]]:
+    for video, start, end, vector in zip(
+        embeddings.ids, embeddings.start, embeddings.end, embeddings.multi_view, strict=True
+    ):
+        yield {
             "id": video,
             "start": f"{start:.9g}",
             "end": f"{end:.9g}",
@@ -138,9 +150,3 @@ def _write_csv(path: Path, embeddings: Embeddings) -> None:
             # nine digits give back the same float32
             **{column: float(f"{value:.9g}") for column, value in zip(columns, vector, strict=True)},
         }
-        for video, start, end, vector in zip(
-            embeddings.ids, embeddings.start, embeddings.end, embeddings.multi_view, strict=True
-        )
-    )
-    # Programs read this file, and many would take a byte order mark for a part of the first title.
-    write_csv(path, rows, ["id", "start", "end", "status", "reason", *columns], byte_order_mark=False)

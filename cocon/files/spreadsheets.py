@@ -2,6 +2,7 @@
 
 import codecs
 import re
+import shutil
 from pathlib import Path
 
 from cocon.files.atomic import atomic_path
@@ -24,7 +25,9 @@ def from_spreadsheet_cell(cell: str) -> str:
 
 def add_byte_order_mark(path: Path) -> None:
     """Mark a file as UTF-8 if it has characters outside ASCII; Excel would assume another encoding."""
-    content = path.read_bytes()
-    if not content.isascii():
-        with atomic_path(path) as temporary:
-            temporary.write_bytes(codecs.BOM_UTF8 + content)
+    with path.open("rb") as file:
+        if all(line.isascii() for line in file):
+            return
+    with atomic_path(path) as temporary, temporary.open("wb") as marked, path.open("rb") as file:
+        marked.write(codecs.BOM_UTF8)
+        shutil.copyfileobj(file, marked)

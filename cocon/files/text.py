@@ -1,14 +1,17 @@
 """Reads and writes text, JSON and CSV as UTF-8."""
 
+import contextlib
 import csv
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from numbers import Number
 from pathlib import Path
 from typing import Any
 
 from cocon.files.atomic import atomic_text
 from cocon.files.spreadsheets import add_byte_order_mark, spreadsheet_cell
+
+RowWriter = Callable[[Mapping[str, Any]], object]
 
 
 def write_text(path: Path, text: str) -> None:
@@ -38,11 +41,18 @@ def write_csv(
         columns: the header.
         byte_order_mark: whether to mark the file as UTF-8, if it has characters outside ASCII.
     """
+    with csv_writer(path, columns, byte_order_mark=byte_order_mark) as write:
+        for row in rows:
+            write(row)
+
+
+@contextlib.contextmanager
+def csv_writer(path: Path, columns: Sequence[str], *, byte_order_mark: bool = True) -> Iterator[RowWriter]:
+    """Provide a function that adds a row to a file of :func:`write_csv`, which is there after the block."""
     with atomic_text(path) as handle:
         writer = csv.writer(handle)
         writer.writerow(map(_cell, columns))
-        for row in rows:
-            writer.writerow(_cell(row.get(column)) for column in columns)
+        yield lambda row: writer.writerow(_cell(row.get(column)) for column in columns)
     if byte_order_mark:
         add_byte_order_mark(path)
 

@@ -32,6 +32,10 @@ def _unit_vectors(x: ByView) -> ByView:
     return {view: unit_rows(np.nan_to_num(x_ND)) for view, x_ND in x.items()}
 
 
+def _without_place(description: Mapping[str, Any]) -> dict[str, Any]:
+    return {key: value for key, value in description.items() if key != "model"}
+
+
 @dataclass(frozen=True)
 class EmbeddingSpace:
     """A way to turn videos into vectors that can be compared with each other.
@@ -54,6 +58,12 @@ class EmbeddingSpace:
     span: Callable[[Windows], np.ndarray] = attrgetter("span")
     with_files: Callable[[Sequence[Video]], list[Video]] = list
     reads_signals: bool = False
+
+    @property
+    def source(self) -> dict[str, Any]:
+        """The description without the places of models, which may have moved, and with the chosen views."""
+        views = {view: _without_place(self.description["views"][view]) for view in self.widths}
+        return _without_place(self.description) | {"views": views}
 
     def embed(self, videos: Sequence[Video], per_window: bool = False, at_once: int = AT_ONCE) -> Embeddings:
         """Embed videos. One that cannot be decoded gets a status, but no row.

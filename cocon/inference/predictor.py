@@ -7,13 +7,14 @@ import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Self
+from typing import Any, Self
 
 import numpy as np
 
 from cocon.datasets.chunks import extent_of, within
 from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError
+from cocon.files import fingerprint, sha256_of
 from cocon.inference.events import EventSegmenter
 from cocon.inference.labeller import Labeller, zero_shot_labeller
 from cocon.inference.outputs.result import NO_PERSON, OVERLAPPED, Result
@@ -46,6 +47,7 @@ class Predictor:
         takes_frames: whether it labels frames in memory without a temporary file.
         dropped_remarks: the ends of remarks that would tell nothing, such as what a model was adapted to.
         per_person: whether each person gets a result, see :meth:`for_persons`.
+        source: JSON-like; identifies the weights and the classes of the scorer, wherever they lie.
     """
 
     scorer: Labeller | EventSegmenter
@@ -55,6 +57,7 @@ class Predictor:
     takes_frames: bool = False
     dropped_remarks: tuple[str, ...] = ()
     per_person: bool = False
+    source: Any = None
 
     @classmethod
     def of_model(cls, model: Model, *, timeline: bool = False, fast: bool = False) -> Self:
@@ -73,12 +76,15 @@ class Predictor:
             other_inputs=(*config.needed, *config.precomputed),
             takes_frames=not timeline and model.labels_frames_in_memory(fast),
             dropped_remarks=config.adaptation.remarks if config.adaptation else (),
+            source=[config.checksum, fast],
         )
 
     @classmethod
     def of_names(cls, names: Sequence[str], features: FeatureExtractor, *, timeline: bool = False) -> Self:
         """Compare videos with the names of classes, by :func:`zero_shot_labeller`."""
-        return cls(zero_shot_labeller(names, features), timeline)
+        labeller = zero_shot_labeller(names, features)
+        parameters = [features.extraction[view] for view in labeller.views]
+        return cls(labeller, timeline, source=[names, parameters, features.clip.model_dump(mode="json")])
 
     @classmethod
     def of_networks(
@@ -93,7 +99,14 @@ class Predictor:
         """Use fine-tuned networks, by :func:`~cocon.inference.finetuned.finetuned_labeller`."""
         from cocon.inference.finetuned import finetuned_labeller  # it needs torch
 
-        return cls(finetuned_labeller(files, weights, machine, batch_size), timeline)
+        labeller = finetuned_labeller(files, weights, machine, batch_size)
+        checksums = {view: sha256_of(file) for view, file in files.items()}
+        return cls(labeller, timeline, source=[checksums, weights])
+
+    @property
+    def fingerprint(self) -> str:
+        """A hash that two predictors share only if they give a video the same scores."""
+        return fingerprint([self.source, self.timeline, self.per_person])
 
     @property
     def classes(self) -> tuple[str, ...]:
@@ -205,7 +218,7 @@ class Predictor:
         return replace(self._result(video, remarks), over_time=scores)
 
     def _result(self, video: Video, remarks: Iterable[str]) -> Result:
-        return Result.of(video, self._reason(remarks))
+        return replace(Result.of(video, self._reason(remarks)), model_fingerprint=self.fingerprint)
 
     def _reason(self, remarks: Iterable[str]) -> str:
         # Only the ends are compared, since in a long video a remark begins with its time.

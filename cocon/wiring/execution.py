@@ -1,5 +1,6 @@
 """Sets up Snakemake's scheduler and executor, for one machine or for a cluster."""
 
+import os
 import signal
 import threading
 from collections.abc import Callable
@@ -10,28 +11,28 @@ from snakemake.logging import logger
 
 from cocon.config.schema import Config
 from cocon.machine.preloader import preload_jobs
+from cocon.machine.run_guard import guarded_processes
 from cocon.machine.slurm import keep_configuration
-from cocon.wiring.machine import Machine
-from cocon.wiring.patches import cluster, internal, optional, scheduler
+from cocon.wiring import checked, cluster_jobs
+from cocon.wiring.patches import cluster, internal, optional, planning, scheduler
 from cocon.wiring.patches.job_ends import JobEnds
+from cocon.wiring.patches.planning import plans_for_cluster
+
+#: Seconds. A job of ten minutes would otherwise wait for up to two more until its end is noticed.
+_LONGEST_WAIT = 30
 
 
 class Execution:
-    """How Snakemake's ``workflow`` starts and awaits its jobs on a ``machine``."""
+    """How Snakemake's ``workflow`` starts and awaits its jobs."""
 
-    def __init__(
-        self, workflow: Any, config: Config, machine: Machine, own_name: Callable[[str], str]
-    ) -> None:
+    def __init__(self, workflow: Any) -> None:
         self._workflow = workflow
-        self._config = config
-        self._machine = machine
-        self._own_name = own_name
         self._sigterm_handler: Any = None
 
     def configure(self) -> None:
         """Do what must come before Snakemake creates its scheduler."""
         self._sigterm_handler = signal.getsignal(signal.SIGTERM)
-        if self._machine.is_cluster():
+        if plans_for_cluster(self._workflow):
             keep_configuration(Path(".snakemake/slurm_commands"))
             cluster.require_joined_options({job.rule for job in self._workflow.dag.needrun_jobs()})
         else:
@@ -43,18 +44,65 @@ class Execution:
         if callable(self._sigterm_handler) and threading.current_thread() is threading.main_thread():
             signal.signal(signal.SIGTERM, self._sigterm_handler)
 
-    def start(self, has_finished: Callable[[Any], bool]) -> None:
-        """Adapt the scheduler. ``has_finished`` tells by its results whether one of its jobs has finished."""
-        workflow = self._workflow
-        scheduler.wait_in_short_steps(workflow)
-        if self._machine.is_cluster():
-            executor = internal(workflow, "scheduler._executor")
-            cluster.supervise(executor, self._config.jobs.features.runtime_minutes, logger.error)
+    def start(
+        self, has_finished: Callable[[Any], bool], group_minutes: int, longest_wait: int | None = None
+    ) -> None:
+        """Adapt the scheduler, and the executor of a cluster.
+
+        Args:
+            has_finished: tells by its results whether one of the scheduler's jobs has finished.
+            group_minutes: the longest time that a group of jobs requests.
+            longest_wait: the most seconds between two queries of the cluster, if the executor's are too many.
+        """
+        self.restore_sigterm()
+        scheduler.wait_in_short_steps(self._workflow)
+        if plans_for_cluster(self._workflow):
+            executor = internal(self._workflow, "scheduler._executor")
+            cluster.supervise(executor, group_minutes, logger.error)
             with optional():
-                JobEnds(executor, has_finished).install()
-            return
-        scheduler.prefer_gpu_jobs(workflow, self._own_name)
-        scheduler.reserve_for_gpu_jobs(workflow)
-        # A job of the fork server has no terminal for a debugger.
-        if not self._config.container and not workflow.execution_settings.debug:
-            preload_jobs()
+                JobEnds(executor, has_finished, longest_wait).install()
+
+    def run(self, schedule: Callable[[], bool], then: Callable[[], None] = lambda: None) -> bool:
+        """Return whether ``schedule`` has run all jobs. However it ends, call ``then`` once none is left."""
+        is_cluster = plans_for_cluster(self._workflow)
+        if is_cluster:
+            cluster_jobs.begin()
+        has_succeeded = False
+        try:
+            has_succeeded = schedule()
+        finally:
+            if is_cluster:
+                cluster_jobs.end(has_succeeded=has_succeeded)
+            then()
+        return has_succeeded
+
+
+def speed_up_local_jobs(workflow: Any, config: Config, own_name: Callable[[str], str]) -> None:
+    """Start the jobs for a GPU first, and fork jobs from a server that has their imports."""
+    scheduler.prefer_gpu_jobs(workflow, own_name)
+    scheduler.reserve_for_gpu_jobs(workflow)
+    # A job of the fork server has no terminal for a debugger.
+    if not config.container and not workflow.execution_settings.debug:
+        preload_jobs()
+
+
+def run_as_usual(workflow: Any, group_minutes: int) -> None:
+    """Let the jobs of another Snakefile stop with their run, and come to an end on a cluster, as ours do.
+
+    Its outputs have to be written atomically, into a folder that has none of an earlier run.
+    """
+    if not workflow.is_main_process:
+        return
+    execution = Execution(workflow)
+
+    def has_finished(job: Any) -> bool:
+        return all(map(os.path.exists, job.output))
+
+    @checked
+    def run_jobs(schedule: Callable[[], bool]) -> bool:
+        execution.start(has_finished, group_minutes, _LONGEST_WAIT)
+        with guarded_processes():
+            return execution.run(schedule)
+
+    planning.around_planning(workflow, before=lambda: None, after=execution.configure)
+    scheduler.around_jobs(workflow, run_jobs)

@@ -30,7 +30,7 @@ from cocon.registry.parts import PARTS
 from cocon.text import messages
 from cocon.wiring import checked, cluster_jobs
 from cocon.wiring.downloads import Downloads
-from cocon.wiring.execution import Execution
+from cocon.wiring.execution import Execution, speed_up_local_jobs
 from cocon.wiring.finished import FinishedResults
 from cocon.wiring.machine import Machine
 from cocon.wiring.metadata import Metadata
@@ -101,7 +101,7 @@ class Session:
         self._finished = FinishedResults(workflow, self.project.records, self.reruns)
         self._metadata = Metadata(workflow, self.project, self.reruns)
         self._own_folders = OwnFolders(workflow, self.project, self.reruns, self._locks)
-        self._execution = Execution(workflow, self.config, self.machine, self.own_name)
+        self._execution = Execution(workflow)
         self._process_guard = ExitStack()
         self._earlier_rules = {rule.name for rule in workflow.rules}
         self._own_rules: set[str] = set()
@@ -214,24 +214,20 @@ class Session:
     def _run_jobs(self, schedule: Callable[[], bool]) -> bool:
         """Run the jobs by Snakemake's ``schedule``, and return whether all have succeeded."""
         with self._process_guard:
-            self._execution.restore_sigterm()
-            self._execution.start(self._finished.has_finished)
+            self._execution.start(self._finished.has_finished, self.config.jobs.features.runtime_minutes)
+            if not self.machine.is_cluster():
+                speed_up_local_jobs(self.workflow, self.config, self.own_name)
             scheduler.skip_jobs(self.workflow, self.repairs.skip)
             if self.config.shard_storage:
                 keep_bucket(self.storage, self.config.shard_storage)
-            if self.machine.is_cluster():
-                cluster_jobs.begin()
-            has_succeeded = False
-            try:
-                self._prepare_results()
-                with TrainingNews(self.own_name):
-                    has_succeeded = schedule()
-            finally:
-                # The guard has stopped the local jobs. If others cannot be stopped, the next run settles.
-                if self.machine.is_cluster():
-                    cluster_jobs.end(has_succeeded=has_succeeded)
-                self._settle()
-        return has_succeeded
+
+            # The guard stops the local jobs. If others cannot be stopped, the next run settles.
+            return self._execution.run(partial(self._prepare_and_schedule, schedule), then=self._settle)
+
+    def _prepare_and_schedule(self, schedule: Callable[[], bool]) -> bool:
+        self._prepare_results()
+        with TrainingNews(self.own_name):
+            return schedule()
 
     def _prepare_results(self) -> None:
         """Guard the results of the planned jobs against an interruption."""

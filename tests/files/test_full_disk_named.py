@@ -7,8 +7,9 @@ import pytest
 
 from cocon.datasets.check import facts_of_all
 from cocon.datasets.manifest import Video
+from cocon.inference.archive.kept import KeptResults, folder_beside
 from cocon.inference.outputs.result import Result
-from cocon.inference.outputs.resume import resumed
+from cocon.inference.outputs.resume import entry_of
 from cocon.machine.exit_status import explain
 from cocon.training.loggers import Loggers, Run
 from cocon.workflow.records.store import write_record
@@ -24,15 +25,15 @@ def curves(folder: Path) -> None:
 
 
 def predictions(folder: Path) -> None:
-    with resumed([VIDEO], lambda _: [[Result("a", VIDEO.path, scores={"walk": 1.0})]], folder / "x.csv", {}):
-        pass
+    kept = KeptResults([VIDEO], folder_beside([folder / "x.csv"]), {})
+    kept.keep(VIDEO, entry_of([Result("a", VIDEO.path, scores={"walk": 1.0})]))
 
 
 @pytest.mark.parametrize(
     ("write", "name"),
     [
         (curves, "tensorboard/events.out.tfevents."),
-        (predictions, ".x.csv.partial"),
+        (predictions, ".x.csv.kept/"),
         (lambda folder: facts_of_all([VIDEO], folder / "facts.jsonl", 1), "facts.jsonl"),
         (lambda folder: write_record(folder / "job.json", {"files": ["a" * 20]}), "job.json"),
     ],

@@ -115,7 +115,7 @@ def test_a_stopped_command_resumes(folder: Path, monkeypatch: pytest.MonkeyPatch
     first_section = Path("why.partial.html").read_text().removesuffix("</html>")
     assert command(*predict, "--output", "labels.csv") == 0
     assert covered == ["0.mp4", "1.mp4", "1.mp4"]
-    assert [path.name for path in Path().glob("*why*")] == ["why.html"]
+    assert {path.name for path in Path().glob("*why*")} == {"why.html", ".why.html.kept"}
     assert Path("why.html").read_text().startswith(first_section)
     assert Path("why.html").read_text().count("data:image/jpeg") == 12
     assert len(Path("labels.csv").read_text().splitlines()) == 3

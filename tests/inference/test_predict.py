@@ -93,11 +93,11 @@ def test_a_stopped_command_resumes(project: Project, monkeypatch: pytest.MonkeyP
     assert cocon(*command, "x.csv") == 130
     assert not Path("x.csv").exists()
     assert cocon(*command, "x.csv", "--model", other) == 130, "another model: nothing is reused"
-    with Path(".x.csv.partial").open("a") as journal:
-        journal.write('\n["cut sh')
-    Path("new/a.mp4").touch()
+    write_video(Path("new/a.mp4"), [0] * 13, seed=99)
     assert cocon(*command, "x.csv") == 0
     assert asked[-1] == ["a.mp4", "c.mp4"], "the changed one and the missing one"
+    write_video(Path("new/a.mp4"), [0] * 12, seed=99)
+    assert cocon(*command, "x.csv") == 0
     assert Path("x.csv").read_bytes() == Path("whole.csv").read_bytes()
 
 
@@ -117,7 +117,6 @@ def test_only_a_bad_video_is_computed_again(kept: float, capfd: pytest.CaptureFi
         ("m2", "4.000", ""),
         ("m2", "2.000", ""),
     }
-    assert not list(Path().glob(".*.partial"))
 
 
 def test_half_a_file_is_named_in_every_output(capfd: pytest.CaptureFixture[str]) -> None:

@@ -24,8 +24,7 @@ from cocon.commands.arguments import (
     views_of,
 )
 from cocon.files import output_folder
-from cocon.inference.commands.arguments import machine_of
-from cocon.inference.commands.embed import IncompleteError
+from cocon.inference.commands.arguments import IncompleteError, machine_of
 from cocon.inference.views.worker import head_start
 from cocon.text.terminal import aligned, printable, say
 

@@ -3,11 +3,36 @@
 from __future__ import annotations
 
 import argparse
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cocon.commands.arguments import positive_number
+from cocon.errors import CoConError
+
 if TYPE_CHECKING:
     from cocon.inference.views.extraction import Machine
+
+
+class IncompleteError(CoConError):
+    """Some videos cannot be read; the results of the others are written."""
+
+    exit_code = 3
+
+
+def add_jobs(parser: argparse.ArgumentParser) -> None:
+    """Declare the options that divide the videos among jobs; see :mod:`cocon.inference.archive`."""
+    add = parser.add_argument_group("many videos").add_argument
+    about = "use N cores of this machine, in a job for each GPU or for every few cores"
+    add("--cores", type=positive_number, metavar="N", help=about)
+    about = "send the jobs to a cluster, as `cocon run` does: slurm, or the folder of a Snakemake profile"
+    add("--workflow-profile", metavar="PROFILE", help=about)
+    add("--part", type=Path, help=argparse.SUPPRESS)  # makes the command one of these jobs
+
+
+def wants_jobs(args: argparse.Namespace) -> bool:
+    """Return whether the command hands its videos to jobs, and is not one of them."""
+    return bool(args.cores or args.workflow_profile) and not args.part
 
 
 def machine_of(args: argparse.Namespace) -> Machine:
@@ -16,3 +41,9 @@ def machine_of(args: argparse.Namespace) -> Machine:
 
     interpreters = {name: Path(python) for name, python in args.interpreter}
     return Machine(args.device, args.threads, interpreters, quiet=False)
+
+
+def machine_beside_jobs(args: argparse.Namespace) -> Machine:
+    """Return :func:`machine_of` for a command with :func:`add_jobs`, which leaves the GPUs to its jobs."""
+    machine = machine_of(args)
+    return replace(machine, device="cpu") if wants_jobs(args) else machine

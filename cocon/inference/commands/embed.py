@@ -2,13 +2,13 @@
 
 The command decodes the videos, extracts their views with the settings of the training, and encodes them. It
 writes one row per video, or per window; with several views also their concatenation. Videos that cannot be
-decoded are listed and have no row; the exit status is then 3.
+decoded are listed and have no row; the exit status is then 3. Each video's rows are kept in the folder
+.NAME.kept beside the output, so the same command computes only the videos that are new or changed.
 """
 
 from __future__ import annotations
 
 import argparse
-import logging
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -23,20 +23,12 @@ from cocon.commands.arguments import (
     views_of,
     warn_if_given,
 )
-from cocon.errors import CoConError, ConfigError, DatasetError
+from cocon.errors import ConfigError, DatasetError
 from cocon.files import output_file
-from cocon.inference.commands.arguments import machine_of
+from cocon.inference.commands.arguments import IncompleteError, add_jobs, machine_beside_jobs
 
 if TYPE_CHECKING:
     from cocon.inference.embedding import EmbeddingSpace
-
-log = logging.getLogger(__name__)
-
-
-class IncompleteError(CoConError):
-    """Some videos cannot be read; the results of the others are written."""
-
-    exit_code = 3
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -60,6 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help="write a row per window, with its time, instead of a row per video",
     )
+    add_jobs(parser)
     add_columns(parser)
     add_views(parser)
     add_batch_size(parser)
@@ -71,12 +64,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> None:
     """Embed the videos and write the rows."""
     from cocon.datasets.manifest import read_manifest
-    from cocon.export.embeddings import check_output, write_embeddings
-    from cocon.files.written import replacing
+    from cocon.export.embeddings import check_output
+    from cocon.inference.archive.computing import Computing
+    from cocon.inference.outputs.kept_embeddings import embed_pending, in_lines, write_kept
 
     if bool(args.videos) == bool(args.manifest):
         raise ConfigError("give either videos or --manifest")
     check_output(args.output)
+    computing = Computing(args)
     if args.manifest:
         warn_if_given(args, "--column", "the columns of a manifest have fixed names")
     # Whether the files are videos depends on what was trained. Pretrained models load slowly, so they wait.
@@ -88,18 +83,12 @@ def run(args: argparse.Namespace) -> None:
     space = space or _space(args)
     videos = space.with_files(videos)
     with space.features:
-        embeddings = space.embed(videos, args.per_window, args.at_once)
-    listed = "".join(f"\n    {video}: {reason}" for video, reason in embeddings.skipped.items())
-    if not embeddings.ids:
-        raise DatasetError(f"no video can be decoded:{listed}")
-    with replacing(args.output):
-        write_embeddings(args.output, embeddings, space.description, [video.path for video in videos])
-    sizes = ", ".join(f"{view} {x_ND.shape[1]}" for view, x_ND in embeddings.views.items())
-    log.info("%s: %d rows; %s", args.output, len(embeddings.ids), sizes)
-    if embeddings.skipped:
-        raise IncompleteError(
-            f"{len(embeddings.skipped)} of {len(embeddings.videos)} videos left out:{listed}"
-        )
+        kept = embed_pending(space, videos, computing, args.output, args.per_window, args.at_once)
+    if args.part:
+        return
+    skipped = write_kept(args.output, kept, space.description)
+    if skipped:
+        raise IncompleteError(f"{len(skipped)} of {len(videos)} videos left out:{in_lines(skipped)}")
 
 
 def _space(args: argparse.Namespace) -> EmbeddingSpace:
@@ -107,11 +96,11 @@ def _space(args: argparse.Namespace) -> EmbeddingSpace:
     from cocon.inference.embedding import space_of_model, space_of_published
     from cocon.inference.saved_model.load import Model
 
-    machine = machine_of(args)
+    machine = machine_beside_jobs(args)
     if args.encoder:
         from cocon.inference.encoder import load_encoder, space_of_encoder
 
-        encoder = load_encoder(args.encoder, args.device)
+        encoder = load_encoder(args.encoder, machine.device)
         return space_of_encoder(encoder, args.views, machine, args.batch_size, views_of(args))
     if args.views:
         raise ConfigError("--views chooses among the views of an --encoder", "leave it out")

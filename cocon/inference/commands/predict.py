@@ -1,7 +1,8 @@
 """Label videos with a model, or by the names of classes without any training.
 
 Every video gets a row: video, label, score, and a reason if it is unlike the training, is damaged, or cannot
-be read. Only the last gives the exit status 3. With --output, the same command resumes after a stop.
+be read. Only the last gives the exit status 3. With --output or --summary, each video's result is kept in
+the folder .NAME.kept beside that file, so the same command computes only the videos that are new or changed.
 The address of a stream, or the number of a camera, is watched until Ctrl-C; its rows are appended to a .csv.
 """
 
@@ -10,8 +11,7 @@ from __future__ import annotations
 import argparse
 import contextlib
 import logging
-import sys
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain
 from pathlib import Path
@@ -31,16 +31,16 @@ from cocon.commands.arguments import (
     warn_if_given,
 )
 from cocon.errors import ConfigError
-from cocon.files import output_file, sha256_of, write_csv
+from cocon.files import output_file, write_csv
 from cocon.files.videos import is_camera, is_stream
-from cocon.inference.commands.arguments import machine_of
-from cocon.inference.commands.embed import IncompleteError
+from cocon.inference.commands.arguments import add_jobs, machine_beside_jobs, wants_jobs
 from cocon.inference.views.worker import head_start
 from cocon.text.terminal import say
 
 if TYPE_CHECKING:
     from cocon.datasets.labels.reader import LabelReader
     from cocon.datasets.manifest import Video
+    from cocon.inference.outputs.result import Result
     from cocon.inference.outputs.results import Results
     from cocon.inference.predictor import Predictor
     from cocon.inference.saved_model.load import Model
@@ -58,6 +58,7 @@ _EXAMPLES = """examples:
   cocon predict match.mp4 --model results/videos/model --timeline --output match.html --output match.npz
   cocon predict match.mp4 --model results/videos/model --timeline --per-person --output labelled.mp4
   cocon predict match.npz --timeline --threshold 0.8 --output match.vtt   # from the kept scores
+  cocon predict archive/ --model results/videos/model --timeline --summary bouts.csv --workflow-profile slurm
   cocon predict new/ --model results/videos/model --timeline --view tracks=new_dlc/
   cocon predict rtsp://HOST/PATH --model results/videos/model --output seen.csv   # or 0, the first camera
   cocon predict new/ --labels "climbing stairs" pouring"""
@@ -68,7 +69,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.formatter_class = argparse.RawDescriptionHelpFormatter
     parser.epilog = _EXAMPLES
     add = parser.add_argument
-    about = "video files, ranges such as a.mp4@12-15.5, folders, tables; or an .npz of --output"
+    about = "video files, ranges such as a.mp4@12-15.5, folders, tables; or .npz files of --output"
     add("videos", nargs="*", metavar="VIDEO", help=about)
     add("--model", "--in", type=Path, metavar="FOLDER", help="results/<name>/model, or results/<name>")
     add("--labels", nargs="+", metavar="TEXT", help="zero-shot: names of classes, for a pretrained model")
@@ -100,6 +101,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     about = ".csv with count, durations, latency and share per video and class, and a table's own columns"
     add("--summary", type=output_file, metavar="FILE", help=about)
     add("--bin-duration", type=float, metavar="S", help="divide the summary into time bins of S seconds")
+    add_jobs(parser)
     add_columns(parser)
     add_views(parser)
     add_interpreters(parser)
@@ -127,15 +129,13 @@ def run(args: argparse.Namespace) -> None:
 
             watch(args)
         return
-    reads_scores = any(Path(name).suffix.lower() == ".npz" for name in args.videos)
-    with contextlib.nullcontext() if reads_scores else head_start(args.threads):
+    if any(Path(name).suffix.lower() == ".npz" for name in args.videos):
         _check(args)
-        with _from_kept_scores(args) if reads_scores else _from_videos(args) as (results, true):
-            _deliver(args, results, true)
-    if failed := [result for result in results if not result.usable]:
-        listed = "".join(f"\n    {result.video}: {result.reason}" for result in failed[:5])
-        what = "recordings" if any(result.signals for result in results) else "videos"
-        raise IncompleteError(f"{len(failed)} of {len(results)} {what} cannot be read:{listed}")
+        _from_kept_scores(args)
+        return
+    with contextlib.nullcontext() if wants_jobs(args) else head_start(args.threads):
+        _check(args)
+        _from_videos(args)
 
 
 def _check(args: argparse.Namespace) -> None:
@@ -160,6 +160,10 @@ def _check(args: argparse.Namespace) -> None:
             "--explain is for the labels of whole clips",
             "leave out --timeline and --per-person; a range such as a.mp4@12-15 is a clip too",
         )
+    if wants_jobs(args) and args.explain:
+        raise ConfigError("--explain is not divided among jobs", "leave out --cores and --workflow-profile")
+    if wants_jobs(args) and not (args.output or args.summary):
+        raise ConfigError("jobs keep their results beside a file", "add --output FILE, or --summary FILE")
     check_decoding(args.threshold, args.min_duration)
     check_bins(args.bin_duration)
     columns_of(args)  # a mistake must show before a pretrained model is loaded
@@ -189,89 +193,90 @@ def _check(args: argparse.Namespace) -> None:
             raise ConfigError(f"{path} is one of the inputs", "give the output another name")
 
 
-@contextlib.contextmanager
-def _from_videos(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels]]:
-    """Yield the results of the videos. Scores stay beside the output until the block has succeeded."""
+def _from_videos(args: argparse.Namespace) -> None:
+    """Score the videos that have no kept result, and deliver all."""
     from cocon.datasets.given_views import GivenViews
-    from cocon.datasets.inputs import videos_from
-    from cocon.datasets.preview import preview
+    from cocon.inference.archive.computing import Computing
+    from cocon.inference.commands.delivery import Delivery, Layout
+    from cocon.inference.commands.kept_prediction import kept_results
     from cocon.inference.commands.opening import model_of, open_predictor
     from cocon.inference.explanation.resumed_pages import explained
-    from cocon.inference.observed import own_files, with_signals
+    from cocon.inference.observed import own_files
     from cocon.inference.outputs.results import Results, check_format
-    from cocon.inference.outputs.resume import resumed
     from cocon.inference.readings import reading_for
-    from cocon.inference.views.kept_chunks import kept_beside
     from cocon.video.reading import Reading
 
     pages = _take_pages(args) if args.explain else []
     for path in args.output:  # the videos are known only once the model is open
         check_format(path, args.timeline, per_person=args.per_person)
-    # An explanation predicts many copies, each batch of which would have a progress bar.
-    machine = replace(machine_of(args), quiet=True) if args.explain else machine_of(args)
+    computing = Computing(args)
+    machine = machine_beside_jobs(args)
+    if args.explain:  # it predicts many copies, each batch of which would have a progress bar
+        machine = replace(machine, quiet=True)
     model = model_of(args, machine)
-    reads_signals = bool(model and model.config.reads_signals and not args.labels)
     reading = Reading()
     if model:
         reading = reading_for(model.config, GivenViews() if args.labels else views_of(args))
-    labels = _label_reader(args, model) if args.evaluate and not args.timeline else None
     with reading.applied():
-        if args.table:
-            videos = videos_from(args.videos, signals=reads_signals)
+        videos = _listed_videos(args, model)
+    if not args.part:
+        _preview(args, videos)
+    with reading.applied(), open_predictor(args, model, machine, timeline=args.timeline) as predictor:
+        if args.part:
+            kept_results(args, computing, predictor, model, videos)
+            return
+        with own_files(videos):
+            evaluate, true = _evaluation(args, videos, predictor, model) if args.evaluate else (None, {})
+        scored: Iterable[Result]
+        if args.explain:
+            scored = explained(predictor, videos, args.threshold, pages)
+        elif args.output or args.summary:
+            scored = kept_results(args, computing, predictor, model, videos)
         else:
-            videos = videos_of(args, reads_signals, labels)
+            scored = chain.from_iterable(predictor.results_by_video(videos))
+        results = _decoded(args, scored)
+        if evaluate:
+            results = Results(results, args.timeline)
+        user_columns = list(dict.fromkeys(column for video in videos for column in video.cells))
+        delivery = Delivery(args, Layout(args.per_person, user_columns, true))
+        delivery.deliver(results)
+    with own_files(videos):
+        predictor.warn_of_pseudo_labelled(videos)
+        if evaluate and isinstance(results, Results) and any(result.usable for result in results):
+            say(evaluate(results) if args.output and not args.timeline else f"\n{evaluate(results)}")
+    delivery.raise_if_incomplete()
+
+
+def _listed_videos(args: argparse.Namespace, model: Model | None) -> list[Video]:
+    """Return the videos of the command line, with the files of their further views."""
+    from cocon.datasets.inputs import videos_from
+    from cocon.inference.observed import with_signals
+
+    reads_signals = bool(model and model.config.reads_signals and not args.labels)
+    if args.table:
+        videos = videos_from(args.videos, signals=reads_signals)
+    else:
+        labels = _label_reader(args, model) if args.evaluate and not args.timeline else None
+        videos = videos_of(args, reads_signals, labels)
     if args.labels:
-        warn_if_given(
-            args,
-            "--batch-size --view --rate --read-as",
-            "it does not apply to the pretrained model of --labels",
-        )
+        unread = "--batch-size --view --rate --read-as"
+        warn_if_given(args, unread, "it does not apply to the pretrained model of --labels")
     elif model:
         videos = with_signals(videos, model, views_of(args), args.table)
+    return videos
+
+
+def _preview(args: argparse.Namespace, videos: Sequence[Video]) -> None:
+    """Show the regions of the videos, and refuse an output that cannot hold them."""
+    from cocon.datasets.preview import preview
+    from cocon.inference.outputs.results import check_format
+
     output = args.output[0] if args.output else args.summary
     beside = output or Path(Path(args.videos[0]).resolve().name or "videos")
     for line in preview(videos, beside.with_suffix(".regions.jpg")):
         log.info("%s", line)
     for path in args.output:
         check_format(path, args.timeline, videos)
-    with reading.applied(), open_predictor(args, model, machine, timeline=args.timeline) as predictor:
-        with own_files(videos):
-            evaluate, true = _evaluation(args, videos, predictor, model) if args.evaluate else (None, {})
-        if args.explain:
-            with explained(predictor, videos, args.threshold, pages, _job(args, model, videos)) as scored:
-                results = _decoded(args, Results(scored, timeline=False))
-                yield results, true
-        elif output:
-            job = _job(args, model, videos)
-            with (
-                kept_beside(output, job) as kept,
-                resumed(videos, predictor.resuming_from(kept).results_by_video, output, job) as scored,
-            ):
-                results = _decoded(args, Results(scored, args.timeline))
-                yield results, true
-        else:
-            scored = list(chain.from_iterable(predictor.results_by_video(videos)))
-            results = _decoded(args, Results(scored, args.timeline))
-            yield results, true
-    with own_files(videos):
-        predictor.warn_of_pseudo_labelled(videos)
-        if evaluate and any(result.usable for result in results):
-            say(evaluate(results) if args.output and not args.timeline else f"\n{evaluate(results)}")
-
-
-def _job(args: argparse.Namespace, model: Model | None, videos: Sequence[Video]) -> list[object]:
-    """Return all that the scores depend on besides a video, so that no other command resumes from them."""
-    from cocon.inference.commands.opening import classifiers_of
-    from cocon.video.reading import Reading
-
-    job: list[object] = [model and model.config.checksum, args.labels, args.timeline, args.fast]
-    job += filter(None, map(Reading.parameters, videos[0].readings.values()))
-    if args.per_person:
-        job.append("per person")
-    if args.classifiers:
-        files, weights = classifiers_of(args)
-        job += [{view: sha256_of(file) for view, file in files.items()}, weights]
-    return job
 
 
 def _take_pages(args: argparse.Namespace) -> list[Path]:
@@ -287,9 +292,9 @@ def _take_pages(args: argparse.Namespace) -> list[Path]:
     return pages or [output_file(str(_DEFAULT_PAGE))]
 
 
-def _decoded(args: argparse.Namespace, results: Results) -> Results:
-    """Return the results, with the labels or segments that the options give."""
-    return results.decode(args.threshold, args.min_duration)
+def _decoded(args: argparse.Namespace, results: Iterable[Result]) -> Iterable[Result]:
+    """Yield the results with the labels or segments that the options give."""
+    return (result.decoded(args.threshold, args.min_duration) for result in results)
 
 
 def _label_reader(args: argparse.Namespace, model: Model | None) -> LabelReader:
@@ -347,78 +352,15 @@ def _evaluation(
     return accuracies, true_by_id
 
 
-@contextlib.contextmanager
-def _from_kept_scores(args: argparse.Namespace) -> Iterator[tuple[Results, TrueLabels]]:
-    """Yield the results in a file of scores, decoded with the present options."""
-    from cocon.inference.outputs.result import are_per_person
-    from cocon.inference.outputs.results import Results, check_format
+def _from_kept_scores(args: argparse.Namespace) -> None:
+    """Deliver the results in files of scores, decoded with the present options."""
+    from cocon.inference.commands.delivery import Delivery
+    from cocon.inference.commands.joined_scores import joined_scores
 
-    if len(args.videos) > 1 or args.model or args.labels or args.evaluate:
-        raise ConfigError(
-            "a file of scores is read alone", "leave out --model, --labels, --evaluate and the other inputs"
-        )
-    warn_if_given(
-        args,
-        "--classifiers --fast --batch-size --device --threads --interpreter --column --view --rate --read-as",
-        "the scores are read from a file",
-    )
-    if args.explain:
-        raise ConfigError("--explain needs the videos and the model, and not a file of scores")
-    results = Results.load(args.videos[0])
-    if results.timeline and not args.timeline:
-        raise ConfigError(f"{args.videos[0]} has the scores of timelines", "add --timeline")
-    if args.timeline and not results.timeline:
-        raise ConfigError(f"{args.videos[0]} has the scores of whole videos", "leave out --timeline")
-    per_person = are_per_person(results)
-    if args.per_person and not per_person:
-        raise ConfigError(
-            f"{args.videos[0]} has no scores per person", "predict the videos with --per-person"
-        )
-    for path in args.output:
-        check_format(path, args.timeline, results, per_person)
-    yield _decoded(args, results), {}
-
-
-def _deliver(args: argparse.Namespace, results: Results, true: TrueLabels) -> None:
-    """Write the results to the outputs or the terminal, followed by their summary and warnings."""
-    from cocon.files.written import replacing
-    from cocon.inference.outputs.remarks import log_warnings
-    from cocon.inference.outputs.result import are_per_person
-    from cocon.inference.outputs.results import KEPT, as_text, write_table
-    from cocon.inference.outputs.summary import fixed_columns
-
-    for path in args.output:
-        if true and path.suffix.lower() == ".csv":
-            rows = [row | {"true_label": true[row["video"]]} for row in results.rows(args.top_k or 1)]
-            with replacing(path):
-                write_table(path, rows)
-            log.info("wrote %s", path)
-        elif path.suffix.lower() in (".csv", KEPT) or any(result.usable for result in results):
-            results.save(path, top_k=args.top_k or 1)
-            log.info("wrote %s", path)
-    if args.summary:
-        results.save_summary(args.summary, args.bin_duration)
-        log.info("wrote %s", args.summary)
-    # Hundreds of segments would bury the figures that were asked for.
-    lists_rows = not (args.output or (args.timeline and args.evaluate))
-    if lists_rows:
-        say(as_text(results.rows(args.top_k or 1)))
-    bins = None if args.summary else args.bin_duration  # with a file for the bins, the totals are enough here
-    rows = results.summary(bins) if args.timeline else []
-    if are_per_person(results):  # each has only few of the classes
-        rows = [row for row in rows if row["total_duration"]]
-    if rows:
-        columns = fixed_columns(results, bins)
-        summary = [{column: row[column] for column in columns} for row in rows]
-        if sys.stdout.isatty():
-            say("\nSummary of each class, in seconds; the latency is when it first begins:")
-            say(as_text(summary))
-        elif not lists_rows:
-            say(as_text(summary))
-        else:  # a program that reads the rows gets one table
-            for line in as_text(summary).splitlines():
-                log.info("%s", line)
-    log_warnings(results)  # last, where no long table pushes them off the screen
+    results, layout = joined_scores(args)
+    delivery = Delivery(args, layout)
+    delivery.deliver(_decoded(args, results))
+    delivery.raise_if_incomplete()
 
 
 def _from_shards(args: argparse.Namespace) -> None:
@@ -434,7 +376,7 @@ def _from_shards(args: argparse.Namespace) -> None:
     )
     warn_if_given(
         args,
-        f"{unread} --explain --unmarked --bin-duration --view --rate --read-as",
+        f"{unread} --explain --unmarked --bin-duration --view --rate --read-as --cores --workflow-profile",
         "it does not apply to --classifiers with --shards",
     )
     from cocon.evaluation.classifier import predict

@@ -28,7 +28,7 @@ _COLUMNS_PER_PERSON = ("video", "time", "start", "end", "person", "label", "scor
 _REFUSED = ("timeline", "evaluate", "summary", "classifiers", "explain")
 _IGNORED = (
     "--min-duration --bin-duration --table --unmarked --column --view --rate --read-as "
-    "--workers --settings --shard-count"
+    "--workers --settings --shard-count --cores --workflow-profile"
 )
 
 

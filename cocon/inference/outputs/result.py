@@ -43,6 +43,7 @@ class Result:
         file_size: the bytes of its file at the prediction; 0 if unknown.
         label_thresholds: if a video may have several labels, the model's threshold of each. They apply while
             ``threshold`` is None.
+        model_fingerprint: identifies what has scored it: the model with its options; empty if unknown.
     """
 
     video: str
@@ -58,6 +59,7 @@ class Result:
     reading: Reading | None = field(default=None, repr=False, compare=False)
     file_size: int = field(default=0, repr=False, compare=False)
     label_thresholds: Mapping[Any, float] = field(default_factory=dict, repr=False)
+    model_fingerprint: str = field(default="", repr=False, compare=False)
 
     @classmethod
     def of(cls, video: Video, reason: str) -> Self:

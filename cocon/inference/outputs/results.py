@@ -94,16 +94,8 @@ class Results(Sequence[Result]):
         """
         if top_k < 1 or (self.timeline and top_k > 1):
             raise ConfigError("top_k must be at least 1, and does not apply to a timeline")
-        time_columns = ["start", "end"] if self.timeline else []
-        columns = ["video", *time_columns, "label", "score", "reason"]
-        if are_per_person(self):
-            columns = ["video", "person", *time_columns, "label", "score", *Region._fields, "reason"]
-        rows = []
-        for result in self:
-            base_row = dict.fromkeys(columns) | {"video": result.video, "reason": result.reason}
-            for prediction in _prediction_rows(result, top_k) or [{}]:
-                rows.append(base_row | prediction | _person_cells(result, prediction))
-        return rows
+        columns = columns_of_rows(self.timeline, are_per_person(self))
+        return [row for result in self for row in rows_of(result, columns, top_k)]
 
     def summary(self, bin_duration: float | None = None) -> list[Row]:
         """Return a row per timeline and class, for ``pandas.DataFrame``. Times are in seconds.
@@ -213,6 +205,21 @@ def _check_annotation_format(path: Path, video: Video | Result) -> None:
         raise ConfigError(f"{path} cannot hold a recording of several files", "write .csv or .html")
     if footage.region and is_label_studio:
         raise ConfigError(f"{path} cannot hold a region of a video", "write .csv, .eaf or .html")
+
+
+def columns_of_rows(timeline: bool, per_person: bool) -> list[str]:
+    """Return the columns of :meth:`Results.rows`."""
+    time_columns = ["start", "end"] if timeline else []
+    if per_person:
+        return ["video", "person", *time_columns, "label", "score", *Region._fields, "reason"]
+    return ["video", *time_columns, "label", "score", "reason"]
+
+
+def rows_of(result: Result, columns: Sequence[str], top_k: int) -> list[Row]:
+    """Return the part of :meth:`Results.rows` for one result."""
+    base_row = dict.fromkeys(columns) | {"video": result.video, "reason": result.reason}
+    predictions = _prediction_rows(result, top_k) or [{}]
+    return [base_row | prediction | _person_cells(result, prediction) for prediction in predictions]
 
 
 def as_text(rows: Sequence[Row]) -> str:

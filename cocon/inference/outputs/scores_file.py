@@ -60,6 +60,7 @@ def to_arrays(results: Sequence[Result], timeline: bool) -> dict[str, np.ndarray
         video["scores"] = list(result.scores.items())  # as keys, labels would lose their type
         video["cells"] = dict(result.cells)
         video["file_size"] = result.file_size
+        video["model"] = result.model_fingerprint
         if result.is_multi_label:
             version = _MULTI_LABEL_VERSION
             video["label_thresholds"] = list(result.label_thresholds.items())
@@ -124,6 +125,7 @@ def from_arrays(arrays: Mapping[str, np.ndarray]) -> tuple[list[Result], bool]:
                 reading=read_as,
                 file_size=int(video.get("file_size", 0)),
                 label_thresholds=dict(video.get("label_thresholds", ())),
+                model_fingerprint=str(video.get("model", "")),
             )
         )
     return results, bool(document["timeline"])

@@ -1,7 +1,7 @@
 """The summary of timelines: one tidy table with a row per video or person, class and time bin."""
 
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 import numpy as np
@@ -27,32 +27,46 @@ def check_bins(bin_duration: float | None) -> None:
         raise ConfigError(f"a time bin cannot last {bin_duration:g} s", f"give {_SHORTEST_BIN} s or more")
 
 
-def fixed_columns(results: Sequence[Result], bin_duration: float | None) -> list[str]:
-    """Return the columns that come before those of the user's table and the warnings."""
-    subject = ["video", "person"] if are_per_person(results) else ["video"]
-    return [*subject, "label", *_MEASURES, *(_BIN if bin_duration else ())]
+class Summary:
+    """The columns of a summary, and the rows that each timeline adds to it.
+
+    Args:
+        per_person: whether each person has a timeline.
+        user_columns: the further columns of the tables of videos.
+        bin_duration: the seconds of a time bin; None for whole timelines.
+
+    Attributes:
+        fixed_columns: the columns that come before those of the user's table and the warnings.
+        columns: all columns.
+    """
+
+    def __init__(self, per_person: bool, user_columns: Iterable[str], bin_duration: float | None) -> None:
+        check_bins(bin_duration)
+        self._bin_duration = bin_duration
+        subject = ["video", "person"] if per_person else ["video"]
+        self.fixed_columns = [*subject, "label", *_MEASURES, *(_BIN if bin_duration else ())]
+        self._user_columns = _unused_names(user_columns, {*self.fixed_columns, *_BIN, "warnings"})
+        self.columns = [*self.fixed_columns, *self._user_columns.values(), "warnings"]
+
+    def rows_of(self, result: Result) -> list[Row]:
+        """Return a row for each class and time bin of a decoded timeline; none without a timeline."""
+        cells = {name: result.cells.get(column, "") for column, name in self._user_columns.items()}
+        cells["warnings"] = "; ".join(result.warnings)
+        measured = _measured(result, self._bin_duration)
+        return [{column: row[column] for column in self.fixed_columns} | cells for row in measured]
 
 
 def summary_of(results: Sequence[Result], bin_duration: float | None) -> tuple[list[str], list[Row]]:
     """Return the columns and the rows of :meth:`~cocon.inference.outputs.results.Results.summary`."""
-    check_bins(bin_duration)
-    fixed = fixed_columns(results, bin_duration)
-    user_columns = _own_columns(results)
-    rows = [
-        {column: row[column] for column in fixed}
-        | {name: result.cells.get(column, "") for column, name in user_columns.items()}
-        | {"warnings": "; ".join(result.warnings)}
-        for result in results
-        for row in _measured(result, bin_duration)
-    ]
-    return [*fixed, *user_columns.values(), "warnings"], rows
+    user_columns = (column for result in results for column in result.cells)
+    summary = Summary(are_per_person(results), user_columns, bin_duration)
+    return summary.columns, [row for result in results for row in summary.rows_of(result)]
 
 
-def _own_columns(results: Sequence[Result]) -> dict[str, str]:
+def _unused_names(columns: Iterable[str], taken: set[str]) -> dict[str, str]:
     """Map each column of the user's tables to a name that the summary does not have yet."""
-    names = {column: column for result in results for column in result.cells}
-    ours = {*fixed_columns(results, None), *_BIN, "warnings"}
-    for column in names.keys() & ours:
+    names = {column: column for column in columns}
+    for column in names.keys() & taken:
         while names[column] in names:
             names[column] = f"table_{names[column]}"
     return names

@@ -10,7 +10,7 @@ from typing import Any
 from cocon.errors import AssetError, CheckpointError, ConfigError
 from cocon.export.parameters import settings_of
 from cocon.features.text import prepare
-from cocon.files import assets, weights, write_json, write_text
+from cocon.files import write_json, write_text
 from cocon.files.checked import read_object
 from cocon.files.folders import replaced_folder, unmixed
 from cocon.files.held import HeldFiles
@@ -18,7 +18,15 @@ from cocon.files.hub import LEFT_OUT, model_files
 from cocon.files.ownership import written_names
 from cocon.files.written import old_name
 from cocon.inference.saved_model.config import CARD, FOLDER, NAME, STUDENT, ModelConfig, read_config
-from cocon.inference.saved_model.networks import LICENCES, NETWORKS, Network, is_bundle, networks_of, place_of
+from cocon.inference.saved_model.networks import (
+    LICENCES,
+    NETWORKS,
+    Network,
+    fetch_file,
+    is_bundle,
+    networks_of,
+    place_of,
+)
 from cocon.inference.saved_model.onnx_files import kinds_of, onnx_names, verified_onnx
 from cocon.registry.backends import BACKENDS
 from cocon.registry.published_models import PINNED
@@ -160,11 +168,7 @@ def _copy(network: Network, parameters: Mapping[str, Any], model: Path, folder: 
         return network
     if network.kind == "published":
         return _copy_published(network, parameters, model, folder / network.view)
-    assets.bundles.append(model / NETWORKS)  # the model may be such a copy itself
-    try:
-        path = assets.fetch(network.name) if network.kind == "asset" else weights.resolve(network.name)
-    finally:
-        assets.bundles.pop()
+    path = fetch_file(network.kind, network.name, model)  # the model may be such a copy itself
     shutil.copyfile(path, folder / path.name)
     return network
 

@@ -5,6 +5,7 @@ from pathlib import Path, PureWindowsPath
 from typing import Any, Literal, NamedTuple
 
 from cocon.errors import AssetError
+from cocon.files import assets, weights
 from cocon.files.assets import ASSETS
 from cocon.files.weights import WEIGHTS
 from cocon.installation import how_to_install, is_installed
@@ -23,6 +24,7 @@ _ASSET_TITLES = {
     "blazepose_detector": "BlazePose's detector",
     "blazepose_landmarks": "BlazePose's landmarks",
 }
+_DETECTOR = "movenet"
 _SEE_SOURCE = "see its source"
 
 
@@ -152,6 +154,47 @@ def check_runnable(extraction: Mapping[str, Mapping[str, Any]], interpreters: Co
                 f"{network.title} is converted with torch at its first use, and torch is not installed",
                 f"{_BUNDLE} writes a copy that needs none; or {how_to_install('transformers')}",
             )
+
+
+def fetch_networks(extraction: Mapping[str, Mapping[str, Any]], home: Path | None, *, detector: bool) -> None:
+    """Download and convert the networks of some views, so that jobs need no network.
+
+    Args:
+        extraction: the parameters of the views, with the :func:`place_of` each pretrained model.
+        home: the folder of the saved model. If it is a bundle, it has its own networks.
+        detector: whether the detector of persons is needed too.
+
+    Raises:
+        CoConError: a network is out of reach.
+    """
+    from cocon.export.parameters import settings_of
+    from cocon.features.text import prepare
+    from cocon.files.hub import check_available
+
+    if detector:
+        fetch_file("asset", _DETECTOR, home)
+    for network in networks_of(extraction, extraction):
+        is_bundled = home is not None and Path(network.name).parent == home / NETWORKS
+        if network.kind in ("asset", "weights"):
+            fetch_file(network.kind, network.name, home)
+        elif network.kind == "published" and not is_bundled:
+            check_available([network.name])
+            prepare(settings_of(network.view, extraction[network.view]))
+
+
+def fetch_file(kind: str, name: str, home: Path | None) -> Path:
+    """Return the file of an ``asset`` or of ``weights``: that of a bundle in ``home``, or else the cache's.
+
+    Raises:
+        AssetError: it has to be downloaded, and cannot be.
+    """
+    bundles = [home / NETWORKS] if home else []
+    assets.bundles.extend(bundles)
+    try:
+        return assets.fetch(name) if kind == "asset" else weights.resolve(name)
+    finally:
+        for bundle in bundles:
+            assets.bundles.remove(bundle)
 
 
 def _needs_download(source: str) -> bool:

@@ -23,7 +23,7 @@ from cocon.datasets.partners.cameras import second_clip
 from cocon.errors import CheckpointError, ConfigError
 from cocon.export.embeddings import video_status
 from cocon.features.clips.selection import stored_views
-from cocon.inference.saved_model.networks import NETWORKS, check_runnable, place_of
+from cocon.inference.saved_model.networks import NETWORKS, check_runnable, fetch_networks, place_of
 from cocon.inference.saved_model.onnx_files import Encodes
 from cocon.inference.views.extraction import Extractor, Machine, Parameters
 from cocon.inference.views.given_frames import GivenFrames, stored_pictures
@@ -227,7 +227,7 @@ class FeatureExtractor:
         are_clips = all(map(self._is_clip, videos))
         if origin := view_named(views[0]).origin:
             videos = [_second_video(video, origin) for video in videos]
-        parameters = self._parameters(views, self.clip)
+        parameters = self.parameters_of(views, self.clip)
         # The encoders are loaded while the first videos are extracted.
         for part, shards in self._extractor.batches(videos, parameters, at_once, partial(self.load, views)):
             share_shards_of_box(shards, clip.follows)
@@ -276,11 +276,11 @@ class FeatureExtractor:
 
         The arguments are those of :meth:`of_videos`.
         """
-        parameters = self._parameters(views, clip or self.clip)
+        parameters = self.parameters_of(views, clip or self.clip)
         load = partial(self._load_block_encoders, views)
         return self._extractor.batches(videos, parameters, at_once, load, side_by_side=True)
 
-    def _parameters(self, views: Collection[str], clip: Clip) -> Parameters:
+    def parameters_of(self, views: Collection[str], clip: Clip) -> Parameters:
         """Return the parameters of the stored views that ``views`` need, with the places of their models."""
         parameters = {view: dict(self.extraction[view]) for view in stored_views(views, clip)}
         for view, view_parameters in parameters.items():
@@ -288,6 +288,10 @@ class FeatureExtractor:
                 view_parameters["model"] = place_of(view, view_parameters, self._home)
         check_runnable(parameters, self.machine.interpreters)
         return parameters
+
+    def fetch_networks(self, parameters: Parameters, *, detector: bool) -> None:
+        """Download the networks of some :meth:`parameters_of`, and perhaps the ``detector`` of persons."""
+        fetch_networks(parameters, self._home, detector=detector)
 
     def of_shards(
         self, folder: Path, ids: Sequence[str], views: Collection[str], shard_count: int | None = None

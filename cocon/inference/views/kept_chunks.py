@@ -3,9 +3,10 @@
 import contextlib
 import shutil
 import tempfile
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections import Counter
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 import numpy as np
 
@@ -15,7 +16,9 @@ from cocon.files import atomic_path, fingerprint
 from cocon.files.checked import read_npz, reading
 from cocon.inference.views.features import AT_ONCE
 from cocon.shards.format import FileState
-from cocon.video.footage import decoding_key
+from cocon.video.footage import Footage, decoding_key
+
+T = TypeVar("T")
 
 #: This many chunks of long recordings are extracted together, while the previous ones are encoded.
 CHUNKS_AT_ONCE = 2
@@ -39,6 +42,7 @@ class KeptChunks:
     def __init__(self, folder: Path, job: Any) -> None:
         self.folder = folder
         self._job = job
+        self._used_paths: dict[Path, set[Path]] = {}
 
     def _path(self, chunk: Video) -> Path:
         key = fingerprint(
@@ -50,7 +54,23 @@ class KeptChunks:
                 *chunk.states_of_pictures,
             ]
         )
-        return self.folder / f"{key}.npz"
+        path = self.folder / f"{key}.npz"
+        self._used_paths.setdefault(Footage.of(chunk.path).uncropped, set()).add(path)
+        return path
+
+    def dropping(self, videos: Sequence[Video], results: Iterable[T]) -> Iterator[T]:
+        """Yield the result of each video, and delete the chunks of a file once its last result is taken.
+
+        The chunks of a whole archive would fill the disk.
+        """
+        remaining = Counter(Footage.of(video.path).uncropped for video in videos)
+        for video, result in zip(videos, results, strict=True):
+            yield result
+            file = Footage.of(video.path).uncropped
+            remaining[file] -= 1
+            if not remaining[file]:
+                for path in self._used_paths.pop(file, ()):
+                    path.unlink(missing_ok=True)
 
     def __contains__(self, chunk: Video) -> bool:
         return self._path(chunk).is_file()

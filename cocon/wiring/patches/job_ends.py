@@ -29,10 +29,14 @@ class JobEnds:
     Args:
         executor: Snakemake's executor for SLURM.
         has_finished: tells whether one of Snakemake's jobs has written all its results in this run.
+        longest_wait: the most seconds between two queries; None leaves it to the executor, which goes to 180.
     """
 
-    def __init__(self, executor: Any, has_finished: Callable[[Any], bool]) -> None:
+    def __init__(
+        self, executor: Any, has_finished: Callable[[Any], bool], longest_wait: int | None = None
+    ) -> None:
         self._executor = executor
+        self._longest_wait = longest_wait
         self._has_finished = has_finished
         self._job_name = internal(executor, "run_uuid")
         self._submissions = internal(executor, "_job_submission_executor")
@@ -73,6 +77,8 @@ class JobEnds:
         self._open_jobs = {submitted.external_jobid: submitted for submitted in active_jobs}
         async for _ in self._own_check(active_jobs):
             pass
+        if self._longest_wait and (wait := self._executor.next_seconds_between_status_checks):
+            self._executor.next_seconds_between_status_checks = min(wait, self._longest_wait)
         states = self._states_of_open_jobs()
         for number, state in states.items():
             self._follow(number, state)

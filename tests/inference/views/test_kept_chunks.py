@@ -1,3 +1,5 @@
+from pathlib import Path
+
 import numpy as np
 import pytest
 
@@ -42,3 +44,14 @@ def test_a_short_recording_stays_with_one_replica_while_the_others_have_work(chu
     batches = _short_ones_joined([[chunk] for chunk in every], replicas)
     assert list(map(len, batches)) == sizes
     assert [chunk for batch in batches for chunk in batch] == every
+
+
+def test_the_chunks_of_a_file_go_once_its_last_result_is_taken(tmp_path: Path) -> None:
+    names = ["a.mp4#xywh=0,0,9,9", "b.mp4", "a.mp4#xywh=9,0,9,9"]
+    videos = [Video(name, name, "", "", {}) for name in names]
+    kept = KeptChunks(tmp_path, "job")
+    for video in videos:
+        kept[video] = EncodedChunk({}, "")
+    left = [[video in kept for video in videos] for _ in kept.dropping(videos, names)]
+    assert left == [[True, True, True], [True, True, True], [True, False, True]]
+    assert not list(tmp_path.iterdir())

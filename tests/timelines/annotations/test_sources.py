@@ -178,7 +178,7 @@ def test_a_run_reads_an_export_once_and_the_next_run_anew(tmp_path, videos, monk
         "cocon.timelines.annotations.read.read_subtitles", reader := Mock(wraps=read_subtitles)
     )
     # Snakemake lists the videos once more, in the same process.
-    monkeypatch.setattr("cocon.commands.run._run_snakemake", lambda *_: listed.append(classes()) or True)
+    monkeypatch.setattr("cocon.commands.run.run_snakemake", lambda *_: listed.append(classes()) or True)
     listed = []
 
     def classes():

@@ -207,7 +207,7 @@ def test_a_stopped_timeline_resumes_with_the_next_chunk(
     assert not Path("resumed.csv").exists()
     assert main([*command, "resumed.csv", "--output", "kept.npz"]) == 0
     assert [video.partition("@")[2] for video in encoded] == ["0-48", "48-96", "48-96", "96-end"]
-    assert not list(Path().glob(".resumed*"))
+    assert not list(Path().glob(".resumed.csv.kept/*/chunks"))
     assert (
         main([*command, "whole.csv"])
         == main(["predict", "kept.npz", "--timeline", "--output", "kept.csv"])

@@ -1,0 +1,1 @@
+"""Reads what the predictions of earlier releases have left unfinished."""

@@ -1,0 +1,109 @@
+"""``--cores``: Snakemake runs the parts of a command on this machine."""
+
+import os
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from cocon.files.locks import file_lock
+from cocon.inference.archive.kept import KeptResults
+from cocon.inference.archive.part_files import write_part
+from tests import warm
+from tests.inference.project import cocon, write_video
+
+pytestmark = pytest.mark.usefixtures("lab")
+
+TIMELINES = "predict archive --model model --timeline --summary out.csv"
+
+
+def in_a_process(*arguments: str) -> subprocess.CompletedProcess[str]:
+    """Snakemake's patches stay in the process that has run it."""
+    return subprocess.run([warm.folder() / "cocon", *arguments], capture_output=True, text=True, check=False)
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        TIMELINES,
+        pytest.param("predict archive --model model --output out.csv", marks=pytest.mark.thorough),
+        pytest.param(f"{TIMELINES} --per-person", marks=pytest.mark.thorough),
+        "embed archive --model model --output out.csv",
+    ],
+)
+def test_jobs_give_the_table_of_one_command(command: str, computed: list[str]) -> None:
+    Path("archive/{broken} 'é'.mp4").write_text("no video")
+    done = in_a_process(*command.split(), "--cores", "2", "--device", "cpu")
+    assert done.returncode == 3, done.stderr
+    assert "5 videos, 4.6 s: 2 jobs with 1 thread" in done.stderr
+    assert "archive/{broken} 'é'.mp4: cannot be opened" in done.stderr
+    assert sorted(os.listdir()) == [".cocon_written", ".out.csv.kept", "archive", "model", "out.csv"]
+    assert len(os.listdir(".out.csv.kept")) == 1, "the files of the jobs are removed"
+    table = Path("out.csv").read_bytes()
+    assert cocon(*command.split()) == 3
+    assert not any(name.startswith("day") for name in computed), "the plain command has the jobs' results"
+    shutil.rmtree(".out.csv.kept")
+    assert cocon(*command.split()) == 3
+    assert Path("out.csv").read_bytes() == table
+
+
+def test_only_new_videos_get_a_job_and_a_failed_one_writes_no_table() -> None:
+    assert cocon(*TIMELINES.split()) == 0
+    table = Path("out.csv").read_bytes()
+    write_video(Path("archive/day9.mp4"), [1] * 20)
+    Path("once").mkdir()
+    Path("once/config.yaml").write_text("retries: 1\n")
+    Path("failing.py").write_text("import sys\nassert '--part' not in sys.argv, 'the node is broken'\n")
+    options = "--workflow-profile once --cores 2 --device cpu --plugin failing.py"
+    done = in_a_process(*TIMELINES.split(), *options.split())
+    assert done.returncode == 2
+    assert "1 video, 2.0 s: 1 job with 2 threads" in done.stderr
+    assert done.stderr.count("FAILED: Computing part 00001: 1 video, 2.0 s") == 2
+    assert "the node is broken" in done.stderr
+    assert "not all jobs have finished" in done.stderr
+    assert Path("out.csv").read_bytes() == table
+    (log,) = {line.partition("log: ")[2] for line in done.stderr.splitlines() if "log: " in line}
+    assert Path(log).is_file()
+
+
+def test_the_networks_are_fetched_before_any_job(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The nodes of a cluster may have no network."""
+    fetched = []
+    monkeypatch.setattr("cocon.files.assets.fetch", fetched.append)
+
+    def stop(*arguments: object) -> None:
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("cocon.inference.archive.jobs.run_snakemake", stop)
+    monkeypatch.setenv("PATH", os.environ["PATH"])
+    assert cocon(*TIMELINES.split(), "--cores", 2, "--device", "cpu") == 130
+    assert fetched == ["movenet"]
+
+
+def test_a_job_refuses_another_model_than_that_of_its_command(capfd: pytest.CaptureFixture[str]) -> None:
+    write_part(Path("part.json"), KeptResults([], Path(".out.csv.kept"), "former model"), [])
+    assert cocon(*TIMELINES.split(), "--part", "part.json") == 2
+    assert "the model has changed since the command began" in capfd.readouterr().err
+
+
+def test_two_commands_do_not_send_jobs_for_one_output() -> None:
+    with file_lock(Path(".out.csv.kept/jobs.lock")):
+        done = in_a_process(*TIMELINES.split(), "--cores", "2", "--device", "cpu")
+    assert done.returncode == 2
+    assert "another command has jobs for this output" in done.stderr
+
+
+@pytest.mark.parametrize(
+    ("options", "sentence"),
+    [
+        ("--cores 2", "jobs keep their results beside a file"),
+        ("--cores 2 --explain --output why.html", "--explain is not divided among jobs"),
+        ("--workflow-profile slrum --output out.csv", "there is no profile 'slrum'"),
+    ],
+)
+def test_what_jobs_cannot_do_is_refused(
+    options: str, sentence: str, capfd: pytest.CaptureFixture[str]
+) -> None:
+    assert cocon("predict", "archive", "--model", "model", *options.split()) == 2
+    assert sentence in capfd.readouterr().err
