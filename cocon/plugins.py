@@ -115,7 +115,6 @@ def term(
         part = _add("term", name, code, taken=[*pretrainings.TERMS, *_keys(Loss), *logged], weight=weight)
         compared = "of the batch" if between == "batch" else f"between {between}"
         pretrainings.TERMS[name] = pretrainings.Term(
-            path="",
             title=f"L_{name}",
             note=f"{compared}, from {part.origin.file.name}",
             of=_INPUTS[between],

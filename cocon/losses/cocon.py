@@ -6,6 +6,9 @@ L_cpc (``cpc.py``) lets each view predict its own future. L_sync (``sync.py``) m
 blocks of frames are similar. L_sim (``sim.py``) pulls a block to itself in the other view, and pushes it from
 other blocks. lambda and alpha are the settings ``cooperation`` and ``similarity``.
 
+A new term needs a ``case`` in ``_within_views`` or ``_between_views`` below, and in
+:mod:`cocon.registry.pretrainings` an entry in ``TERMS`` and its name among the terms of a pretraining.
+
 Source: Rai et al. 2021, arXiv 2104.14764.
 """
 
@@ -13,7 +16,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from copy import copy
 from dataclasses import dataclass
 from itertools import combinations
-from typing import Self
+from math import prod
+from typing import NamedTuple, Self
 
 import torch
 from torch import Tensor
@@ -21,13 +25,22 @@ from torch import Tensor
 from cocon.config.schema import Loss
 from cocon.errors import ConfigError
 from cocon.losses.clip_vectors import ClipQueue
+from cocon.losses.coclr import coclr_term
+from cocon.losses.cpc import cpc_term
+from cocon.losses.infonce import cmc_term
 from cocon.losses.inputs import LossInputs, gather_inputs
+from cocon.losses.measures import measures_loss
+from cocon.losses.nce import nce_term
 from cocon.losses.plugin import PluginTerm
-from cocon.losses.terms import LossTerm, PluginAdapter, Summand, term_named
+from cocon.losses.sim import sim_term
+from cocon.losses.sync import sync_term
 from cocon.machine.host_to_device import constant
 from cocon.models.network import ViewNetwork
 from cocon.registry.pretrainings import BATCH, CLIPS, MEASURES, PAIRS, PREDICTIONS, PRESETS, TERMS
 from cocon.registry.views import VIEWS
+
+#: The features of ``LossInputs`` that each kind of term compares.
+_COMPARED = {PREDICTIONS: "targets", CLIPS: "clips", PAIRS: "instances", MEASURES: "instances"}
 
 
 @dataclass(frozen=True)
@@ -40,6 +53,15 @@ class LossTerms:
 
     total: Tensor
     terms: dict[str, Tensor]
+
+
+class _Summand(NamedTuple):
+    """The unweighted scalar ``value`` of a term for one view, as ``rgb``, or for a pair, as ``rgb-flow``."""
+
+    term: str
+    views: str
+    value: Tensor
+    accuracy: Tensor | None = None
 
 
 class CoConLoss:
@@ -55,6 +77,7 @@ class CoConLoss:
     Attributes:
         predicts: whether predictions count; if not, aggregator and predictor get no gradient at all.
         recordings_per_batch: how many recordings a batch should come from; 0: any number.
+        plugin_terms: the modules of plugins' terms by name, once :meth:`build_plugin_terms` has built them.
 
     Raises:
         ConfigError: if there is no such preset.
@@ -69,11 +92,10 @@ class CoConLoss:
         self.queue = queue
         self.predicts = chosen.predicts
         self.needs_views = all(TERMS[name].between_views for name in chosen.terms)
-        names = chosen.active_terms(self.loss.model_dump())
-        by_name = {name: term_named(name, self.loss) for name in names}
-        self._terms = [by_name[name] for name in names]  # a term that is listed twice has one module
-        self._plugins = {name: term for name, term in by_name.items() if isinstance(term, PluginAdapter)}
-        within_recordings = any(TERMS[name].within_recordings for name in names)
+        self.plugin_terms: dict[str, PluginTerm] = {}
+        self._names = chosen.active_terms(self.loss.model_dump())
+        self._weights = {name: _weight(name, self.loss) for name in self._names}
+        within_recordings = any(TERMS[name].within_recordings for name in self._names)
         self.recordings_per_batch = self.loss.recordings_per_batch if within_recordings else 0
 
     def __call__(
@@ -83,7 +105,7 @@ class CoConLoss:
         *,
         mining: bool = True,
         keep: bool = True,
-        present: Mapping[str, Sequence[bool]] | None = None,
+        present: Mapping[str, Sequence[bool] | Tensor] | None = None,
         measures: Mapping[str, Tensor] | None = None,
         recordings: Sequence[str] = (),
     ) -> LossTerms:
@@ -122,29 +144,109 @@ class CoConLoss:
                 queue=self.queue,
                 mining=mining,
             )
-            result = _weighted_sum(list(self._summands(inputs, views)))
-        if keep and self.queue is not None and inputs.clips is not None:
+            result = self._weighted_sum(list(self._summands(inputs, views)))
+        if keep and self.queue is not None and inputs.clips.h:
             self.queue.add(inputs.clips.everyone, inputs.clips.videos_C)
         return result
 
-    def _summands(self, inputs: LossInputs, views: Sequence[str]) -> Iterator[Summand]:
+    def _summands(self, inputs: LossInputs, views: Sequence[str]) -> Iterator[_Summand]:
         """Yield the summands of the equation. Another order would round loss and gradients differently."""
         # sum over views of L_cpc
-        for term in self._terms_of(PREDICTIONS, CLIPS):
-            for view in views:
-                yield term(inputs, [view], self.loss)
-        # + sum over pairs of (lambda * L_sync + lambda * alpha * L_sim)
+        for name in self._names_of(PREDICTIONS, CLIPS):
+            for view, (value, accuracy) in self._within_views(name, inputs, views).items():
+                yield _Summand(name, view, value, accuracy)
+        # + sum over pairs of L_sync and L_sim
         for pair in combinations(views, 2):
-            for term in self._terms_of(PAIRS):
-                yield term(inputs, pair, self.loss)
+            for name in self._names_of(PAIRS):
+                yield _Summand(name, "-".join(pair), self._between_views(name, inputs, pair))
         # + sum over tracks and sensors of L_measures, which the paper does not have
-        for term in self._terms_of(MEASURES):
-            for view in views:
-                if view in inputs.measures:
-                    yield term(inputs, [view], self.loss)
+        for name in self._names_of(MEASURES):
+            for view, measures_MC in inputs.measures.items():
+                # A clip without the view has the inputs and measures of another one, so none is left out.
+                value = measures_loss(inputs.instances[view], measures_MC, inputs.candidates())
+                yield _Summand(name, view, value)
+
+    def _within_views(
+        self, name: str, inputs: LossInputs, views: Sequence[str]
+    ) -> Mapping[str, tuple[Tensor, Tensor | None]]:
+        """Return a term of predictions or of clips for each view, with its top-1 accuracy if it has one."""
+        match name:
+            case "cpc":
+                return {
+                    view: cpc_term(inputs.predictions[view], inputs.targets[view], self.loss)
+                    for view in views
+                }
+            case "nce":
+                return nce_term(inputs.clips, self.loss)
+            case "coclr":
+                return coclr_term(inputs.clips, self.loss)
+            case _:
+                return {view: (self._plugin(name).of_view(inputs, view), None) for view in views}
+
+    def _between_views(self, name: str, inputs: LossInputs, pair: tuple[str, str]) -> Tensor:
+        """Return a term of the same M instances in two views, which are unit vectors of D features."""
+        if self.loss.centred and not TERMS[name].part:
+            ha_MD, hb_MD = inputs.shared_centred_instances(pair)
+        else:
+            ha_MD, hb_MD = inputs.shared_instances(pair)
+        if not len(ha_MD):
+            # This 0 keeps both networks in the graph, whose gradients other processes wait for.
+            return (ha_MD + hb_MD).sum()
+        match name:
+            case "sync":
+                return sync_term(ha_MD, hb_MD, self.loss)
+            case "sim":
+                return sim_term(ha_MD, hb_MD, self.loss)
+            case "cmc":
+                return cmc_term(ha_MD, hb_MD, self.loss, inputs.candidates(pair))
+            case _:
+                return self._plugin(name).of_rows(ha_MD, hb_MD, pair)
+
+    def _weighted_sum(self, summands: Sequence[_Summand]) -> LossTerms:
+        values_T = torch.stack([summand.value for summand in summands])
+        weights = tuple(self._weights[summand.term] for summand in summands)
+        weights_T = constant(weights, values_T.device, values_T.dtype)
+        total = (values_T * weights_T).sum()
+
+        logged = {}
+        for summand in summands:
+            logged[f"{summand.term}/{summand.views}"] = summand.value.detach()
+            if summand.accuracy is not None:
+                logged[f"accuracy/{summand.views}"] = summand.accuracy
+        return LossTerms(total, logged)
+
+    def _names_of(self, *kinds: str) -> list[str]:
+        return [name for kind in kinds for name in self._names if TERMS[name].of == kind]
+
+    def _needed_features(self, views: int) -> set[str]:
+        """Return the features of :class:`LossInputs` that the terms compare, given the number of views."""
+        kinds = [kind for kind in _COMPARED if kind != PAIRS or views > 1]
+        needed = {_COMPARED[kind] for kind in kinds if self._names_of(kind)}
+        if any(TERMS[name].part for name in self._names_of(PREDICTIONS)):
+            needed.add("all_predictions")
+        return needed
+
+    @property
+    def of_measures(self) -> list[str]:
+        """The names of the terms that need the handcrafted features of tracks or sensors."""
+        return self._names_of(MEASURES)
+
+    # ------------------------------------------------------------------------ the terms of plugins
+
+    @property
+    def of_batch(self) -> list[str]:
+        """The names of the terms that encode the clips themselves."""
+        return self._names_of(BATCH)
+
+    def reads_outputs(self, views: int) -> bool:
+        """Return whether a term compares the outputs of so many views; one of the batch computes its own."""
+        return bool(self._needed_features(views))
 
     def batch_terms(
-        self, inputs: Mapping[str, Tensor], videos: Sequence[str], present: Mapping[str, Sequence[bool]]
+        self,
+        inputs: Mapping[str, Tensor],
+        videos: Sequence[str],
+        present: Mapping[str, Sequence[bool] | Tensor],
     ) -> LossTerms:
         """Return the terms ``of_batch``, which a call of the loss leaves out.
 
@@ -155,53 +257,38 @@ class CoConLoss:
         """
         summands = []
         for name in self.of_batch:
-            summands += self._plugins[name].of_batch(inputs, videos, present, self.loss)
-        return _weighted_sum(summands)
-
-    @property
-    def of_batch(self) -> list[str]:
-        """The names of the terms that encode the clips themselves."""
-        return [term.name for term in self._terms_of(BATCH)]
-
-    @property
-    def of_measures(self) -> list[str]:
-        """The names of the terms that need the handcrafted features of tracks or sensors."""
-        return [term.name for term in self._terms_of(MEASURES)]
-
-    def reads_outputs(self, views: int) -> bool:
-        """Return whether a term compares the outputs of so many views; one of the batch computes its own."""
-        return bool(self._needed_features(views))
+            for curve, value in self._plugin(name).of_batch(inputs, videos, present).items():
+                summands.append(_Summand(name, curve, value))
+        return self._weighted_sum(summands)
 
     def build_plugin_terms(self, networks: Mapping[str, ViewNetwork]) -> list[PluginTerm]:
         """Build the terms of plugins for the networks of some views, and return them to be trained."""
-        return [term.build(networks, self.loss) for term in self._plugins.values()]
+        # A term that is listed twice has one module.
+        parts = {name: part for name in self._names if (part := TERMS[name].part)}
+        self.plugin_terms = {name: PluginTerm(part, self.loss, networks) for name, part in parts.items()}
+        return list(self.plugin_terms.values())
 
     def without_plugins(self) -> Self:
         """Return a copy that has only our own terms."""
         ours = copy(self)
-        ours._terms = [term for term in self._terms if term.name not in self._plugins]
+        ours._names = [name for name in self._names if not TERMS[name].part]
         return ours
 
-    def _terms_of(self, *kinds: str) -> list[LossTerm]:
-        return [term for kind in kinds for term in self._terms if term.kind == kind]
+    def _plugin(self, name: str) -> PluginTerm:
+        """Return the term of a plugin. A plain function also works without :meth:`build_plugin_terms`."""
+        if name in self.plugin_terms:
+            return self.plugin_terms[name]
+        part = TERMS[name].part
+        if part is None:
+            raise NotImplementedError(f"the term '{name}' is in TERMS, but has no case in CoConLoss")
+        return PluginTerm(part, self.loss, {})
 
-    def _needed_features(self, views: int) -> set[str]:
-        computed = [term for term in self._terms if term.kind != PAIRS or views > 1]
-        return {features for term in computed for features in term.needs}
 
-
-def _weighted_sum(summands: Sequence[Summand]) -> LossTerms:
-    values_T = torch.stack([summand.value for summand in summands])
-    weights = tuple(summand.weight for summand in summands)
-    weights_T = constant(weights, values_T.device, values_T.dtype)
-    total = (values_T * weights_T).sum()
-
-    logged = {}
-    for summand in summands:
-        logged[f"{summand.term}/{summand.views}"] = summand.value.detach()
-        if summand.accuracy is not None:
-            logged[f"accuracy/{summand.views}"] = summand.accuracy
-    return LossTerms(total, logged)
+def _weight(name: str, loss: Loss) -> float:
+    """Return the factor of a term: 1 for L_cpc, lambda for L_sync, and lambda * alpha for L_sim."""
+    if TERMS[name].part:
+        return float(loss.added(name).weight)
+    return float(prod(getattr(loss, key) for key in TERMS[name].weight))
 
 
 def canonical_order(views: Iterable[str]) -> list[str]:

@@ -7,7 +7,7 @@ of all processes; M instances, which are the blocks of all processes.
 import hashlib
 from collections import Counter, defaultdict
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 import torch
 from torch import Tensor
@@ -20,6 +20,7 @@ from cocon.machine.distributed import gather_together
 from cocon.machine.host_to_device import sent
 
 _ALL_VIEWS = ""
+_NO_VIDEOS = torch.empty(0, dtype=torch.int64)
 
 
 @dataclass(frozen=True)
@@ -36,7 +37,6 @@ class LossInputs:
         recording_M: a number for the recording of each instance; None if negatives come from any recording.
         blocks: N.
         clips: one vector per clip.
-        computed: by term and view, the value and the accuracy of terms that compute all views at once.
     """
 
     predictions: Mapping[str, Tensor]
@@ -47,8 +47,7 @@ class LossInputs:
     present: Mapping[str, Tensor]
     recording_M: Tensor | None
     blocks: int
-    clips: ClipVectors | None
-    computed: dict[str, Mapping[str, tuple[Tensor, Tensor]]] = field(default_factory=dict)
+    clips: ClipVectors
 
     def shared_instances(self, views: Sequence[str]) -> list[Tensor]:
         """Return the instances (M, D) in each of some views, of the clips that have all of these."""
@@ -78,7 +77,7 @@ def gather_inputs(
     *,
     videos: Sequence[str],
     recordings: Sequence[str],
-    present: Mapping[str, Sequence[bool]],
+    present: Mapping[str, Sequence[bool] | Tensor],
     measures: Mapping[str, Tensor],
     queue: ClipQueue | None,
     mining: bool,
@@ -116,13 +115,14 @@ def gather_inputs(
     if recordings:
         local["recordings", _ALL_VIEWS] = sent(_hashed(recordings).repeat_interleave(blocks), device)
     for view, has_view in present.items():
-        has_view_B = torch.tensor(has_view, dtype=torch.int64)
+        has_view_B = torch.as_tensor(has_view, dtype=torch.int64)
         local["present", view] = sent(has_view_B.repeat_interleave(blocks), device)
-    for view, measures_BNC in measures.items():
-        local["measures", view] = measures_BNC.flatten(0, 1)
+    for view in outputs:
+        if view in measures:
+            local["measures", view] = sent(measures[view].flatten(0, 1), device)
 
     gathered = _gathered(local)
-    clips = None
+    clips = ClipVectors({}, _NO_VIDEOS, {}, _NO_VIDEOS)
     if clip_vectors:
         videos_B = local["videos", _ALL_VIEWS]
         all_videos = gathered["videos"][_ALL_VIEWS]

@@ -26,6 +26,7 @@ def measures_loss(h_MD: Tensor, measures_MC: Tensor, candidates_MM: Tensor | Non
         candidates_MM: which instances are of one recording; None: all. Their mean is not to be predicted,
             since it mostly tells who is recorded.
     """
+    measures_MC = measures_MC.to(h_MD.dtype)
     targets_MC = measures_MC - measures_MC.mean(0)
     if candidates_MM is not None:
         sums_MC = candidates_MM.to(targets_MC.dtype) @ targets_MC

@@ -13,11 +13,14 @@ from cocon.config.schema import Loss
 from cocon.config.signature import requested
 from cocon.errors import ConfigError
 from cocon.losses.clip_vectors import module_name
+from cocon.losses.inputs import LossInputs
+from cocon.machine.host_to_device import sent
 from cocon.models.encoder import EncoderNetwork
 from cocon.models.network import ViewNetwork, encode_blocks
 from cocon.models.plugin import PluginModule
 from cocon.registry.parts import Part
 from cocon.registry.plugins import blamed_on
+from cocon.registry.pretrainings import PREDICTIONS, TERMS
 
 
 @dataclass(frozen=True)
@@ -80,6 +83,14 @@ class PluginTerm(PluginModule):
             module = part.code(**arguments, **settings)
         self.hold(module, part)
 
+    def of_view(self, inputs: LossInputs, view: str) -> Tensor:
+        """Return the unweighted value of a term between the predictions, or between the clips, of a view."""
+        if TERMS[self.part.name].of == PREDICTIONS:
+            a_MD, b_MD = inputs.all_predictions[view], inputs.targets[view]
+        else:
+            a_MD, b_MD = clips_in_pairs(inputs.clips.everyone[view], inputs.clips.videos_C)
+        return self.of_rows(a_MD, b_MD, (view, view))
+
     def of_rows(self, a_MD: Tensor, b_MD: Tensor, views: tuple[str, str]) -> Tensor:
         """Return the unweighted value for unit vectors and their counterparts, which come from ``views``.
 
@@ -92,19 +103,26 @@ class PluginTerm(PluginModule):
         return value
 
     def of_batch(
-        self, inputs: Mapping[str, Tensor], videos: Sequence[str], present: Mapping[str, Tensor]
+        self,
+        inputs: Mapping[str, Tensor],
+        videos: Sequence[str],
+        present: Mapping[str, Sequence[bool] | Tensor],
     ) -> dict[str, Tensor]:
-        """Return the unweighted summands by the names of their curves; the arguments are a :class:`Batch`'s.
+        """Return the unweighted summands by the names of their curves.
+
+        The arguments are those of a :class:`Batch`, but ``present`` may leave out a view that all clips have.
 
         Raises:
             ConfigError: there is none, one is no scalar, or all have lost their gradient.
         """
-        batch = Batch(
+        clips = {}
+        masks = {}
+        for view, x_BNCKHW in inputs.items():
+            has_view_B = torch.as_tensor(present.get(view, [True] * len(videos)))
             # Copies, so that a term may mask in place what other terms read too.
-            {module_name(view): x_BNCKHW.clone() for view, x_BNCKHW in inputs.items()},
-            videos,
-            {module_name(view): has_B for view, has_B in present.items()},
-        )
+            clips[module_name(view)] = x_BNCKHW.clone()
+            masks[module_name(view)] = sent(has_view_B.clone(), x_BNCKHW.device)
+        batch = Batch(clips, videos, masks)
         result = (self._function or self.module)(batch, nn.ModuleDict(self._encoders))
         values = result if isinstance(result, Mapping) else {"all": result}
         if not values:

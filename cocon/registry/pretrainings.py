@@ -22,28 +22,24 @@ RANDOM = "random"
 STAGE1 = "stage1"
 #: The baseline without cooperation, which has the budget of the other methods.
 CPC = "cpc"
-# The kinds of input of a term: each view's predictions, each view's whole clips, or the blocks of two views.
+# The kinds of terms, by what they compare.
+#: Each view's predictions with the features that they predict.
 PREDICTIONS = "predictions"
+#: Each view's whole clips with each other.
 CLIPS = "clips"
+#: The instances of two views.
 PAIRS = "pairs"
-#: The input of a term that takes one view's instances (M, D) and the measures (M, C) of tracks or of a sensor
-#: at their times, with the candidates of cocon.losses.negatives or None, and returns the value.
+#: A view's instances with the measures of tracks or of a sensor at their times.
 MEASURES = "measures"
-#: The input of a plugin's term that encodes the clips itself.
+#: Whatever a plugin's term computes from the clips, which it encodes itself.
 BATCH = "batch"
 
 
 @dataclass(frozen=True)
 class Term:
-    """A term of the loss.
+    """A term of the loss. :class:`cocon.losses.cocon.CoConLoss` calls its equation.
 
     Attributes:
-        path: module and function with its equation. A term of ``PREDICTIONS`` takes this process's
-            predictions (R, D), one per clip, block and location, the features at these places of all
-            processes (C, D) and the section ``loss``, and gives the value and an accuracy; one of ``PAIRS``
-            takes the instances (M, D) of all processes in two views and the section, and gives the value; one
-            of ``CLIPS`` takes :class:`cocon.losses.clip_vectors.ClipVectors` and the section, and gives value
-            and accuracy by view.
         title: the title of its training curve.
         note: what the curve shows.
         of: its kind of input: ``PREDICTIONS``, ``CLIPS``, ``PAIRS``, ``MEASURES`` or ``BATCH``.
@@ -53,10 +49,9 @@ class Term:
             the term's own name chooses the variant.
         between_views: whether it needs two views or more.
         queue: whether it compares with clips of past batches, too.
-        part: the code and settings of a plugin's term, which has no ``path``; see :mod:`cocon.losses.plugin`.
+        part: the code and settings of a plugin's term; see :mod:`cocon.losses.plugin`.
     """
 
-    path: str
     title: str
     note: str
     of: str
@@ -80,7 +75,6 @@ class Term:
 
 TERMS: dict[str, Term] = {
     "cpc": Term(
-        "cocon.losses.cpc:cpc_term",
         "L_cpc",
         "dense predictive coding, per view",
         PREDICTIONS,
@@ -88,7 +82,6 @@ TERMS: dict[str, Term] = {
         between_views=False,
     ),
     "sync": Term(
-        "cocon.losses.sync:sync_term",
         "L_sync",
         "distance of similarity matrices, per pair of views",
         PAIRS,
@@ -97,7 +90,6 @@ TERMS: dict[str, Term] = {
         kinds={"l1": (), "squared": ()},
     ),
     "sim": Term(
-        "cocon.losses.sim:sim_term",
         "L_sim",
         "how far an instance is from itself in another view, and how near to others, per pair of views",
         PAIRS,
@@ -106,14 +98,12 @@ TERMS: dict[str, Term] = {
         kinds={"hinge": ("margin",), "infonce": ("contrast_temperature",)},
     ),
     "cmc": Term(
-        "cocon.losses.infonce:cmc_term",
         "L_cmc",
         "cross-entropy of an instance in another view, per pair of views",
         PAIRS,
         reads=("centred", "contrast_temperature", "recordings_per_batch"),
     ),
     "measures": Term(
-        "cocon.losses.measures:measures_loss",
         "L_measures",
         "share of the handcrafted features of tracks or of a sensor that the features do not predict, per "
         "view",
@@ -122,7 +112,6 @@ TERMS: dict[str, Term] = {
         between_views=False,
     ),
     "nce": Term(
-        "cocon.losses.nce:nce_term",
         "L_nce",
         "cross-entropy of another clip of the video, per view",
         CLIPS,
@@ -130,7 +119,6 @@ TERMS: dict[str, Term] = {
         between_views=False,
     ),
     "coclr": Term(
-        "cocon.losses.coclr:coclr_term",
         "L_coclr",
         "cross-entropy of clips of the video and of those near it in other views, per view",
         CLIPS,

@@ -94,8 +94,7 @@ def _try_term(
     def of_batch() -> Tensor:
         videos = [str(number // per_video) for number in range(_VIDEOS * per_video)]
         inputs = {view: torch.rand(len(videos), clip.blocks, *block_shape(view, clip)) for view in views}
-        present = dict.fromkeys(views, torch.ones(len(videos), dtype=torch.bool))
-        return torch.stack([*term.of_batch(inputs, videos, present).values()])
+        return torch.stack([*term.of_batch(inputs, videos, present={}).values()])
 
     def of_rows() -> Tensor:
         rows = {PAIRS: clips * clip.blocks, CLIPS: clips // 2}.get(kind, clips * clip.predicted_blocks)

@@ -25,6 +25,8 @@ CodeVersion = dict[str, str]
 """The ``release``, and a fingerprint for folders such as ``cocon/losses``, for parts and for their files."""
 
 _ROOT = Path(__file__).resolve().parents[2]
+#: The modules of ``cocon/losses`` with the terms that stage 1 does not have.
+_TERMS_OF_STAGE2 = frozenset({"sync", "sim", "infonce", "measures", "nce", "coclr"})
 # Python's own parser is slower, and its trees differ between versions of Python.
 _COMMENT_OR_STRING = re.compile(
     r'''
@@ -65,7 +67,7 @@ def training_code(
     for folder in ("cocon/data", "cocon/training"):
         code[folder] = _fingerprint_folder(folder)
     if stage == "stage1":
-        code["cocon/losses"] = _fingerprint_folder("cocon/losses", _modules_of_stage2())
+        code["cocon/losses"] = _fingerprint_folder("cocon/losses", _TERMS_OF_STAGE2)
     elif stage == "stage2":
         code["cocon/losses"] = _fingerprint_folder("cocon/losses")
     return code
@@ -138,12 +140,6 @@ def without_comments(source: str) -> str:
     """Return Python source code without its comments, docstrings and empty lines."""
     code = _COMMENT_OR_STRING.sub(lambda match: match["string"] or "", source)
     return "\n".join(line.rstrip() for line in code.splitlines() if line.strip())
-
-
-def _modules_of_stage2() -> frozenset[str]:
-    """Return the names of the modules that hold loss terms other than the one of stage 1."""
-    modules = {name: term.path.partition(":")[0].rpartition(".")[2] for name, term in TERMS.items()}
-    return frozenset(modules.values()) - {modules["cpc"]}
 
 
 @cache

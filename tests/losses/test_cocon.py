@@ -1,4 +1,5 @@
 import math
+from dataclasses import replace
 from itertools import combinations, product
 
 import pytest
@@ -202,6 +203,13 @@ def test_rejects_no_views_and_views_of_different_batches() -> None:
 def test_unknown_preset_names_the_known_ones() -> None:
     with pytest.raises(ConfigError, match="cpc_sync"):
         CoConLoss(SETTINGS, "cocoon")
+
+
+def test_a_term_without_an_equation_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(TERMS, "new", TERMS["sync"])
+    monkeypatch.setitem(PRESETS, "cocon", replace(PRESETS["cocon"], terms=("cpc", "new")))
+    with pytest.raises(NotImplementedError, match="'new' is in TERMS, but has no case"):
+        CoConLoss(SETTINGS, "cocon")(outputs("rgb", "flow"))
 
 
 @pytest.mark.parametrize("preset", PRESETS)
