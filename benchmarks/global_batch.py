@@ -24,7 +24,6 @@ from torch.profiler import ProfilerActivity, profile
 
 from benchmarks.train_step import SMOKE, Noise, clip_of
 from cocon.config.schema import Clip, Network, Pretraining, Stage
-from cocon.data.clips import Clips
 from cocon.losses.cocon import CoConLoss
 from cocon.registry.views import VIEWS
 from cocon.training.devices import World, world
@@ -55,10 +54,10 @@ def make_step(here: World, name: str, stage: Stage, clip: Clip, network: Network
             settings=settings,
             loss=CoConLoss(settings.loss, preset),
         )
-    batches = [Clips(batch.video_id, {view: batch.views[view] for view in views}) for batch in trainer.loader]
+    batches = [batch._replace(views={view: batch.views[view] for view in views}) for batch in trainer.loader]
 
     def step() -> None:
-        trainer.train_step(batches).read()
+        trainer.optimiser_step(batches).read()
         trainer.optimiser.zero_grad()  # so that the gradients count as memory of the next step
 
     return step

@@ -80,7 +80,7 @@ class Noise(Dataset[Clips]):
             shape = (self.clip.frames, size, size, VIEWS[view].channels)
             frames_THWC = torch.randint(256, shape, dtype=torch.uint8, generator=generator)
             views[view] = frames_THWC.permute(0, 3, 1, 2)
-        return Clips(str(number), views)
+        return Clips(str(number), views, present={}, measures={})
 
 
 class Plain(Augmenter):
@@ -165,11 +165,11 @@ def measure(variant: str, clip: Clip, batch: int, steps: int, network: Network =
             step = plain_steps(trainer, clip, network)
             del trainer
         else:
-            augment = trainer.augment
-            trainer.augment = Plain(Augmentation(), clip)
+            augment = trainer.augmenter
+            trainer.augmenter = Plain(Augmentation(), clip)
 
             def step(data: Clips) -> float:
-                return trainer.train_step([data]).read()["loss"]
+                return trainer.optimiser_step([data]).read()["loss"]
 
         losses = []
         seconds = []
@@ -180,7 +180,7 @@ def measure(variant: str, clip: Clip, batch: int, steps: int, network: Network =
         peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
         profiled = {}
         if variant == "trainer":
-            trainer.augment = augment
+            trainer.augmenter = augment
             profiled = shares(trainer, data)
     return {
         "shares": profiled,
@@ -194,7 +194,7 @@ def measure(variant: str, clip: Clip, batch: int, steps: int, network: Network =
 def shares(trainer: Trainer, data: Clips) -> dict[str, float]:
     """Return the share of each kind of operation in the CPU time of a step, including augmentation."""
     with profile(activities=[ProfilerActivity.CPU]) as profiler:
-        trainer.train_step([data])
+        trainer.optimiser_step([data])
     events = [(event.key, event.self_cpu_time_total) for event in profiler.key_averages()]
     total = sum(time for _, time in events)
     by_name = {name.removeprefix("aten::"): time / total for name, time in events}

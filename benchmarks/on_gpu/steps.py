@@ -123,7 +123,7 @@ def augmentation(task: Task, clips: int) -> Row:
     with tempfile.TemporaryDirectory() as folder:
         trainer = trainer_of(task, clips, folder, {})
         views = {view: x.to(task.place) for view, x in next(iter(trainer.loader)).views.items()}
-        augmenter = trainer.augment
+        augmenter = trainer.augmenter
         clip = trainer.clip
     draws = {}
     for view, x in views.items():
@@ -171,14 +171,14 @@ def rate_of(task: Task, trainer: Trainer, clips: int, data: Iterator[Clips]) -> 
     began = time.perf_counter()
     flop = None
     if compiled:
-        trainer.train_step([next(data)]).read()
+        trainer.optimiser_step([next(data)]).read()
     else:
         with FlopCounterMode(display=False) as counter:
-            trainer.train_step([next(data)]).read()
+            trainer.optimiser_step([next(data)]).read()
         flop = counter.get_total_flops() / clips
     first = time.perf_counter() - began
     for _ in range(0 if task.quick else 3):
-        trainer.train_step([next(data)]).read()
+        trainer.optimiser_step([next(data)]).read()
     synchronise(device)
     waited = 0.0
     steps = 0
@@ -189,7 +189,7 @@ def rate_of(task: Task, trainer: Trainer, clips: int, data: Iterator[Clips]) -> 
         before = time.perf_counter()
         batch = next(data)
         waited += time.perf_counter() - before
-        values = trainer.train_step([batch])
+        values = trainer.optimiser_step([batch])
         if unread is not None:
             unread.read()
         unread = values
@@ -229,7 +229,7 @@ def as_a_graph(task: Task, clips: int) -> Row:
         trainer = trainer_of(task, clips, folder, {})
         trainer.model.train()
         batch = next(iter(trainer.loader))
-        inputs = trainer.augment.batch(batch.views, device, torch.Generator().manual_seed(0))
+        inputs = trainer.augmenter.batch(batch.views, device, torch.Generator().manual_seed(0))
     gpu = device.type == "cuda"
     rate = torch.tensor(trainer.schedule.learning_rate, device=device)
     optimiser = torch.optim.Adam(
@@ -242,7 +242,7 @@ def as_a_graph(task: Task, clips: int) -> Row:
 
     def step() -> torch.Tensor:
         optimiser.zero_grad(set_to_none=True)  # a graph has its own memory for gradients
-        loss = trainer.compute_loss(inputs, batch.video_id)["loss"]
+        loss = trainer.compute_loss(batch, inputs, trainer.encode(inputs), 0)["loss"]
         loss.backward()
         optimiser.step()
         return loss.detach()
@@ -312,7 +312,7 @@ def check(task: Task) -> Row:
             trainer = make_trainer(clip, 2, settings, Path(folder), place, None, network)
             trainer.model.train()
             assert trainer.world == World(place)
-            return trainer.train_step([next(iter(trainer.loader))]).read()
+            return trainer.optimiser_step([next(iter(trainer.loader))]).read()
 
     on_cpu = values(torch.device("cpu"), exact)
     on_device = values(task.place, exact)

@@ -1,7 +1,7 @@
 """Cuts clips out of the videos in shards: the same frames in all views, and a crop of each."""
 
 from collections.abc import Sequence
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, cast
 
 import numpy as np
 import torch
@@ -15,11 +15,11 @@ from cocon.data.cropping import check_crop as check_crop
 from cocon.data.cropping import crop_size as crop_size
 from cocon.data.cropping import resized_crop_at as resized_crop_at
 from cocon.data.cropping import scaled as scaled
-from cocon.data.observed import ObservedClips, substitute
+from cocon.data.order import recording_names
 from cocon.data.reader import ClipReader as ClipReader
 from cocon.data.reader import FrameCache as FrameCache
 from cocon.data.reader import read_windows as read_windows
-from cocon.data.signal_clips import SignalClips
+from cocon.data.substitute import substitute
 from cocon.data.windows import are_uneven, frames_at, lie_apart, middles_of, nearest_frames, places_of
 from cocon.data.windows import clip_frames as clip_frames
 from cocon.data.windows import eval_windows as eval_windows
@@ -28,6 +28,10 @@ from cocon.errors import ShardError
 from cocon.registry.views import by_origin, view_named
 from cocon.shards import ShardSet
 from cocon.shards.ranges import range_of
+
+if TYPE_CHECKING:  # a training on videos loads no reader of tracks or sensors
+    from cocon.data.observed import ObservedClips
+    from cocon.data.signal_clips import SignalClips
 
 #: Identifies a clip in a data set by the epoch and the clip's number.
 Key = tuple[int, int]
@@ -61,16 +65,35 @@ def best_crop(frames_THWC: np.ndarray, view: str, crops: list[Crop]) -> Crop:
 
 
 class Clips(NamedTuple):
-    """One clip, or after collation a batch of them.
+    """One clip, or after collation a batch of B clips, in which every tensor has a leading axis B.
 
     Attributes:
-        video_id: the id; in a batch a list of ids.
-        views: ``uint8`` (T, C, crop, crop) per view; in a batch (B, T, C, crop, crop). Of an observed
-            view, the blocks and targets of :mod:`cocon.data.observed`.
+        video_id: the id; in a batch a sequence of ids.
+        views: ``uint8`` (T, C, crop, crop) by view; of tracks or a sensor, float16 blocks (N, K, C).
+        present: for each view that a video may lack, a ``bool`` scalar that says whether this one has it.
+        measures: the targets (N, C) of L_measures, for the views of tracks or sensors that have any.
     """
 
-    video_id: str
+    video_id: Sequence[str]
     views: dict[str, Tensor]
+    present: dict[str, Tensor]
+    measures: dict[str, Tensor]
+
+    @property
+    def recordings(self) -> list[str]:
+        """The recording that each clip of a batch comes from."""
+        return recording_names(self.video_id)
+
+
+def joined_without_views(batches: Sequence[Clips]) -> Clips:
+    """Return several batches as one, for a loss over all of them. The large ``views`` are left out."""
+    first = batches[0]
+    return Clips(
+        video_id=[video for batch in batches for video in batch.video_id],
+        views={},
+        present={view: torch.cat([batch.present[view] for batch in batches]) for view in first.present},
+        measures={view: torch.cat([batch.measures[view] for batch in batches]) for view in first.measures},
+    )
 
 
 class ClipDataset(Dataset[Clips]):
@@ -106,7 +129,7 @@ class ClipDataset(Dataset[Clips]):
         seed: int = 0,
         cache_bytes: int = 0,
         per_video: int = 1,
-        observed: Sequence[ObservedClips] = (),
+        observed: Sequence["ObservedClips"] = (),
     ) -> None:
         self.video_ids = list(video_ids)
         self.clip = clip
@@ -161,16 +184,19 @@ class ClipDataset(Dataset[Clips]):
             else:
                 places_T = places_of(indices, length)
             views |= self._views_of(origin, video_id, places_T, generator, is_uneven=origin in uneven)
+        measures: dict[str, Tensor] = {}
         for source in self.observed:
             middles_N = times_F[indices[self.clip.frames_per_block // 2 :: self.clip.frames_per_block]]
-            blocks = source.blocks(video_id, middles_N, generator)
+            blocks, targets = source.blocks(video_id, middles_N, generator)
             views |= {view: torch.from_numpy(x_NKC) for view, x_NKC in blocks.items()}
-        return Clips(video_id, views)
+            measures |= {view: torch.from_numpy(x_NC) for view, x_NC in targets.items()}
+        return Clips(video_id, views, self._present(video_id), measures)
 
-    def present(self, video_ids: Sequence[str]) -> dict[str, list[bool]]:
-        """Return, for each view that a video may lack, which of these videos have it."""
-        present = {view: [*map(source.has, video_ids)] for source in self.observed for view in source.views}
-        return present | {view: [*map(self.shards[view].has, video_ids)] for view in self._substitutes}
+    def _present(self, video_id: str) -> dict[str, Tensor]:
+        """Return, for each view that a video may lack, whether this one has it."""
+        present = {view: source.has(video_id) for source in self.observed for view in source.views}
+        present |= {view: self.shards[view].has(video_id) for view in self._substitutes}
+        return {view: torch.tensor(has_view) for view, has_view in present.items()}
 
     def _leading(self, video_id: str) -> ShardSet:
         """Return the shards of the first view that has a video. Its frames decide those of the others."""
@@ -232,8 +258,8 @@ class ClipDataset(Dataset[Clips]):
         shards = self._first_shards[origin]
         if origin and not shards.has(video_id):
             video_id = substitute(video_id, self._substitutes[shards.view])
-        if isinstance(shards, SignalClips):
-            x_NKC = shards.blocks(video_id, places_T, self.clip, generator, is_uneven)
+        if view_named(shards.view).is_observed:
+            x_NKC = cast("SignalClips", shards).blocks(video_id, places_T, self.clip, generator, is_uneven)
             return {shards.view: torch.from_numpy(x_NKC)}
         if origin and shards.is_range(video_id):  # The cameras of a recording share a clock.
             times_F = self._times(video_id)

@@ -1,13 +1,13 @@
 """What the encoder of tracks or of a sensor reads: the measures of the time steps around a block's time."""
 
 import math
-import zlib
 from bisect import bisect_left
 from collections.abc import Iterable, Sequence
 from itertools import groupby
 
 import numpy as np
 
+from cocon.data.substitute import substitute
 from cocon.errors import DatasetError
 from cocon.registry.encoders import TCN_STEPS
 from cocon.registry.views import view_named
@@ -32,19 +32,6 @@ def in_channels(x_TM: np.ndarray, channels: int) -> np.ndarray:
     padded_TM[:, : x_TM.shape[1]] = np.nan_to_num(x_TM.astype(np.float32))
     x_TC = padded_TM.reshape(len(x_TM), per_channel, channels).sum(1)
     return np.asarray(x_TC / per_channel**0.5, np.float16)
-
-
-def targets_key(view: str) -> str:
-    """Return the key under which a clip holds the measures that the encoder of a view is to predict."""
-    return f"{view}:targets"
-
-
-def substitute(video_id: str, complete: Sequence[str]) -> str:
-    """Return which of the ``complete`` videos lends a view to a video that lacks it.
-
-    Batch norm and the terms of a single view then see real data, and the terms between views leave it out.
-    """
-    return complete[zlib.crc32(video_id.encode(errors="surrogateescape")) % len(complete)]
 
 
 class ObservedClips:
@@ -111,11 +98,11 @@ class ObservedClips:
 
     def blocks(
         self, video_id: str, times_N: np.ndarray, generator: np.random.Generator | None
-    ) -> dict[str, np.ndarray]:
-        """Return the blocks around N times of a range, float16 (N, K, C) by view.
+    ) -> tuple[dict[str, np.ndarray], dict[str, np.ndarray]]:
+        """Return the blocks around N times of a range, float16 (N, K, C) by view, and their targets.
 
-        A range without samples gets those of its :func:`substitute`. The targets of a view, under
-        :func:`targets_key`, are the measures of all V views at the middle of its blocks, (N, V C).
+        A range without samples gets those of its :func:`substitute`. The targets of a view are the measures
+        of all V views at the middle of its blocks, (N, V C); there are none unless ``with_targets`` is set.
 
         Args:
             video_id: the range.
@@ -129,12 +116,13 @@ class ObservedClips:
         inputs = self._inputs[recording]
         around_K = np.arange(TCN_STEPS) - TCN_STEPS // 2
         blocks = {}
+        targets = {}
         for view, x_TC in zip(self.views, inputs, strict=True):
             middles_N = first + steps_N
             if generator:
                 middles_N += generator.integers(-self._shift, self._shift + 1, len(middles_N))
             blocks[view] = x_TC.take(middles_N[:, None] + around_K, 0, mode="clip")
             if self._with_targets:
-                targets = [measures_TC.take(middles_N, 0, mode="clip") for measures_TC in inputs]
-                blocks[targets_key(view)] = np.concatenate(targets, axis=1)
-        return blocks
+                measures = [measures_TC.take(middles_N, 0, mode="clip") for measures_TC in inputs]
+                targets[view] = np.concatenate(measures, axis=1)
+        return blocks, targets

@@ -1,16 +1,19 @@
 """Reads the frames of clips from shards. Needs no torch."""
 
 import sys
+from typing import TYPE_CHECKING, cast
 
 import numpy as np
 
 from cocon.config.schema import Clip
 from cocon.data.cropping import centre_crop, crop_at, crop_size, scaled
 from cocon.data.framing import Box, box_of_clip, cut_frames, draw_keypoints, zoom_of
-from cocon.data.signal_clips import SignalClips
 from cocon.data.windows import eval_windows, places_of
 from cocon.registry.views import view_named
 from cocon.shards import ShardSet
+
+if TYPE_CHECKING:  # a training on videos loads no reader of tracks or sensors
+    from cocon.data.signal_clips import SignalClips
 
 #: a box that random crops are cut from is this much larger than they are
 _SLACK = 1.15
@@ -188,8 +191,9 @@ def read_windows(
     """
     length = shards.videos[video_id].frames
     windows = eval_windows(length, clip)[part]
-    if isinstance(shards, SignalClips):
-        return np.stack([shards.blocks(video_id, places_of(window, length), clip) for window in windows])
+    if view_named(shards.view).is_observed:
+        signal = cast("SignalClips", shards)
+        return np.stack([signal.blocks(video_id, places_of(window, length), clip) for window in windows])
     reader = ClipReader({view: shards}, clip)
     if clip.framing == "centre":  # windows overlap: their frames are decoded once
         frames_FHWC, rows = reader.read(video_id, np.concatenate(windows), corners)[view]

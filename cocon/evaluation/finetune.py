@@ -141,7 +141,7 @@ class ClassifierTrainer(Loop[LabelledClip]):
             )
         return torch.optim.Adam(groups, lr=rate, weight_decay=decay, fused=fused)
 
-    def loss_of(self, batch: LabelledClip, number: int) -> dict[str, Tensor]:
+    def training_step(self, batch: LabelledClip, number: int) -> dict[str, Tensor]:
         """Return the cross-entropy and the accuracy on a batch of augmented training clips."""
         device = self.world.device
         generator = self.seeded("classifier", "labelled clips", self.epoch, number)

@@ -46,7 +46,7 @@ def measure_steps(
     for trained, stage in trainings.items():
         batch = _batch_size(recipe, stage, [measured.footprints[view] for view in trained], device)
         trainer, clips = trainer_on_noise(recipe, trained, device, stage, batch)
-        measure(Step(trained, trains=True), partial(trainer.train_step, [clips]), batch)
+        measure(Step(trained, trains=True), partial(trainer.optimiser_step, [clips]), batch)
         if stage == STAGE1:
             (view,) = trained
             x_BNCKHW = to_network_input(clips.views[view].to(device), view, recipe.clip)

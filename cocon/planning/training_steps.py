@@ -186,7 +186,7 @@ def _time_steps(loop: Loop[Any], clips: Dataset[Any], section: str) -> float:
             for batch in batches:
                 _fill_blank_views(batch)
             began = perf_counter()
-            loop.train_step(batches).read()  # raises an error unless loss and gradient are finite
+            loop.optimiser_step(batches).read()  # raises an error unless loss and gradient are finite
             _wait_for(loop.world.device)
             times.append(perf_counter() - began)
             loop.step += 1

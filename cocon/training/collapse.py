@@ -12,8 +12,10 @@ centred instances. Each row of a training's log has:
 
 from collections.abc import Mapping, Sequence
 from copy import deepcopy
-from itertools import combinations
+from dataclasses import replace
+from itertools import combinations, islice
 from statistics import mean
+from typing import Any
 
 import torch
 import torch.nn.functional as F
@@ -27,6 +29,8 @@ from cocon.models.network import ViewNetwork
 from cocon.models.plugin import PluginEncoder
 from cocon.registry.pretrainings import PRESETS, TERMS
 from cocon.training.log import Row
+from cocon.training.loop import Callback, Loop
+from cocon.training.news import as_news
 
 _FEWEST_CLIPS = 4  # the mean of fewer clips takes away most of their differences
 _NEAR_CHANCE = 0.9  # share of a term's value at chance
@@ -34,6 +38,47 @@ _ALIKE = 0.95
 _CONSISTENT = 0.05
 _AGREEING = 0.5
 _ROUNDING = 1e-4  # cosines that vary less than this have no correlation
+_CHANCE_BATCHES = 32  # the loss at chance is averaged over so many, where it differs between them
+
+
+class CollapseWarning(Callback):
+    """Logs the terms at chance, and warns in the epoch in which a view collapses.
+
+    Args:
+        loss: the loss of the training.
+        networks: the networks by view.
+        clips: the training clips.
+    """
+
+    def __init__(self, loss: CoConLoss, networks: Mapping[str, ViewNetwork], clips: ClipDataset) -> None:
+        self._loss = loss
+        self._networks = networks
+        self._clips = clips
+        self._chance: Row | None = None
+
+    def measure_epoch(self, loop: Loop[Any]) -> Row:
+        """Return the terms at chance. They change only as a queue fills."""
+        if self._chance is None or self._loss.queue is not None:
+            batch_size = loop.order.batch_size
+            batches = self._first_batches(loop)
+            self._chance = terms_at_chance(self._loss, self._networks, self._clips, batch_size, batches)
+        return self._chance
+
+    def on_epoch_end(self, loop: Loop[Any], row: Row) -> None:
+        """Warn of the views that have collapsed in this epoch. After the last one, :func:`findings` does."""
+        before = _collapsed_after_warmup(loop.rows[-2], loop) if len(loop.rows) > 1 else []
+        views = [view for view in _collapsed_after_warmup(row, loop) if view not in before]
+        if views and row["epoch"] < loop.epochs:
+            warning = f"{collapse_warning(views)}; if they stay so, {advice(self._loss.preset)}"
+            loop.reporter.warn(as_news(row["epoch"], loop.epochs, warning))
+
+    def _first_batches(self, loop: Loop[Any]) -> list[list[str]]:
+        """Return the videos of the first batches, if the number of negatives depends on their recordings."""
+        if not loop.order.runs:
+            return []
+        video_ids = self._clips.video_ids
+        batches = islice(replace(loop.order), _CHANCE_BATCHES)  # a copy starts at the first epoch
+        return [[video_ids[number // self._clips.per_video] for _, number in keys] for keys in batches]
 
 
 @torch.no_grad()
@@ -132,6 +177,14 @@ def collapsed_views(row: Row) -> list[str]:
         if ignores_the_clip or (is_alike and not _solves_its_own_task(view, row)):
             collapsed.append(view)
     return collapsed
+
+
+def _collapsed_after_warmup(row: Row, loop: Loop[Any]) -> list[str]:
+    """Return the collapsed views of an epoch; none in the warm-up, when they have hardly learned.
+
+    Random features of brief motions ignore the clip almost as those of blank frames do.
+    """
+    return collapsed_views(row) if row["epoch"] > loop.schedule.warmup_epochs else []
 
 
 def collapse_warning(views: Sequence[str]) -> str:

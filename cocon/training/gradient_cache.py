@@ -13,9 +13,12 @@ from contextlib import AbstractContextManager
 import torch
 from torch import Tensor, nn
 
+from cocon.config.schema import Stage
 from cocon.errors import ConfigError
+from cocon.losses.cocon import CoConLoss
 from cocon.models.network import ViewNetwork
 from cocon.models.plugin import PluginEncoder
+from cocon.registry.pretrainings import TERMS
 
 #: by view, the features z (B, N, D, S, S) and the predictions p (B, P, D, S, S)
 Outputs = dict[str, tuple[Tensor, Tensor]]
@@ -114,6 +117,12 @@ class GradientCache:
             with self._autocast():
                 outputs[view] = (z_BNDSS, self._networks[view].predict(z_BNDSS, predicted_blocks))
         return outputs
+
+
+def check_caching(loss: CoConLoss, stage: Stage, stage_name: str, processes: int) -> None:
+    """Raise a ConfigError if a stage caches gradients on so many processes, and a term needs the batch."""
+    if loss.of_batch and stage.caches_gradients(processes):
+        raise refusal_of_caching(TERMS[loss.of_batch[0]].part, "calls the encoders itself", stage_name)
 
 
 def refusal_of_caching(part: object, reason: str, stage: str) -> ConfigError:

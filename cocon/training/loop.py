@@ -1,18 +1,18 @@
 """The training loop that pretraining and fine-tuning share.
 
-A subclass defines the loss of a batch (:meth:`Loop.loss_of`) and what is measured after an epoch
-(:meth:`Loop.evaluate`).
+A subclass defines the loss of a batch (:meth:`Loop.training_step`) and its validation
+(:meth:`Loop.evaluate`). Anything else that a training measures or keeps is a :class:`Callback`.
 """
 
 import contextlib
 import math
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from signal import Signals
 from time import perf_counter
-from typing import Any, Literal, NoReturn
+from typing import Any, NoReturn
 
 import torch
 from torch import nn
@@ -62,6 +62,30 @@ class RunContext:
     loggers: Loggers
 
 
+class Callback:
+    """Hooks into a :class:`Loop`. Each hook does nothing by default, and is called in every process."""
+
+    def measure_start(self, loop: "Loop[Any]") -> Row:
+        """Return measurements before the first step; if there are any, they become a row of epoch 0."""
+        return {}
+
+    def on_step_end(self, loop: "Loop[Any]") -> None:
+        """React to a step of the optimiser, before the loop counts it and before anything is saved."""
+
+    def measure_epoch(self, loop: "Loop[Any]") -> Row:
+        """Return measurements for the row of an epoch, after its validation and before the loop counts it."""
+        return {}
+
+    def on_epoch_end(self, loop: "Loop[Any]", row: Row) -> None:
+        """React to the finished row of an epoch, which is the last of ``loop.rows``."""
+
+    def on_save_checkpoint(self, loop: "Loop[Any]", checkpoint: dict[str, Any]) -> None:
+        """Add a state to a checkpoint before it is written. Only the leading process calls this hook."""
+
+    def on_load_checkpoint(self, checkpoint: Mapping[str, Any]) -> None:
+        """Take back the state that :meth:`on_save_checkpoint` has added."""
+
+
 @dataclass(frozen=True)
 class _SplitBatches:
     """Cuts the clips of each loss into batches, so that a worker never holds more than ``batch_size``."""
@@ -94,8 +118,7 @@ class Loop(Optimisation[BatchT]):
         per_video: clips of a video in a batch.
         runs: keeps videos of the same recording together; None: their order is entirely random.
         stage: the stage of a pretraining, for hints; empty for fine-tuning.
-        keep_best: also keep the module with the lowest :meth:`selection_metric`, on a tie the first or the
-            last; None: do not.
+        callbacks: their hooks are called in this order.
     """
 
     def __init__(
@@ -114,7 +137,7 @@ class Loop(Optimisation[BatchT]):
         per_video: int = 1,
         runs: RecordingRuns | None = None,
         stage: str = "",
-        keep_best: Literal["first", "last"] | None = None,
+        callbacks: Sequence[Callback] = (),
     ) -> None:
         world = context.world
         videos = len(clips)  # type: ignore[arg-type]
@@ -138,9 +161,7 @@ class Loop(Optimisation[BatchT]):
         self.state = context.state
         self.reporter = context.reporter
         self.loggers = context.loggers
-        self.keep_best = keep_best
-        self.best_metric = math.inf
-        self._unwritten_best: dict[str, Any] | None = None
+        self.callbacks = callbacks
         self.order = EpochBatches(
             videos,
             clips_per_loss,
@@ -161,20 +182,20 @@ class Loop(Optimisation[BatchT]):
         self._logged_at = self._saved_at = perf_counter()
         self._unread: tuple[StepValues, Row, Row] | None = None
 
-    def probe(self) -> Row:
-        """Return measurements before the first step; if there are any, they become a row of epoch 0."""
-        return {}
+    @property
+    def global_step(self) -> int:
+        """The number of finished steps of all epochs."""
+        return self.epoch * self.steps + self.step
 
     def evaluate(self) -> Row:
-        """Return measurements after an epoch; the plateau schedule uses ``validation/loss``."""
+        """Return the validation after an epoch; the plateau schedule uses ``validation/loss``."""
         return {}
 
-    def after_epoch(self, row: Row) -> None:
-        """React to the finished row of an epoch, which is the last of ``rows``."""
-
-    def selection_metric(self, row: Row) -> float | None:
-        """Return the value that the best epoch minimises, or None if this epoch has not measured it."""
-        return row.get("validation/loss")
+    def after_step(self) -> None:
+        """Call the callbacks, and then share the buffers that they may have changed."""
+        for callback in self.callbacks:
+            callback.on_step_end(self)
+        super().after_step()
 
     def threads(self) -> contextlib.AbstractContextManager[None]:
         """Return the context that divides a CPU's threads during :meth:`fit`; by default, torch does."""
@@ -189,8 +210,8 @@ class Loop(Optimisation[BatchT]):
             resume: a checkpoint to resume from; None: the newest of this run, if there is one.
 
         Returns:
-            One row per epoch: means over its steps, learning rate, times, and the result of :meth:`evaluate`.
-            A row of epoch 0 comes first if :meth:`probe` returns values.
+            One row per epoch: means over its steps, learning rate, times, validation, and the measurements of
+            callbacks. A row of epoch 0 comes first if one of these measures the start.
 
         Raises:
             TrainingInterruptedError: after a signal, with the state saved.
@@ -206,7 +227,7 @@ class Loop(Optimisation[BatchT]):
             self.reporter.say(f"{self.workers} processes load data")
         self._restore(resume)
         with (
-            self.loggers.opened(self._global_step()),
+            self.loggers.opened(self.global_step),
             workers_watched(),
             stop_requests() as stop,
             self.threads(),
@@ -215,8 +236,8 @@ class Loop(Optimisation[BatchT]):
         ):
             self._saved_at = perf_counter()
             # Epoch 0 measures the weights at the start, which a resumed run does not have.
-            if self._global_step() == 0 and (measured := self.probe()):
-                self._report_epoch({"epoch": 0, "step": 0, **measured})
+            if self.global_step == 0:
+                self._measure_start()
             while self.epoch < self.epochs:
                 self._train_epoch(stop)
                 self._end_epoch()
@@ -234,7 +255,7 @@ class Loop(Optimisation[BatchT]):
             self._batches_of_steps(), self.epoch, self.epochs, self.step, self.steps
         ):
             loaded = perf_counter()
-            values = self.train_step(batches)
+            values = self.optimiser_step(batches)
             self.step += 1
             rate = self.optimiser.param_groups[0]["lr"]
             self._read_step()  # the previous one, while a GPU computes this one
@@ -243,7 +264,7 @@ class Loop(Optimisation[BatchT]):
             self.seconds["data"] += data
             self.seconds["compute"] += compute
             times = {"learning_rate": rate, "data_seconds": data, "compute_seconds": compute}
-            self._unread = values, {"step": self._global_step()}, times
+            self._unread = values, {"step": self.global_step}, times
             vote = self.world.vote(bool(stop), self._due_within_epoch())
             if self.world.size > 1:  # the answers of the others are read a step later
                 self._act(previous_vote, stop)
@@ -288,6 +309,13 @@ class Loop(Optimisation[BatchT]):
         self.loggers.epoch(self.rows)
         self.reporter.epoch(row, self.epochs)
 
+    def _measure_start(self) -> None:
+        measured: Row = {}
+        for callback in self.callbacks:
+            measured |= callback.measure_start(self)
+        if measured:
+            self._report_epoch({"epoch": 0, "step": 0, **measured})
+
     def _end_epoch(self) -> None:
         row: Row = {"epoch": self.epoch + 1, "step": (self.epoch + 1) * self.steps}
         row |= {name: total / self.step for name, total in self.sums.items()}
@@ -304,10 +332,11 @@ class Loop(Optimisation[BatchT]):
                     "held out",
                 )
             self.schedule.observe(row["validation/loss"])
-        if (metric := self.selection_metric(row)) is not None:
-            self._note_if_best(metric)
+        for callback in self.callbacks:
+            row |= callback.measure_epoch(self)
         self._report_epoch(row)
-        self.after_epoch(row)
+        for callback in self.callbacks:
+            callback.on_epoch_end(self, row)
         if timing["data_share"] > _STARVED and not self._starved:
             self._starved = True
             self.reporter.warn(
@@ -318,23 +347,6 @@ class Loop(Optimisation[BatchT]):
         self.step = 0
         self.sums.clear()
         self.seconds = {"data": 0.0, "compute": 0.0}
-
-    def _note_if_best(self, metric: float) -> None:
-        """Copy the weights if they are the best so far. The next checkpoint writes them, so both match."""
-        if metric < self.best_metric or (self.keep_best == "last" and metric == self.best_metric):
-            self.best_metric = metric
-            if self.keep_best and self.world.leads:
-                weights = {name: x.detach().cpu().clone() for name, x in self.module.state_dict().items()}
-                self._unwritten_best = {"module": weights, "epoch": self.epoch + 1}
-
-    def load_best(self) -> int:
-        """Load the best weights into the module; returns their epoch."""
-        best = self.state.load_best()
-        self.module.load_state_dict(best["module"])
-        return int(best["epoch"])
-
-    def _global_step(self) -> int:
-        return self.epoch * self.steps + self.step
 
     def _interrupt(self, stop: list[Signals]) -> NoReturn:
         self._save()
@@ -364,7 +376,7 @@ class Loop(Optimisation[BatchT]):
         try:
             yield
         except RuntimeError as error:
-            if is_out_of_memory(error) and self.world.size == 1 and self._global_step() and not self.updating:
+            if is_out_of_memory(error) and self.world.size == 1 and self.global_step and not self.updating:
                 self._save()
             raise
 
@@ -372,11 +384,11 @@ class Loop(Optimisation[BatchT]):
         """Write a checkpoint, in the leading process."""
         self._read_step()  # so that only finite values are written
         self._saved_at = perf_counter()
-        if self._unwritten_best:  # first: a checkpoint refers to this best state
-            self.state.save_best(self._unwritten_best)
-            self._unwritten_best = None
         if self.world.leads:
-            self.state.save(self._content(), self._global_step())
+            checkpoint = self._content()
+            for callback in self.callbacks:
+                callback.on_save_checkpoint(self, checkpoint)
+            self.state.save(checkpoint, self.global_step)
 
     def _content(self) -> dict[str, Any]:
         return {
@@ -390,7 +402,6 @@ class Loop(Optimisation[BatchT]):
             "sums": dict(self.sums),
             "seconds": self.seconds,
             "rows": self.rows,
-            "best": self.best_metric,
         }
 
     def _newest(self) -> Path | None:
@@ -431,7 +442,8 @@ class Loop(Optimisation[BatchT]):
             self.sums.update(stored["sums"])
             self.seconds = self.seconds | stored["seconds"]
             self.rows = stored["rows"]
-            self.best_metric = stored["best"]
+            for callback in self.callbacks:
+                callback.on_load_checkpoint(stored)
             theirs = Switches(**stored.get("switches", asdict(self.switches)))
         if (self.epoch, self.step) > (self.epochs, 0):
             raise CheckpointError(

@@ -18,10 +18,9 @@ from cocon.models.plugin import TRIAL_BLOCKS, PluginEncoder, PluginModule, block
 from cocon.registry.parts import PARTS, Part
 from cocon.registry.plugins import blamed_on
 from cocon.registry.pretrainings import BATCH, CLIPS, PAIRS, PRESETS, STAGE1, TERMS
-from cocon.training.gradient_cache import EncoderState, refusal_of_caching
+from cocon.training.gradient_cache import EncoderState, check_caching, refusal_of_caching
 from cocon.training.parameter_groups import parameter_groups
 from cocon.training.seeds import seed_python_and_numpy
-from cocon.training.trainer import check_caching
 
 log = logging.getLogger(__name__)
 

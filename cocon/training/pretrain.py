@@ -37,12 +37,13 @@ from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters, read_with
 from cocon.shards.ranges import range_of
 from cocon.shards.signals import SignalShard
-from cocon.training.collapse import findings
+from cocon.training.best_epoch import BestEpoch, BestEpochByProbe, load_best
+from cocon.training.collapse import CollapseWarning, findings
 from cocon.training.devices import World
 from cocon.training.initialise import InitSettings, initial_network
 from cocon.training.log import Reporter, write_log
 from cocon.training.loggers import Loggers, Run
-from cocon.training.loop import RunContext
+from cocon.training.loop import Callback, RunContext
 from cocon.training.network_file import (
     CHOSEN_BY,
     changed_normalisation,
@@ -50,6 +51,7 @@ from cocon.training.network_file import (
     load_network,
     save_encoder,
 )
+from cocon.training.online_probe import OnlineProbe
 from cocon.training.probe_plan import ProbePlan, plan_probe
 from cocon.training.schedule import depends_on_length
 from cocon.training.source_code import training_code
@@ -227,20 +229,21 @@ def pretrain(job: PretrainJob, world: World) -> None:
     clips = partial(
         ClipDataset, shards, clip=job.settings.clip, seed=job.seed, per_video=per_video, observed=observed
     )
+    train = clips(selection.train, augmentation=settings.augmentation, cache_bytes=cache_bytes)
+    validation = clips(selection.validation, augmentation=None) if selection.validation else None
 
     with contextlib.ExitStack() as stack:
         world.of_leader(lambda: stack.enter_context(state.locked()))
         trainer = Trainer(
             RunContext(world, job.seed, state, reporter, Loggers(run, settings.loggers)),
             networks,
-            clips(selection.train, augmentation=settings.augmentation, cache_bytes=cache_bytes),
-            clips(selection.validation, augmentation=None) if selection.validation else None,
+            train,
+            validation,
             stage=stage,
             epochs=epochs,
             settings=settings,
             loss=loss,
-            probed=probed,
-            choosing=choosing,
+            callbacks=_callbacks(settings, networks, loss, train, probed, choosing),
             stage_name=job.stage,
         )
         if settings.schedule == "plateau" and not selection.validation:
@@ -250,6 +253,30 @@ def pretrain(job: PretrainJob, world: World) -> None:
             _write(job, trainer, start, extraction)
             state.finish()
         world.wait()
+
+
+def _callbacks(
+    settings: Pretraining,
+    networks: dict[str, ViewNetwork],
+    loss: CoConLoss,
+    train: ClipDataset,
+    probed: ProbePlan | None,
+    choosing: BestEpochVideos | None,
+) -> list[Callback]:
+    """Return the warning of collapse and, if they are wanted, the probe and the choice of the best epoch."""
+
+    def middle_clips(video_ids: Iterable[str], clip: Clip) -> ClipDataset:
+        return ClipDataset(train.shards, list(video_ids), clip, None, observed=train.observed)
+
+    callbacks: list[Callback] = [CollapseWarning(loss, networks, train)]
+    if probed:
+        callbacks.append(OnlineProbe(probed, middle_clips(probed.videos.labels, probed.clip), networks))
+    if choosing:
+        clips = middle_clips(choosing.labels, train.clip)
+        callbacks.append(BestEpochByProbe(choosing, clips, networks, settings.best_every))
+    elif settings.result == "best":
+        callbacks.append(BestEpoch())
+    return callbacks
 
 
 def _probe_plan(
@@ -292,7 +319,7 @@ def _write(job: PretrainJob, trainer: Trainer, start: dict[str, Any], extraction
         "hardware": hardware(trainer.world.device, trainer.world.size, trainer.switches),
     }
     if settings.result == "best":
-        extra |= {"epoch": trainer.load_best(), "chosen_by": CHOSEN_BY[settings.best_by]}
+        extra |= {"epoch": load_best(trainer), "chosen_by": CHOSEN_BY[settings.best_by]}
     for view, network in trainer.networks.items():
         check_weights(f"the encoder of the view {view}", network.state_dict())
     for view, network in trainer.networks.items():

@@ -183,7 +183,7 @@ class Optimisation(ABC, Generic[BatchT]):
         )
 
     @abstractmethod
-    def loss_of(self, batch: BatchT, number: int) -> dict[str, Tensor]:
+    def training_step(self, batch: BatchT, number: int) -> dict[str, Tensor]:
         """Return the loss of a batch as ``loss``, with its gradient, and other scalars without.
 
         Args:
@@ -192,7 +192,7 @@ class Optimisation(ABC, Generic[BatchT]):
         """
 
     def backward(self, batches: Sequence[BatchT], number: int, losses: int) -> dict[str, Tensor]:
-        """Add the gradient of one loss to the weights, and return its values as :meth:`loss_of` does.
+        """Add the gradient of one loss to the weights, and return its values as :meth:`training_step` does.
 
         Args:
             batches: the ``batches_per_loss`` batches that enter the loss.
@@ -200,7 +200,7 @@ class Optimisation(ABC, Generic[BatchT]):
             losses: the number of losses that this step averages.
         """
         (batch,) = batches
-        values = self.loss_of(batch, number)
+        values = self.training_step(batch, number)
         self.scaler.scale(values["loss"] / losses).backward()
         return values
 
@@ -232,7 +232,7 @@ class Optimisation(ABC, Generic[BatchT]):
                 if isinstance(moment, Tensor) and moment.dim():
                     moments[name] = torch.empty_like(weight).copy_(moment)
 
-    def train_step(self, batches: list[BatchT]) -> StepValues:
+    def optimiser_step(self, batches: list[BatchT]) -> StepValues:
         """Take one step of the optimiser; on a GPU it may still be running on return.
 
         Args:

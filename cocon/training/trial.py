@@ -46,10 +46,6 @@ class _Noise(Dataset[Clips]):
     def __len__(self) -> int:
         return self.count
 
-    def present(self, video_ids: Sequence[str]) -> dict[str, list[bool]]:
-        """Return no view that a clip may lack: noise has them all."""
-        return {}
-
     def __getitem__(self, key: tuple[int, int]) -> Clips:
         views = {}
         generator = torch.Generator().manual_seed(int(key[1]))
@@ -61,7 +57,7 @@ class _Noise(Dataset[Clips]):
             side = self.clip.crop_of(view)
             shape = self.clip.frames, channels, side, side
             views[view] = torch.randint(256, shape, dtype=torch.uint8, generator=generator)
-        return Clips(str(key[1]), views)
+        return Clips(str(key[1]), views, present={}, measures={})
 
 
 def unsaved_run(world: World) -> RunContext:
@@ -108,11 +104,11 @@ def training(device: torch.device) -> list[Tensor]:
         return trainer_on_noise(recipe, _VIEWS, device, "stage2", 4)
 
     trainer, clips = tiny(amp="off", tf32=False)
-    trainer.loss_of(clips, 0)["loss"].backward()
+    trainer.training_step(clips, 0)["loss"].backward()
     results = [torch.cat([p.grad.cpu().flatten() for p in trainer.parameters if p.grad is not None])]
     for optimiser in ("adam", "muon"):
         trainer, clips = tiny(optimiser=optimiser)
-        results.append(torch.tensor([trainer.train_step([clips]).read()["loss"] for _ in range(2)]))
+        results.append(torch.tensor([trainer.optimiser_step([clips]).read()["loss"] for _ in range(2)]))
     return results
 
 

@@ -65,9 +65,9 @@ def test_pretraining(
     context = silent_context(RunState(tmp_path, {}))
     trainer = trainer_of(context, clips, chosen.network, chosen.pretraining, "distilled")
     encoders = {view: in_training(trainer.networks[view].encoder.module) for view in VIEWS}
-    term = deepcopy(trainer.terms[0].module)
+    term = deepcopy(trainer.module.terms[0].module)
     steps = []
-    spy(monkeypatch, "train_step", lambda _, batches: steps.append(deepcopy(batches)))
+    spy(monkeypatch, "optimiser_step", lambda _, batches: steps.append(deepcopy(batches)))
     trainer.fit()
 
     optimiser = adam(list(encoders.values()), RATE, term)
@@ -82,7 +82,7 @@ def test_pretraining(
             term.after_step()
 
     assert len(steps) == (6 if global_batch else 12)
-    assert_same(trainer.terms[0].module, term)
+    assert_same(trainer.module.terms[0].module, term)
     for view in VIEWS:
         assert_same(trainer.networks[view].encoder.module, encoders[view])
 

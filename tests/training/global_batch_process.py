@@ -47,7 +47,7 @@ def first_step(dataset: Path, output: Path, here: World, case: str) -> dict[str,
     trainer.epoch = trainer.mines_from
     batches = list(trainer.loader)[: trainer.accumulate * trainer.batches_per_loss]
     return {
-        "terms": trainer.train_step(batches).read(),
+        "terms": trainer.optimiser_step(batches).read(),
         "gradient": torch.cat([parameter.grad.flatten() for parameter in trainer.parameters]),
         "buffers": {name: buffer.clone() for name, buffer in trainer.module.named_buffers()},
         "validation": [trainer.validate(clips(count))["loss"] for count in (3, 6)],

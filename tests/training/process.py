@@ -17,7 +17,7 @@ import pytest
 import torch
 from torch import Tensor
 
-from cocon.data.clips import ClipDataset
+from cocon.data.clips import ClipDataset, Clips
 from cocon.registry.pretrainings import PRESETS
 from cocon.shards import ShardSet
 from cocon.training.devices import World, world
@@ -41,7 +41,7 @@ def first_steps(
     trainer.model.eval()
     first, second, *_ = trainer.loader
     with Collectives() as counting:
-        values = trainer.train_step([first])
+        values = trainer.optimiser_step([first])
     terms = values.read()
     parameters = dict(trainer.module.named_parameters())
     gradients = {name: p.grad.clone() for name, p in parameters.items() if p.grad is not None}
@@ -51,7 +51,7 @@ def first_steps(
     validation = trainer.validate(clips)
     trainer.epoch = trainer.mines_from  # from here on views find positives
     trainer.model.eval()
-    next_terms = trainer.train_step([second]).read()
+    next_terms = trainer.optimiser_step([second]).read()
     calls = dict(counting.calls)
     return {
         "terms": terms, "gradients": gradients, "validation": validation, "next": next_terms, "calls": calls
@@ -71,22 +71,22 @@ def runs(dataset: Path, output: Path, settings: PretrainSettings, here: World) -
             os.kill(os.getpid(), signal.SIGTERM)  # one process alone is told
 
     with pytest.MonkeyPatch.context() as patch:
-        spy(patch, "train_step", tell)
+        spy(patch, "optimiser_step", tell)
         try:
             run(job("resumed"), here)
         except TrainingInterruptedError as error:
             rows["stopped"] = error.message
     rows["resumed"] = run(job("resumed"), here)
 
-    compute_loss = Trainer.compute_loss
+    training_step = Trainer.training_step
 
-    def poisoned(self: Trainer, inputs: dict[str, Tensor], videos: list[str]) -> dict[str, Tensor]:
-        values = compute_loss(self, inputs, videos)
+    def poisoned(self: Trainer, batch: Clips, number: int) -> dict[str, Tensor]:
+        values = training_step(self, batch, number)
         if last:
             values["loss"] = values["loss"] * torch.nan
         return values
 
-    with mock.patch.object(Trainer, "compute_loss", poisoned):
+    with mock.patch.object(Trainer, "training_step", poisoned):
         try:
             run(job("diverged"), here)
         except TrainingDivergedError as error:

@@ -122,7 +122,7 @@ def interrupt(job: PretrainJob, steps: int, number: signal.Signals = signal.SIGT
             os.kill(os.getpid(), number)
 
     with pytest.MonkeyPatch.context() as patch:
-        spy(patch, "train_step", tell)
+        spy(patch, "optimiser_step", tell)
         with pytest.raises(TrainingInterruptedError, match=f"{number.name} .* state is saved") as error:
             run(job)
     assert "same command" in error.value.hint

@@ -58,7 +58,7 @@ class Noise(Dataset[Clips]):
 
     def __getitem__(self, key: tuple[int, int]) -> Clips:
         views = {view: noise(view, 1, key[1])[0] for view in self.views}
-        return Clips(str(key[1] // self.per_video), views)
+        return Clips(str(key[1] // self.per_video), views, present={}, measures={})
 
 
 class LabelledNoise(Dataset[LabelledClip]):
@@ -99,7 +99,7 @@ def losses(trainer: Optimisation[Any], steps: int = 2) -> list[float]:
     """Of steps on the first batch."""
     trainer.model.train()
     batch = next(iter(trainer.loader))  # type: ignore[attr-defined]
-    return [trainer.train_step([batch]).read()["loss"] for _ in range(steps)]
+    return [trainer.optimiser_step([batch]).read()["loss"] for _ in range(steps)]
 
 
 def counted(trainer: Optimisation[Any], batches: int = 1) -> Counting:
@@ -108,9 +108,9 @@ def counted(trainer: Optimisation[Any], batches: int = 1) -> Counting:
     loaded = iter(trainer.loader)  # type: ignore[attr-defined]
     windows = [[next(loaded) for _ in range(batches)] for _ in range(2)]
     with Counting():
-        first = trainer.train_step(windows[0])
+        first = trainer.optimiser_step(windows[0])
     with Counting() as counting:
-        trainer.train_step(windows[1])
+        trainer.optimiser_step(windows[1])
         first.read()
     return counting
 

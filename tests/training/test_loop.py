@@ -1,6 +1,6 @@
 """The training loop with a problem whose gradients can be written down."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 from unittest.mock import DEFAULT, Mock, create_autospec
@@ -14,8 +14,9 @@ from cocon.config.schema import Training
 from cocon.errors import CoConError
 from cocon.training import loop as module
 from cocon.training import switches
+from cocon.training.best_epoch import BestEpoch, load_best
 from cocon.training.log import Reporter, Row
-from cocon.training.loop import Loop
+from cocon.training.loop import Callback, Loop
 from cocon.training.schedule import Schedule
 from cocon.training.state import RunState
 from cocon.training.step import StepValues, TrainingDivergedError
@@ -44,7 +45,7 @@ class Line(Dataset[Points]):
 
 
 class Fit(Loop[Points]):
-    def loss_of(self, batch: Points, number: int) -> dict[str, Tensor]:
+    def training_step(self, batch: Points, number: int) -> dict[str, Tensor]:
         self.seeded("noise", "unused", self.epoch, number)
         with self.autocast():
             predicted = self.model(batch.x).squeeze(1).float()
@@ -62,7 +63,7 @@ def fit(tmp_path: Path) -> Any:
         count: int = 20, batch: int = 4, accumulate: int = 1, rate: float = 0.05, **settings: Any
     ) -> Fit:
         torch.manual_seed(0)
-        epochs, best = settings.pop("epochs", 3), settings.pop("keep_best", None)
+        epochs, callbacks = settings.pop("epochs", 3), settings.pop("callbacks", ())
         chosen = Training(**settings)
         state = RunState(tmp_path / "state", {"run": "test", "batch": batch}, keep=chosen.keep_checkpoints)
         return Fit(
@@ -75,7 +76,7 @@ def fit(tmp_path: Path) -> Any:
             accumulate=accumulate,
             workers=0,
             schedule=Schedule("constant", rate, epochs),
-            keep_best=best,
+            callbacks=callbacks,
         )
 
     return make
@@ -104,7 +105,7 @@ def test_what_is_left_makes_a_smaller_step_with_its_own_mean(fit: Any) -> None:
     trainer = fit(20, batch=4, accumulate=2, epochs=1)
     assert trainer.steps == 3
     sizes, norms = [], []
-    take_step = trainer.train_step
+    take_step = trainer.optimiser_step
 
     def step(window: list[Points]) -> StepValues:
         sizes.append(len(window))
@@ -114,7 +115,7 @@ def test_what_is_left_makes_a_smaller_step_with_its_own_mean(fit: Any) -> None:
         norms.append((values.read()["gradient_norm"], alone.norm().item()))
         return values
 
-    trainer.train_step = step
+    trainer.optimiser_step = step
     (row,) = trainer.fit()
     assert sizes == [2, 2, 1]
     assert row["step"] == 3
@@ -130,7 +131,9 @@ def resumed_after_each_step(make: Callable[[], Fit], whole: Fit) -> Iterator[Fit
     for dies in range(1, whole.steps * whole.epochs):
         whole.state.remove()
         trainer = make()
-        trainer.train_step = Mock(wraps=trainer.train_step, side_effect=[DEFAULT] * dies + [SystemExit])
+        trainer.optimiser_step = Mock(
+            wraps=trainer.optimiser_step, side_effect=[DEFAULT] * dies + [SystemExit]
+        )
         with pytest.raises(SystemExit):
             trainer.fit()
         resumed = make()
@@ -199,12 +202,12 @@ def test_the_state_of_another_implementation_of_adam_is_taken_over(fit: Any) -> 
     fused, usual = fit(), fit()
     fused.optimiser = torch.optim.Adam(fused.parameters, fused=True)
     for trainer in (fused, usual):
-        trainer.train_step([next(iter(trainer.loader))]).read()
+        trainer.optimiser_step([next(iter(trainer.loader))]).read()
     state = fused.optimiser.state_dict()
     assert state["param_groups"][0]["fused"]
     usual.load_optimiser(state)
     assert not usual.optimiser.param_groups[0]["fused"]
-    usual.train_step([next(iter(usual.loader))]).read()
+    usual.optimiser_step([next(iter(usual.loader))]).read()
     assert usual.optimiser.state_dict()["state"][0]["step"] == 2
 
 
@@ -221,7 +224,7 @@ def test_a_step_is_read_when_the_next_one_is_under_way(fit: Any, monkeypatch: An
     """So a GPU has work while the host waits; the last one of an epoch is read before it is measured."""
     course: list[tuple[str, int]] = []
     trainer = fit(epochs=2)
-    take_step, read, evaluate = trainer.train_step, StepValues.read, trainer.evaluate
+    take_step, read, evaluate = trainer.optimiser_step, StepValues.read, trainer.evaluate
 
     def launched(window: list[Points]) -> StepValues:
         course.append(("launched", trainer.step + 1))
@@ -236,7 +239,7 @@ def test_a_step_is_read_when_the_next_one_is_under_way(fit: Any, monkeypatch: An
         return evaluate()
 
     monkeypatch.setattr(StepValues, "read", noted)
-    trainer.train_step, trainer.evaluate = launched, measured
+    trainer.optimiser_step, trainer.evaluate = launched, measured
     trainer.fit()
     pairs = [entry for step in range(2, 6) for entry in (("launched", step), ("read", step - 1))]
     assert course == 2 * [("launched", 1), *pairs, ("read", 5), ("measured", 5)]
@@ -249,7 +252,7 @@ def test_the_step_that_diverged_is_named_and_nothing_after_it_is_kept(
     """Of 5 steps in an epoch, with a checkpoint after each; the next step may be under way by then."""
     monkeypatch.setattr(module, "perf_counter", iter(range(0, 10**9, 3600)).__next__)
     trainer = fit(keep_checkpoints=99)
-    take_step, taken = trainer.train_step, list[list[str]]()
+    take_step, taken = trainer.optimiser_step, list[list[str]]()
 
     def poisoned(window: list[Points]) -> StepValues:
         taken.append([name for batch in window for name in batch.video_id])
@@ -257,7 +260,7 @@ def test_the_step_that_diverged_is_named_and_nothing_after_it_is_kept(
             window = [batch._replace(y=batch.y * torch.nan) for batch in window]
         return take_step(window)
 
-    trainer.train_step = poisoned
+    trainer.optimiser_step = poisoned
     place = f"epoch {1 + (step - 1) // 5}, step {1 + (step - 1) % 5} "
     with pytest.raises(TrainingDivergedError, match=f"loss is not finite in {place}") as error:
         trainer.fit()
@@ -270,11 +273,11 @@ def test_the_step_that_diverged_is_named_and_nothing_after_it_is_kept(
 
 @pytest.mark.usefixtures("short_epochs_are_saved")
 def test_a_validation_loss_that_is_no_number_stops(fit: Any) -> None:
-    trainer = fit(keep_best="first")
+    trainer = fit(callbacks=[BestEpoch()])
     trainer.evaluate = lambda: {"validation/loss": torch.nan if trainer.epoch else 1.0}
     with pytest.raises(TrainingDivergedError, match="validation loss is not finite after epoch 2"):
         trainer.fit()
-    assert trainer.load_best() == 1
+    assert load_best(trainer) == 1
 
 
 def test_waiting_for_data_is_told_once(fit: Any, caplog: Any, monkeypatch: Any) -> None:
@@ -282,9 +285,9 @@ def test_waiting_for_data_is_told_once(fit: Any, caplog: Any, monkeypatch: Any) 
     trainer.reporter = Reporter("test")
     loads, steps = (
         create_autospec(Line.__getitem__, side_effect=Line.__getitem__),
-        Mock(wraps=trainer.train_step),
+        Mock(wraps=trainer.optimiser_step),
     )
-    trainer.train_step = steps
+    trainer.optimiser_step = steps
     monkeypatch.setattr(Line, "__getitem__", loads)
     monkeypatch.setattr(
         module, "perf_counter", lambda: 0.9 * loads.call_count / 4 + 0.02 * steps.call_count**2
@@ -297,10 +300,10 @@ def test_waiting_for_data_is_told_once(fit: Any, caplog: Any, monkeypatch: Any) 
     assert "more jobs.finetune.workers " in warning
 
 
-@pytest.mark.parametrize(("where", "resumed"), [("loss_of", (1, 2)), ("step", (0, 0))])
+@pytest.mark.parametrize(("where", "resumed"), [("training_step", (1, 2)), ("step", (0, 0))])
 def test_out_of_gpu_memory_names_the_key_and_keeps_whole_steps(fit: Any, where: str, resumed: Any) -> None:
     trainer = fit()
-    owner = trainer if where == "loss_of" else trainer.optimiser
+    owner = trainer if where == "training_step" else trainer.optimiser
     faults = [DEFAULT] * 7 + [torch.OutOfMemoryError("CUDA out of memory")]
     setattr(owner, where, Mock(wraps=getattr(owner, where), side_effect=faults))
     with pytest.raises(CoConError, match=r"(?s)the GPU.* is out of memory.*lower test.batch_size .* is 4;"):
@@ -344,29 +347,62 @@ def test_short_epochs_share_a_checkpoint(
 FIGURES = [3.0, 1.0, 2.0, 1.0, 5.0]
 
 
-@pytest.mark.parametrize(("of_equal", "best"), [("first", 2), ("last", 4)])
-def test_of_equal_epochs_one_is_the_best_also_when_resumed(
-    fit: Any, monkeypatch: pytest.MonkeyPatch, of_equal: str, best: int
+def test_the_first_of_equal_epochs_is_the_best_also_when_resumed(
+    fit: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A checkpoint after two epochs; the run dies without a word after each step in turn."""
 
     def made() -> Fit:
-        trainer: Fit = fit(epochs=5, keep_best=of_equal)
+        trainer: Fit = fit(epochs=5, callbacks=[BestEpoch()])
         trainer.evaluate = lambda: {"validation/loss": FIGURES[trainer.epoch]}  # type: ignore[method-assign]
         monkeypatch.setattr(module, "perf_counter", lambda: 40 * trainer.epoch)
         return trainer
 
     whole = made()
     whole.fit()
-    assert whole.load_best() == best
+    assert load_best(whole) == 2
     for resumed in resumed_after_each_step(made, whole):
-        assert resumed.load_best() == best
+        assert load_best(resumed) == 2
         assert torch.equal(resumed.module.weight, whole.module.weight)
 
 
 def test_an_epoch_that_was_not_measured_is_not_the_best(fit: Any) -> None:
-    trainer = fit(epochs=4, keep_best="first")
-    trainer.evaluate = lambda: {}
-    trainer.selection_metric = lambda row: {2: 5.0}.get(row["epoch"])
+    trainer = fit(epochs=4, callbacks=[BestEpoch()])
+    trainer.evaluate = lambda: {"validation/loss": 5.0} if trainer.epoch == 1 else {}
     trainer.fit()
-    assert trainer.load_best() == 2
+    assert load_best(trainer) == 2
+
+
+class StepCounter(Callback):
+    """Counts the steps of a training, across its interruptions, and notes the rows that it is shown."""
+
+    def __init__(self) -> None:
+        self.steps = 0
+        self.finished_rows: list[Row] = []
+
+    def measure_start(self, loop: Loop[Any]) -> Row:
+        return {"counted": self.steps}
+
+    def on_step_end(self, loop: Loop[Any]) -> None:
+        self.steps += 1
+
+    def measure_epoch(self, loop: Loop[Any]) -> Row:
+        return {"counted": self.steps}
+
+    def on_epoch_end(self, loop: Loop[Any], row: Row) -> None:
+        self.finished_rows.append(row)
+
+    def on_save_checkpoint(self, loop: Loop[Any], checkpoint: dict[str, Any]) -> None:
+        checkpoint["counted"] = self.steps
+
+    def on_load_checkpoint(self, checkpoint: Mapping[str, Any]) -> None:
+        self.steps = checkpoint["counted"]
+
+
+def test_a_callback_adds_to_the_log_and_resumes_with_the_training(fit: Any) -> None:
+    """An epoch has five steps. The second training continues the first for another epoch."""
+    fit(epochs=2, callbacks=[StepCounter()]).fit()
+    counter = StepCounter()
+    rows = fit(epochs=3, callbacks=[counter]).fit()
+    assert [(row["epoch"], row["counted"]) for row in rows] == [(0, 0), (1, 5), (2, 10), (3, 15)]
+    assert counter.finished_rows == rows[-1:]

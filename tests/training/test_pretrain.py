@@ -15,7 +15,7 @@ from safetensors.torch import load_file
 from cocon.data import loader
 from cocon.errors import CheckpointError, CoConError, ConfigError, DatasetError, ShardError
 from cocon.registry.views import REGISTRY
-from cocon.training import probe, state, switches, trainer
+from cocon.training import best_epoch, probe, state, switches
 from cocon.training.devices import World, resolve_device
 from cocon.training.initialise import initial_network
 from cocon.training.network_file import load_network
@@ -70,7 +70,7 @@ def test_muon_takes_orthogonal_steps_and_resumes(job: Job, monkeypatch: pytest.M
         weight = next(weight for weight in trainer.module.parameters() if weight.dim() > 1)
         weights_OI.append(weight.detach().flatten(1).clone())
 
-    spy(monkeypatch, "train_step", note_first_convolution)
+    spy(monkeypatch, "optimiser_step", note_first_convolution)
     rows = assert_resumes(job(optimiser="muon"), 5)
     step_OI = weights_OI[1] - weights_OI[0]
     singular_values = torch.linalg.svdvals(step_OI)
@@ -254,11 +254,7 @@ def test_the_best_epoch_by_neighbours_of_other_groups(labelled: Job, monkeypatch
     monkeypatch.setattr(probe, "group_knn", lambda *_: next(figures))
     this = labelled(stage1={"epochs": 4, "batch_size": 4}, **BY_PROBE)
     kept: list[dict[str, torch.Tensor]] = []
-    spy(
-        monkeypatch,
-        "selection_metric",
-        lambda trainer, _: kept.append(deepcopy(trainer.networks["rgb"].state_dict())),
-    )
+    spy(monkeypatch, "evaluate", lambda trainer: kept.append(deepcopy(trainer.networks["rgb"].state_dict())))
     assert [row["group_knn/rgb"] for row in run(this)] == [n / 16 for n in (5, 9, 9, 4)]
     info = info_of(this)
     assert (info.extra["epoch"], info.extra["epochs"]) == (3, 4)
@@ -276,7 +272,7 @@ def test_a_choice_by_probe_does_not_change_the_training(
     labelled: Job, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """By default it is measured a few times, and after the last epoch."""
-    monkeypatch.setattr(trainer, "_CHOICES", 2)
+    monkeypatch.setattr(best_epoch, "_CHOICES", 2)
     stage = {"epochs": 5, "batch_size": 8}
     rows = run(labelled(stage1=stage, **BY_PROBE | {"best_every": None}))
     probed = {"group_knn/rgb", "group_knn/mean"}

@@ -73,7 +73,7 @@ def test_it_reports_beside_the_untrained_encoders_and_changes_no_weight(
 ) -> None:
     monkeypatch.setattr("cocon.training.probe_plan._FEWEST_AUTOMATIC_VIDEOS", 8)
     monkeypatch.setattr("cocon.training.probe_plan._FEWEST_AUTOMATIC_EPOCHS", 2)
-    monkeypatch.setattr("cocon.training.trainer.perf_counter", lambda: 0.0)  # the probe takes no time
+    monkeypatch.setattr("cocon.training.online_probe.perf_counter", lambda: 0.0)  # the probe takes no time
     caplog.set_level(logging.INFO)
     plain = labelled("plain", probe_every=0)
     automatic = labelled()

@@ -121,7 +121,7 @@ def test_a_mark_arrives_in_every_view_or_its_lack_is_told(seed: int, tmp_path: P
         for number, (clip, take) in enumerate(takes.items()):
             if clip not in expected:
                 assert clip in plan.partition("clips without a file")[2].splitlines()[0]
-                assert clips.present([clip])[stored] == [False]
+                assert not clips[0, number].present[stored]
                 continue
             shown = {name: tensor.numpy() for name, tensor in clips[0, number].views.items()}
             seconds_T = shown["rgb"].mean((1, 2, 3)) / GREY_PER_SECOND

@@ -9,7 +9,7 @@ import torch
 from cocon.config.schema import Augmentation, Clip, Loss
 from cocon.data.augmentation import to_network_input
 from cocon.data.clips import ClipDataset
-from cocon.data.observed import ObservedClips, encoder_input, targets_key
+from cocon.data.observed import ObservedClips, encoder_input
 from cocon.losses.cocon import CoConLoss
 from cocon.models.tcn import Tcn
 from cocon.shards.reader import verify
@@ -40,7 +40,7 @@ def test_a_shard_gives_back_what_it_was_given(shard: SignalShard) -> None:
 def test_numpy_encodes_every_step_as_torch_does_its_block(shard: SignalShard, start: int) -> None:
     video, steps_N = f"a@{start}.000-{start + 5}.000", 5 * start + np.array([0, 7, 24])
     clips = ObservedClips(shard, [VIEW], [video, "a@30.000-35.000"], shift=3)
-    x_NKC = torch.from_numpy(clips.blocks(video, 0.2 * steps_N, None)[VIEW])
+    x_NKC = torch.from_numpy(clips.blocks(video, 0.2 * steps_N, None)[0][VIEW])
     encoder, x_NCKHW = Tcn(128, 4, 8), to_network_input(x_NKC[None], VIEW, CLIP)[0]
     encoder(x_NCKHW)  # gives batch norm statistics
     encoder.head = torch.nn.Identity()
@@ -61,19 +61,19 @@ def test_chunks_have_each_step_once_and_measures_keep_their_size(shard: SignalSh
 def test_ranges_without_samples_are_known(shard: SignalShard) -> None:
     ids = ["a@0.000-5.000", "a@105.000-110.000", "b@0.000-5.000"]
     clips = ClipDataset({}, ids, CLIP, Augmentation(), observed=[ObservedClips(shard, [VIEW], ids, 2)])
-    assert clips.present(ids) == {VIEW: [True, False, False]}
+    assert [clips[0, number].present[VIEW].item() for number in range(3)] == [True, False, False]
     assert all(clips[0, number].views[VIEW].std() > 0.1 for number in range(3))
 
 
 def test_targets_are_both_views_at_the_middle_of_a_shifted_block(shard: SignalShard) -> None:
     views = ["tracks.static", VIEW]
     clips = ObservedClips(shard, views, ["a@30.000-35.000"], shift=12, with_targets=True)
-    blocks = clips.blocks("a@30.000-35.000", np.array([31.0, 33.0]), np.random.default_rng(0))
+    blocks, targets = clips.blocks("a@30.000-35.000", np.array([31.0, 33.0]), np.random.default_rng(0))
     inputs = {view: encoder_input(shard.measures(SIGNAL), view) for view in views}
     for view in views:
         steps = [(inputs[view] == middle).all(1).argmax() for middle in blocks[view][:, 7]]
         assert steps != [155, 165]
-        np.testing.assert_equal(blocks[targets_key(view)], np.hstack([*inputs.values()])[steps])
+        np.testing.assert_equal(targets[view], np.hstack([*inputs.values()])[steps])
 
 
 def test_clips_that_lack_a_view_are_left_out_of_its_pairs() -> None:

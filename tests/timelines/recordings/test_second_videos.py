@@ -49,7 +49,7 @@ def test_pretraining_pairs_the_same_seconds_where_both_cameras_run(settings: Fol
     ids = [stretch.id for stretch in listing.stretches]
     clip = Clip(blocks=4, frames_per_block=1, predicted_blocks=1, stride=5, crop={"rgb": 32})
     clips = ClipDataset(shards, ids, clip, None)
-    present = np.flatnonzero(clips.present(ids)["side.video"])
+    present = [number for number in range(len(ids)) if clips[0, number].present["side.video"]]
     assert [listing.stretches[number].span.start for number in present] == [33.6, 38.4, 43.2, 48]
     for number in range(len(ids)):
         first_T, second_T = (clips[0, number].views[view].numpy().mean((1, 2, 3)) / 3 for view in shards)
