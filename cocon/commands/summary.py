@@ -19,7 +19,8 @@ from cocon.config.load import parse_settings
 from cocon.config.schema import Config
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest, splits_of
 from cocon.datasets.own.equal_files import notes_on_copies
-from cocon.datasets.splits import ON_VALIDATION, divided_groups
+from cocon.datasets.split_checks import divided_groups
+from cocon.datasets.splits import ON_VALIDATION
 from cocon.errors import ConfigError
 from cocon.evaluation.audit import Audit, Duplicates, read_audit
 from cocon.evaluation.by_class import ByClass, judge_classes

@@ -26,14 +26,8 @@ from cocon.datasets.own.unlabelled import is_untrimmed, why_no_accuracy
 from cocon.datasets.public.other_names import hint_on_other_names
 from cocon.datasets.published import archive_folder
 from cocon.datasets.registry import is_part, source
-from cocon.datasets.splits import (
-    check_labels,
-    divided_groups,
-    evaluated_splits,
-    pretraining_splits,
-    pretraining_videos,
-    untested_classes,
-)
+from cocon.datasets.split_checks import check_labels, divided_groups, untested_classes
+from cocon.datasets.splits import evaluated_splits, pretraining_splits, pretraining_videos
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import stands_in
 from cocon.files.videos import left_out_in_words, videos_below

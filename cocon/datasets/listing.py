@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING
 from cocon.config.schema.datasets import Dataset
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.unlabelled import has_report
-from cocon.datasets.splits import check_labels, pretraining_videos, with_labels_to_choose_by
+from cocon.datasets.split_checks import check_labels
+from cocon.datasets.splits import pretraining_videos, with_labels_to_choose_by
 from cocon.errors import ConfigError
 
 if TYPE_CHECKING:

@@ -4,7 +4,6 @@ import contextlib
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict, dataclass, replace
 from functools import partial
-from itertools import groupby
 from pathlib import Path
 from typing import Any, Literal
 
@@ -21,8 +20,6 @@ from cocon.config.keys_read import (
 from cocon.config.schema import Clip, Pretraining, Stage
 from cocon.data.clips import ClipDataset, check_crop
 from cocon.data.loader import steps_per_epoch
-from cocon.data.observed import ObservedClips
-from cocon.data.signal_clips import SignalClips
 from cocon.data.training_videos import BestEpochVideos, Selection, choosing_videos, select_videos
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import ConfigError
@@ -32,11 +29,9 @@ from cocon.losses.cocon import CoConLoss, canonical_order
 from cocon.machine.host import processor
 from cocon.models.network import ViewNetwork
 from cocon.registry.pretrainings import PRESETS, STAGE1
-from cocon.registry.views import SIGNAL, shards_of, view_named
+from cocon.registry.views import view_named
 from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters, read_with
-from cocon.shards.ranges import range_of
-from cocon.shards.signals import SignalShard
 from cocon.training.best_epoch import BestEpoch, BestEpochByProbe, load_best
 from cocon.training.collapse import CollapseWarning, findings
 from cocon.training.devices import World
@@ -54,6 +49,7 @@ from cocon.training.network_file import (
 from cocon.training.online_probe import OnlineProbe
 from cocon.training.probe_plan import ProbePlan, plan_probe
 from cocon.training.schedule import depends_on_length
+from cocon.training.signals import Signals
 from cocon.training.source_code import training_code
 from cocon.training.state import RunState
 from cocon.training.switches import Switches
@@ -178,59 +174,37 @@ def pretrain(job: PretrainJob, world: World) -> None:
         for view in job.views
         if view_named(view).is_picture
     }
-    shards |= {view: SignalClips(job.shards, view) for view in job.views if view.endswith(SIGNAL)}
-    signals = {view: SignalShard(job.shards, shards_of(view)) for view in job.views if view not in shards}
+    signals = Signals(job.shards, job.views)
+    shards |= signals.of_clips
     for shard_set in shards.values():
         shard_set.check_videos(videos)
     extraction = {view: common_parameters(shard_set.shards) for view, shard_set in shards.items()}
-    extraction |= {view: shard.parameters for view, shard in signals.items()}
+    extraction |= {view: shard.parameters for view, shard in signals.of_recordings.items()}
     selection = select_videos(videos, job.split, shards, settings.validation_fraction, job.seed)
-    held_out = f", {len(selection.validation)} held out for validation" if selection.validation else ""
-    reporter.say(f"{len(selection.train)} videos{held_out}")
-    for reason, count in selection.left_out.items():
-        reporter.say(f"{count} training videos left out: {reason}")
+    _report_videos(selection, reporter)
     _check_sizes(job, shards, selection)
-    largest_batch = job.stage_settings.batch_size
-    job = job.with_batch_for(len(selection.train), world.size)
+    job = _with_filled_batch(job, len(selection.train), world.size, reporter)
     settings = job.settings.pretraining
     stage = job.stage_settings
-    if stage.batch_size < largest_batch:
-        reporter.say(
-            f"a batch has {stage.batch_size} clips, since the videos do not fill one of {largest_batch}"
-        )
     epochs, steps = job.length(len(selection.train), world.size)
     reporter.say(f"{epochs} epochs of {steps} steps")
     if (contrasted := stage.contrasted_clips(world.size)) > stage.batch_size:
         reporter.say(f"{contrasted} clips are contrasted together, in batches of {stage.batch_size}")
+
     probed = _probe_plan(job, epochs, videos, selection, shards)
     if settings.probes_on_request and probed is None:
         reporter.warn("the probe is off: it needs labelled training videos of two classes and two groups")
     choosing = None
     if settings.reads_labels:
         choosing = choosing_videos(videos, selection, settings.best_videos, job.seed)
+
     networks, start = _networks(job)
     features = job.settings.network.features
     queue = ClipQueue(job.views, features, settings.loss.queue) if PRESETS[job.preset].queues else None
-    description = _description(job, shards, selection, choosing, world)
-    description["data"] |= {view: _content(shard, selection) for view, shard in signals.items()}
-    state = RunState(
-        job.state,
-        description,
-        settings.keep_checkpoints,
-        defaults_of() | WITHOUT_GLOBAL_BATCH,
-        extendable=_extendable_sections(job),
-        code=training_code(job.stage, map(job.settings.network.of, job.views), job.preset, settings.loss),
-    )
-    run = Run(reporter.name, state.key, job.log, state.rows, state.description) if world.leads else None
-    per_video = PRESETS[job.preset].clips
-    cache_bytes = settings.cache_megabytes * 2**20
     loss = CoConLoss(settings.loss, job.preset, queue)
-    observed = _observed(signals, selection, settings.augmentation.time_shift, bool(loss.of_measures))
-    clips = partial(
-        ClipDataset, shards, clip=job.settings.clip, seed=job.seed, per_video=per_video, observed=observed
-    )
-    train = clips(selection.train, augmentation=settings.augmentation, cache_bytes=cache_bytes)
-    validation = clips(selection.validation, augmentation=None) if selection.validation else None
+    train, validation = _clips(job, shards, signals, selection, with_targets=bool(loss.of_measures))
+    state = _state(job, _description(job, shards, signals, selection, choosing, world))
+    run = Run(reporter.name, state.key, job.log, state.rows, state.description) if world.leads else None
 
     with contextlib.ExitStack() as stack:
         world.of_leader(lambda: stack.enter_context(state.locked()))
@@ -253,6 +227,56 @@ def pretrain(job: PretrainJob, world: World) -> None:
             _write(job, trainer, start, extraction)
             state.finish()
         world.wait()
+
+
+def _report_videos(selection: Selection, reporter: Reporter) -> None:
+    held_out = f", {len(selection.validation)} held out for validation" if selection.validation else ""
+    reporter.say(f"{len(selection.train)} videos{held_out}")
+    for reason, count in selection.left_out.items():
+        reporter.say(f"{count} training videos left out: {reason}")
+
+
+def _with_filled_batch(job: PretrainJob, videos: int, processes: int, reporter: Reporter) -> PretrainJob:
+    """Return the job with a batch that so many videos fill, and say so if it is smaller than asked for."""
+    wanted_size = job.stage_settings.batch_size
+    job = job.with_batch_for(videos, processes)
+    size = job.stage_settings.batch_size
+    if size < wanted_size:
+        reporter.say(f"a batch has {size} clips, since the videos do not fill one of {wanted_size}")
+    return job
+
+
+def _clips(
+    job: PretrainJob, shards: dict[str, ShardSet], signals: Signals, selection: Selection, with_targets: bool
+) -> tuple[ClipDataset, ClipDataset | None]:
+    """Return the training clips and any validation clips; ``with_targets`` adds those of L_measures."""
+    settings = job.settings.pretraining
+    video_ids = [*selection.train, *selection.validation]
+    clips = partial(
+        ClipDataset,
+        shards,
+        clip=job.settings.clip,
+        seed=job.seed,
+        per_video=PRESETS[job.preset].clips,
+        observed=signals.observed(video_ids, settings.augmentation.time_shift, with_targets),
+    )
+    cache_bytes = settings.cache_megabytes * 2**20
+    train = clips(selection.train, augmentation=settings.augmentation, cache_bytes=cache_bytes)
+    validation = clips(selection.validation, augmentation=None) if selection.validation else None
+    return train, validation
+
+
+def _state(job: PretrainJob, description: dict[str, Any]) -> RunState:
+    """Return the checkpoints of the run with this description and today's code."""
+    settings = job.settings.pretraining
+    return RunState(
+        job.state,
+        description,
+        settings.keep_checkpoints,
+        defaults_of() | WITHOUT_GLOBAL_BATCH,
+        extendable=_extendable_sections(job),
+        code=training_code(job.stage, map(job.settings.network.of, job.views), job.preset, settings.loss),
+    )
 
 
 def _callbacks(
@@ -357,25 +381,6 @@ def _networks(job: PretrainJob) -> tuple[dict[str, ViewNetwork], dict[str, Any]]
     return {view: network for view, (network, _) in loaded.items()}, start
 
 
-def _observed(
-    signals: dict[str, SignalShard], selection: Selection, shift: int, with_targets: bool
-) -> list[ObservedClips]:
-    """Return a source of clips for each tracker or sensor, given the shards by view."""
-    ids = [*selection.train, *selection.validation]
-    sources = (list(views) for _, views in groupby(signals, shards_of))
-    return [ObservedClips(signals[views[0]], views, ids, shift, with_targets) for views in sources]
-
-
-def _content(shard: SignalShard, selection: Selection) -> dict[str, str]:
-    """Return a fingerprint of the tracks or sensor data that the training reads."""
-    rows = {
-        video: shard.videos.get(range_of(video)[0]) for video in (*selection.train, *selection.validation)
-    }
-    return {
-        "content": fingerprint([shard.parameters, {video: row and row.crc32 for video, row in rows.items()}])
-    }
-
-
 def _check_sizes(job: PretrainJob, shards: dict[str, ShardSet], selection: Selection) -> None:
     """Refuse frames smaller than the crop now, not in the middle of an epoch or after it."""
     settings = job.settings.pretraining
@@ -397,6 +402,7 @@ def _check_crops(shard_set: ShardSet, view: str, video_ids: Iterable[str], clip:
 def _description(
     job: PretrainJob,
     shards: dict[str, ShardSet],
+    signals: Signals,
     selection: Selection,
     choosing: BestEpochVideos | None,
     world: World,
@@ -427,6 +433,7 @@ def _description(
                 view: {"content": fingerprint([[name, table[name].crc32] for name in ids if name in table])}
                 for view, table in tables.items()
             },
+            **signals.contents(ids),
         },
         "init": {v: sha256_of(job.init / f"{v}.safetensors") for v in job.views} if job.init else None,
     }

@@ -10,7 +10,8 @@ import pytest
 
 from cocon.datasets.manifest import Video
 from cocon.datasets.registry import list_videos
-from cocon.datasets.splits import check_labels, folds_of
+from cocon.datasets.split_checks import check_labels
+from cocon.datasets.splits import folds_of
 from tests.datasets.cases import dataset, refusal
 
 HEADER = "video,label,split,group\n"

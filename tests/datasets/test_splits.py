@@ -8,13 +8,12 @@ from cocon.config.load import parse_settings
 from cocon.config.schema import FolderDataset
 from cocon.datasets.manifest import Video, in_order, read_manifest, write_manifest
 from cocon.datasets.registry import list_videos
+from cocon.datasets.split_checks import check_labels, seen_in_pretraining
 from cocon.datasets.splits import (
-    check_labels,
     evaluated_splits,
     limited_to,
     pretraining_splits,
     pretraining_videos,
-    seen_in_pretraining,
     with_labels_to_choose_by,
 )
 from cocon.errors import ConfigError, DatasetError

@@ -39,12 +39,12 @@ from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
 from cocon.datasets.precomputed import review_precomputed, with_precomputed
 from cocon.datasets.registry import listing_of
+from cocon.datasets.split_checks import seen_in_pretraining
 from cocon.datasets.splits import (
     ANY,
     evaluated_splits,
     limited_to,
     pretraining_videos,
-    seen_in_pretraining,
     stand_apart,
     with_labels_to_choose_by,
 )

@@ -9,7 +9,7 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.own.folder_table import unlisted
 from cocon.datasets.own.unlabelled import FEWEST_TESTED, has_report, why_no_accuracy
 from cocon.datasets.registry import list_videos
-from cocon.datasets.splits import check_labels
+from cocon.datasets.split_checks import check_labels
 from tests.datasets.cases import put
 
 

@@ -10,7 +10,7 @@ from cocon.config import PROGRAM
 from cocon.config.load import load_config
 from cocon.datasets.manifest import Video
 from cocon.datasets.registry import list_videos
-from cocon.datasets.splits import check_labels
+from cocon.datasets.split_checks import check_labels
 from cocon.video import Span
 from cocon.workflow.setup.new_project import start_project
 from tests.datasets.cases import put
