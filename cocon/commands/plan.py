@@ -38,8 +38,8 @@ def run(args: argparse.Namespace) -> None:
     from cocon.planning.amount import roles_of
     from cocon.planning.document import document_of, tables
     from cocon.planning.extraction import add_observed_views, measure_extraction
-    from cocon.planning.rates import measure_steps
     from cocon.planning.stages import plan_class
+    from cocon.planning.training_steps import measure_steps
     from cocon.planning.trial import add_stored_speeds
     from cocon.training.devices import world
     from cocon.workflow.setup.backend_choice import choose_backends

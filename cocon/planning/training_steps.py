@@ -1,9 +1,13 @@
-"""Takes a few steps of a training at its real size, on the frames of a few videos, and measures them."""
+"""Measures a few steps of training and of inference on this machine.
+
+A run's smoke test takes them at their real size, on the frames of a few videos. ``cocon plan`` has no frames
+yet, and takes them on noise.
+"""
 
 import contextlib
 import itertools
 import tempfile
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from pathlib import Path
 from time import perf_counter
@@ -13,8 +17,10 @@ import torch
 from pydantic import Field
 from torch import Tensor
 from torch.utils.data import Dataset
+from torch.utils.flop_counter import FlopCounterMode
 
-from cocon.config.schema import Finetune
+from cocon.config.keys_read import Learning
+from cocon.config.schema import Finetune, Recipe
 from cocon.data.augmentation import to_network_input
 from cocon.data.clips import ClipDataset, Clips
 from cocon.data.loader import workers_watched
@@ -22,11 +28,10 @@ from cocon.data.signal_clips import open_view
 from cocon.errors import ShardError
 from cocon.evaluation.finetune import ClassifierTrainer
 from cocon.evaluation.labelled_clips import LabelledClip, LabelledClips
-from cocon.losses.clip_vectors import ClipQueue
-from cocon.losses.cocon import CoConLoss, canonical_order
+from cocon.losses.cocon import canonical_order
 from cocon.machine.gpu_errors import sized_by
 from cocon.models.classifier import Classifier
-from cocon.models.network import ViewNetwork
+from cocon.planning.costs import Measured, Step
 from cocon.registry.pretrainings import PRESETS, STAGE1
 from cocon.registry.views import view_named
 from cocon.shards import ShardSet
@@ -34,22 +39,72 @@ from cocon.shards.signals import SHARD
 from cocon.training.devices import World
 from cocon.training.initialise import initial_network
 from cocon.training.loop import Loop
+from cocon.training.memory import Footprint, footprint_of, need_of
 from cocon.training.pretrain import PretrainSettings
 from cocon.training.step import in_groups
-from cocon.training.trainer import Trainer
-from cocon.training.trial import ENDLESS, unsaved_run
+from cocon.training.trial import ENDLESS, trainer_on_noise, trial_trainer, unsaved_run
 
 #: The first step also compiles kernels and allocates the optimiser's state, so the fastest one counts.
 _STEPS = 3
 #: The sample is repeated to fill this many steps, so that a loader starts all of its workers.
 _STEPS_PER_EPOCH = 32
 _LOADED_CLIPS = 8
+#: The clips of a step on noise on a CPU, where the time per clip hardly depends on their number.
+_CPU_BATCH = 2
+
+_Work = Callable[[], None]
 
 
 class StepSettings(PretrainSettings):
     """Settings of ``cocon trial train``."""
 
     finetune: Finetune | None = Field(None, description="a fine-tuning to try in the place of a pretraining")
+
+
+# ---------------------------------------------------------------------------------------- on noise
+
+
+def measure_steps(
+    measured: Measured, recipe: Recipe, views: Sequence[str], device: torch.device, *, is_timed: bool
+) -> None:
+    """Add the memory and the steps of both stages and of inference, at the recipe's sizes, to ``measured``.
+
+    Args:
+        measured: what is known so far.
+        recipe: clip, network and pretraining.
+        views: the views, together in stage 2.
+        device: where the steps are taken.
+        is_timed: whether the jobs will run on such a device. Otherwise the operations are counted.
+    """
+    measured.footprints = {view: footprint_of(view, recipe.clip, recipe.network) for view in views}
+    if is_timed and device.type == "cpu":
+        measured.step_threads = torch.get_num_threads()
+    costs = measured.step_seconds if is_timed else measured.step_flops
+    cost_of = partial(_fastest, device=device) if is_timed else _operations
+    trainings = {tuple(views): "stage2"} | {(view,): STAGE1 for view in views}
+    for trained, stage in trainings.items():
+        batch_size = _batch_size(recipe, stage, [measured.footprints[view] for view in trained], device)
+        trainer = trainer_on_noise(recipe, trained, device, stage, batch_size, _STEPS)
+        costs[Step(trained, trains=True)] = cost_of(_training_steps(trainer)) / batch_size
+        if stage == STAGE1:
+            (view,) = trained
+            x_u8_BTCHW = next(iter(trainer.loader)).views[view]
+            passes = _inference_passes(x_u8_BTCHW, view, recipe, device)
+            costs[Step(trained, trains=False)] = cost_of(passes) / batch_size
+
+
+def _batch_size(recipe: Recipe, stage: str, footprints: Sequence[Footprint], device: torch.device) -> int:
+    """Return the clips of a step on noise; on a GPU those of the recipe, or fewer to fit."""
+    if device.type != "cuda":
+        return _CPU_BATCH
+    card = torch.cuda.get_device_properties(device)
+    batch: int = getattr(recipe.pretraining, stage).batch_size
+    if need := need_of(recipe, stage, footprints, bf16=card.major >= 8, labelled=0):
+        return min(batch, max(_CPU_BATCH, need.batch_within(card.total_memory / 2)))
+    return batch
+
+
+# ------------------------------------------------------------------------- on the frames of videos
 
 
 @contextlib.contextmanager
@@ -124,31 +179,17 @@ def _pretrain(
     settings: StepSettings,
     world: World,
 ) -> float:
-    pretraining = settings.pretraining.model_copy(update=ENDLESS)
-    stage = getattr(pretraining, stage_name)
+    stage = getattr(settings.pretraining, stage_name)
     per_step = stage.contrasted_clips(world.size) * stage.accumulate
     clips = ClipDataset(
         shards,
         _repeated(videos, per_step * _STEPS_PER_EPOCH),
         settings.clip,
-        pretraining.augmentation,
+        settings.pretraining.augmentation,
         per_video=PRESETS[preset].clips,
     )
-    queue = None
-    if PRESETS[preset].queues:
-        queue = ClipQueue(list(shards), settings.network.features, pretraining.loss.queue)
-    trainer = Trainer(
-        unsaved_run(world),
-        {view: initial_network(view, settings.network, 0) for view in shards},
-        clips,
-        None,
-        stage=stage,
-        epochs=1,
-        settings=pretraining,
-        loss=CoConLoss(pretraining.loss, preset, queue),
-        stage_name=stage_name,
-    )
-    return _time_steps(trainer, clips, f"pretraining.{stage_name}")
+    trainer = trial_trainer(settings, list(shards), clips, world, stage_name, preset)
+    return _train(trainer, clips, f"pretraining.{stage_name}")
 
 
 def _finetune(
@@ -172,36 +213,16 @@ def _finetune(
     )
     clips.video_ids = _repeated(videos, finetune.batch_size * finetune.accumulate * _STEPS_PER_EPOCH)
     trainer = ClassifierTrainer(unsaved_run(world), classifier, clips, finetune, section=protocol)
-    return _time_steps(trainer, clips, f"evaluation.{protocol}")
+    return _train(trainer, clips, f"evaluation.{protocol}")
 
 
-def _time_steps(loop: Loop[Any], clips: Dataset[Any], section: str) -> float:
-    """Return the seconds per clip of a few steps. ``section`` is where the recipe sets their batch size."""
-    batches_per_step = loop.accumulate * loop.batches_per_loss
-    times = []
-    loop.model.train()
+def _train(loop: Loop[Any], clips: Dataset[Any], section: str) -> float:
+    """Return the seconds per clip of a training. ``section`` is where the recipe sets its batch size."""
     key = f"{section}.batch_size of the recipe, which is {loop.batch_size}"
     with workers_watched(), loop.threads(), sized_by(key):
-        for batches in itertools.islice(in_groups(loop.loader, batches_per_step), _STEPS):
-            for batch in batches:
-                _fill_blank_views(batch)
-            began = perf_counter()
-            loop.optimiser_step(batches).read()  # raises an error unless loss and gradient are finite
-            _wait_for(loop.world.device)
-            times.append(perf_counter() - began)
-            loop.step += 1
-    computing = min(times) / (batches_per_step * loop.batch_size)
-    return _with_loading(computing, clips, loop.workers) / loop.world.size
-
-
-def _fill_blank_views(batch: Clips | LabelledClip) -> None:
-    """Put noise into the views that show nothing, whose gradient through batch norm would be infinite.
-
-    That nobody was found in a few videos says nothing about a training on all of them.
-    """
-    for frames in batch.views.values() if isinstance(batch, Clips) else [batch.frames]:
-        if frames.dtype == torch.uint8 and frames.min() == frames.max():
-            frames.random_(256)
+        seconds = _fastest(_training_steps(loop), loop.world.device)
+    clips_per_step = loop.accumulate * loop.batches_per_loss * loop.batch_size
+    return _with_loading(seconds / clips_per_step, clips, loop.workers) / loop.world.size
 
 
 def _infer(frames: ShardSet, videos: Sequence[str], settings: StepSettings, device: torch.device) -> float:
@@ -210,28 +231,9 @@ def _infer(frames: ShardSet, videos: Sequence[str], settings: StepSettings, devi
         {view: frames}, _repeated(videos, _LOADED_CLIPS), settings.clip, settings.pretraining.augmentation
     )
     x_u8_BTCHW = torch.stack([clips[0, number].views[view] for number in range(len(clips))])
-    x_BNCKHW = to_network_input(x_u8_BTCHW.to(device), view, settings.clip)
-    network = initial_network(view, settings.network, 0).to(device).eval()
-    computing = fastest(partial(encode, network, x_BNCKHW), device) / len(clips)
+    seconds = _fastest(_inference_passes(x_u8_BTCHW, view, settings, device), device)
     workers = torch.get_num_threads() - 1 if device.type == "cuda" else 0
-    return _with_loading(computing, clips, workers)
-
-
-@torch.inference_mode()
-def encode(network: ViewNetwork, x_BNCKHW: Tensor) -> Tensor:
-    """Return the aggregator's state (B, D, S, S) after some clips, which is the work of an evaluation."""
-    return network.context(network.encode(x_BNCKHW))
-
-
-def fastest(work: Callable[[], object], device: torch.device) -> float:
-    """Return the seconds of the fastest of a few calls."""
-    times = []
-    for _ in range(_STEPS):
-        began = perf_counter()
-        work()
-        _wait_for(device)
-        times.append(perf_counter() - began)
-    return min(times)
+    return _with_loading(seconds / len(clips), clips, workers)
 
 
 def _with_loading(computing: float, clips: Dataset[Any], workers: int) -> float:
@@ -244,6 +246,64 @@ def _with_loading(computing: float, clips: Dataset[Any], workers: int) -> float:
     return max(computing, loading / workers) if workers else computing + loading
 
 
-def _wait_for(device: torch.device) -> None:
-    if device.type == "cuda":
-        torch.cuda.synchronize(device)
+# ----------------------------------------------------------------------------- the work and its cost
+
+
+def _training_steps(loop: Loop[Any]) -> Iterator[_Work]:
+    """Yield the first steps of a training, each with its batches already loaded.
+
+    A step raises a ``TrainingDivergedError`` unless its loss and its gradient are finite.
+    """
+
+    def take_step(batches: list[Any]) -> None:
+        loop.optimiser_step(batches).read()
+        loop.step += 1
+
+    loop.model.train()
+    batches_per_step = loop.accumulate * loop.batches_per_loss
+    for batches in itertools.islice(in_groups(loop.loader, batches_per_step), _STEPS):
+        for batch in batches:
+            _fill_blank_views(batch)
+        yield partial(take_step, batches)
+
+
+def _fill_blank_views(batch: Clips | LabelledClip) -> None:
+    """Put noise into the views that show nothing, whose gradient through batch norm would be infinite.
+
+    That nobody was found in a few videos says nothing about a training on all of them.
+    """
+    for frames in batch.views.values() if isinstance(batch, Clips) else [batch.frames]:
+        if frames.dtype == torch.uint8 and frames.min() == frames.max():
+            frames.random_(256)
+
+
+def _inference_passes(x_u8_BTCHW: Tensor, view: str, learning: Learning, device: torch.device) -> list[_Work]:
+    """Return a few passes of a batch through encoder and aggregator, which is the work of an evaluation."""
+    x_BNCKHW = to_network_input(x_u8_BTCHW.to(device), view, learning.clip)
+    network = initial_network(view, learning.network, 0).to(device).eval()
+
+    @torch.inference_mode()
+    def encode() -> None:
+        network.context(network.encode(x_BNCKHW))
+
+    return [encode] * _STEPS
+
+
+def _fastest(repetitions: Iterable[_Work], device: torch.device) -> float:
+    """Return the seconds of the fastest repetition, until the device has finished it."""
+    times = []
+    for work in repetitions:
+        began = perf_counter()
+        work()
+        if device.type == "cuda":
+            torch.cuda.synchronize(device)
+        times.append(perf_counter() - began)
+    return min(times)
+
+
+def _operations(repetitions: Iterable[_Work]) -> float:
+    """Return the floating-point operations of the first repetition; the others have as many."""
+    work = next(iter(repetitions))
+    with FlopCounterMode(display=False) as counter:
+        work()
+    return counter.get_total_flops()

@@ -1,4 +1,7 @@
-"""Training steps on noise: ``cocon plan`` times them, and :mod:`cocon.machine.gpu_check` compares them."""
+"""Trainers for a few steps that save nothing.
+
+:mod:`cocon.planning.training_steps` times these steps, and :mod:`cocon.machine.gpu_check` compares them.
+"""
 
 import tempfile
 from collections.abc import Sequence
@@ -9,11 +12,14 @@ import torch
 from torch import Tensor
 from torch.utils.data import Dataset
 
+from cocon.config.keys_read import Learning
 from cocon.config.schema import Clip, Recipe
-from cocon.data.clips import Clips
+from cocon.data.clips import ClipDataset, Clips
+from cocon.losses.clip_vectors import ClipQueue
 from cocon.losses.cocon import CoConLoss
 from cocon.machine.gpu_check import serve
 from cocon.registry.encoders import TCN_STEPS
+from cocon.registry.pretrainings import PRESETS
 from cocon.registry.views import VIEWS, view_named
 from cocon.training.devices import World
 from cocon.training.initialise import initial_network
@@ -66,33 +72,56 @@ def unsaved_run(world: World) -> RunContext:
         return RunContext(world, 0, RunState(Path(folder), {}), Reporter("trial", silent=True), Loggers(None))
 
 
-def trainer_on_noise(
-    recipe: Recipe, views: Sequence[str], device: torch.device, stage: str, batch_size: int
-) -> tuple[Trainer, Clips]:
-    """Return a trainer of random networks, and a batch of noise for it.
+def trial_trainer(
+    learning: Learning, views: Sequence[str], clips: ClipDataset, world: World, stage: str, preset: str
+) -> Trainer:
+    """Return a trainer of random networks, in training mode and with a constant learning rate.
 
     Args:
-        recipe: the settings of clips, networks and pretraining.
+        learning: the settings of networks and pretraining.
         views: the views that are trained together.
-        device: where they are trained.
+        clips: the training clips.
+        world: the device and the processes.
         stage: ``stage1`` or ``stage2``.
-        batch_size: replaces the batch of the recipe.
+        preset: the terms of the loss.
     """
+    pretraining = learning.pretraining.model_copy(update=ENDLESS)
+    queue = None
+    if PRESETS[preset].queues:
+        queue = ClipQueue(views, learning.network.features, pretraining.loss.queue)
     trainer = Trainer(
-        unsaved_run(World(device)),
-        {view: initial_network(view, recipe.network, 0) for view in views},
-        _Noise(views, recipe.clip, batch_size),  # type: ignore[arg-type]
+        unsaved_run(world),
+        {view: initial_network(view, learning.network, 0) for view in views},
+        clips,
         None,
-        stage=getattr(recipe.pretraining, stage).model_copy(
-            update={"batch_size": batch_size, "global_batch_size": None, "accumulate": 1}
-        ),
+        stage=getattr(pretraining, stage),
         epochs=1,
-        settings=recipe.pretraining.model_copy(update=ENDLESS | {"workers": 0}),
-        loss=CoConLoss(recipe.pretraining.loss, "cpc" if stage == "stage1" else "cocon"),
+        settings=pretraining,
+        loss=CoConLoss(pretraining.loss, preset, queue),
         stage_name=stage,
     )
     trainer.model.train()
-    return trainer, next(iter(trainer.loader))
+    return trainer
+
+
+def trainer_on_noise(
+    recipe: Recipe, views: Sequence[str], device: torch.device, stage: str, batch_size: int, steps: int = 1
+) -> Trainer:
+    """Return a :func:`trial_trainer` with the paper's loss, whose loader has noise for so many steps.
+
+    A step has one batch of ``batch_size`` clips, whatever the recipe says.
+    """
+    one_batch = {"batch_size": batch_size, "global_batch_size": None, "accumulate": 1}
+    stage_settings = getattr(recipe.pretraining, stage).model_copy(update=one_batch)
+    pretraining = recipe.pretraining.model_copy(update={stage: stage_settings, "workers": 0})
+    return trial_trainer(
+        recipe.model_copy(update={"pretraining": pretraining}),
+        views,
+        _Noise(views, recipe.clip, batch_size * steps),  # type: ignore[arg-type]
+        World(device),
+        stage,
+        preset="cpc" if stage == "stage1" else "cocon",
+    )
 
 
 def training(device: torch.device) -> list[Tensor]:
@@ -101,7 +130,8 @@ def training(device: torch.device) -> list[Tensor]:
     def tiny(**settings: Any) -> tuple[Trainer, Clips]:
         # At the paper's temperature the rounding of bfloat16 would show in the loss.
         recipe = Recipe.model_validate(_TINY | {"pretraining": {"loss": {"temperature": 0.2}, **settings}})
-        return trainer_on_noise(recipe, _VIEWS, device, "stage2", 4)
+        trainer = trainer_on_noise(recipe, _VIEWS, device, "stage2", 4)
+        return trainer, next(iter(trainer.loader))
 
     trainer, clips = tiny(amp="off", tf32=False)
     trainer.training_step(clips, 0)["loss"].backward()
