@@ -6,6 +6,7 @@ import subprocess
 import sys
 import time
 from concurrent.futures import ProcessPoolExecutor
+from dataclasses import replace
 from pathlib import Path
 
 import cv2
@@ -16,9 +17,13 @@ from cocon.config.schema import DemoDataset
 from cocon.datasets.demo import ACTIONS, list_videos, truth_path
 from cocon.errors import DatasetError
 from cocon.files import sha256_of
+from cocon.registry.views import COCO_KEYPOINTS
+from cocon.renderer import FRAMES_PER_SECOND
 from cocon.renderer import demo as dataset
-from cocon.renderer.clip import ClipKey, make_clip, person_of
+from cocon.renderer.camera import Filming
+from cocon.renderer.clip import ClipKey, film, make_clip, person_of
 from cocon.renderer.demo import render
+from cocon.renderer.pairs import Role, actor_in
 from cocon.renderer.truth import Truth
 from tests.tables import read_csv
 
@@ -120,12 +125,19 @@ def test_masks_are_people_sized_and_joints_lie_on_them(clips):
     assert np.max(distances) < 12
 
 
-def test_left_is_left(clips):
-    """Seen from the front (nose nearer than ears cannot be told, so by geometry): sides are not swapped."""
-    _, truth = clips["jumping_jack"]
-    left, right = truth.joints[:, 5::2], truth.joints[:, 6::2]
-    order = np.sign(np.median(left[..., 0] - right[..., 0], axis=1))
-    assert abs(order.sum()) == len(order)
+@pytest.mark.parametrize(("facing", "left_side"), [(0, 1), (180, -1)], ids=["front", "back"])
+def test_left_is_left(facing: float, left_side: int) -> None:
+    """The left of a person who faces the camera is on the right of the picture, where x is larger."""
+    key = ClipKey(0, "jumping_jack", subject=1, take=1, frames=4, size=96)
+    filming = replace(Filming.random(key.of_clip("filming")), static=True)
+    seconds = np.arange(key.frames) / FRAMES_PER_SECOND
+    actor = actor_in(key, Role(key.action, across=0, towards=0, facing=facing), filming.azimuth, seconds)
+    _, truth = film(key, [actor], filming, radius=1, aim=actor.hips, flow_every=key.frames)
+    x_TJ = truth.joints[..., 0]
+    for left, name in enumerate(COCO_KEYPOINTS):
+        if name.startswith("left"):
+            right = COCO_KEYPOINTS.index(name.replace("left", "right"))
+            assert (np.sign(x_TJ[:, left] - x_TJ[:, right]) == left_side).all(), name
 
 
 def test_true_flow_warps_the_next_frame_onto_this_one(clips):
