@@ -314,7 +314,7 @@ def _trained(job: FinetuneJob, device: torch.device) -> Iterator[Path]:
         )
         if settings.head == "probe":
             start_from_probe(classifier, clips, shards, settings, device, balanced=balanced)
-    # The states of earlier releases lack some keys.
+    # A stored description that lacks a key was trained with this value of it.
     unrecorded = training_settings(type(settings)()) | {"as_authors": False}
     state = RunState(
         job.state,
@@ -395,7 +395,7 @@ def _description(
         **clip_settings(clip, [job.view], without={"predicted_blocks"}),
         **changed_normalisation([job.view]),
         **read_with({job.view: shards.shards}),
-        **({} if job.settings.mirror else {"mirror": False}),  # states of earlier releases lack the key
+        **({} if job.settings.mirror else {"mirror": False}),  # a stored description leaves the default out
         **({"balance_classes": True} if job.settings.balance_classes else {}),
         "seed": job.seed,
         "encoder": sha256_of(job.checkpoint),

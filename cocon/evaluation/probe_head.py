@@ -85,7 +85,7 @@ def refit_head(
     """
     x_ND = _training_features(classifier, clips, shards, settings, device)
     features = Features.of_vectors(clips.video_ids, x_ND, clips.view, "fine-tuned", "temporal")
-    switches = ClassifierSwitches(legacy_classifier=not balanced)
+    switches = ClassifierSwitches.with_balance(balanced)
     training = TrainingSet({clips.view: features}, clips.labels, groups, switches=switches)
     _, scaler, weight_DC, bias_C, _ = training.classifier(classifier.linear.out_features).probes[clips.view]
     # The regression reads rows of length 1. A linear layer can only divide all by their mean length.

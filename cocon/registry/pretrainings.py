@@ -266,7 +266,7 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
 
 
 class Presets(dict[str, PretrainingMethod]):
-    """Methods by name. For older programs, an assigned tuple of terms is converted to a method."""
+    """Methods by name. An assigned tuple of terms is converted to a method, with a warning."""
 
     def __setitem__(self, name: str, method: PretrainingMethod | Sequence[str]) -> None:
         if not isinstance(method, PretrainingMethod):

@@ -45,7 +45,7 @@ PLUGIN = "plugin"
 _ENCODER = "encoder"
 _METADATA = "cocon"
 _FORMAT = 1
-#: A classifier with ``as_authors`` has this format, since earlier releases would normalise its features.
+#: A classifier with ``as_authors`` has this format, since a reader of format 1 would normalise its features.
 NEWEST_FORMAT = 2
 _SHOWN = 5
 #: mean and deviation of the views in networks whose files do not record them

@@ -178,7 +178,7 @@ class RunState:
     def adopt(self, epochs: float = math.inf) -> None:
         """Take over the checkpoints of the most advanced run that this one continues, unless it has its own.
 
-        That run has another length, or an earlier release described it in other words.
+        That run has another length, or its description leaves out ``usual`` values.
 
         Args:
             epochs: the length of this run. A run that is past it is left alone, and so is a finished run of

@@ -56,6 +56,11 @@ def is_chosen(what: str, folder: Path) -> bool:
     return number(release_of(folder)) >= number(_CHOSEN_SINCE[what])
 
 
+def has_comparable_plugins(release: str | None) -> bool:
+    """Return whether a release's fingerprints of plugins are of the same statements as today's."""
+    return release != "0.12.0"
+
+
 def release_of(folder: Path) -> str:
     """Return the release whose defaults apply to the results in a data set's folder.
 

@@ -70,6 +70,11 @@ class ClassifierSwitches(Section):
     heads: Heads = Field(NO_HEADS, description=HEADS)
     heads_seed: int = Field(0, description="the seed of the heads' training")
 
+    @classmethod
+    def with_balance(cls, balanced: bool) -> Self:
+        """Return the default switches, under which every class weighs the same, or else every clip."""
+        return cls(legacy_classifier=not balanced)
+
 
 class Relations(Section):
     """Do the views agree on which classes are alike? See cocon/evaluation/relations.py."""
