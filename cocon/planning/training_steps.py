@@ -306,4 +306,4 @@ def _operations(repetitions: Iterable[_Work]) -> float:
     work = next(iter(repetitions))
     with FlopCounterMode(display=False) as counter:
         work()
-    return counter.get_total_flops()
+    return float(counter.get_total_flops())
