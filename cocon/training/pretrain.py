@@ -46,10 +46,10 @@ from cocon.training.network_file import (
     load_network,
     save_encoder,
 )
+from cocon.training.observed_views import ObservedViews
 from cocon.training.online_probe import OnlineProbe
 from cocon.training.probe_plan import ProbePlan, plan_probe
 from cocon.training.schedule import depends_on_length
-from cocon.training.signals import Signals
 from cocon.training.source_code import training_code
 from cocon.training.state import RunState
 from cocon.training.switches import Switches
@@ -174,12 +174,12 @@ def pretrain(job: PretrainJob, world: World) -> None:
         for view in job.views
         if view_named(view).is_picture
     }
-    signals = Signals(job.shards, job.views)
-    shards |= signals.of_clips
+    observed = ObservedViews(job.shards, job.views)
+    shards |= observed.of_clips
     for shard_set in shards.values():
         shard_set.check_videos(videos)
     extraction = {view: common_parameters(shard_set.shards) for view, shard_set in shards.items()}
-    extraction |= {view: shard.parameters for view, shard in signals.of_recordings.items()}
+    extraction |= {view: shard.parameters for view, shard in observed.of_recordings.items()}
     selection = select_videos(videos, job.split, shards, settings.validation_fraction, job.seed)
     _report_videos(selection, reporter)
     _check_sizes(job, shards, selection)
@@ -202,8 +202,8 @@ def pretrain(job: PretrainJob, world: World) -> None:
     features = job.settings.network.features
     queue = ClipQueue(job.views, features, settings.loss.queue) if PRESETS[job.preset].queues else None
     loss = CoConLoss(settings.loss, job.preset, queue)
-    train, validation = _clips(job, shards, signals, selection, with_targets=bool(loss.of_measures))
-    state = _state(job, _description(job, shards, signals, selection, choosing, world))
+    train, validation = _clips(job, shards, observed, selection, with_targets=bool(loss.of_measures))
+    state = _state(job, _description(job, shards, observed, selection, choosing, world))
     run = Run(reporter.name, state.key, job.log, state.rows, state.description) if world.leads else None
 
     with contextlib.ExitStack() as stack:
@@ -247,7 +247,11 @@ def _with_filled_batch(job: PretrainJob, videos: int, processes: int, reporter: 
 
 
 def _clips(
-    job: PretrainJob, shards: dict[str, ShardSet], signals: Signals, selection: Selection, with_targets: bool
+    job: PretrainJob,
+    shards: dict[str, ShardSet],
+    observed: ObservedViews,
+    selection: Selection,
+    with_targets: bool,
 ) -> tuple[ClipDataset, ClipDataset | None]:
     """Return the training clips and any validation clips; ``with_targets`` adds those of L_measures."""
     settings = job.settings.pretraining
@@ -258,7 +262,7 @@ def _clips(
         clip=job.settings.clip,
         seed=job.seed,
         per_video=PRESETS[job.preset].clips,
-        observed=signals.observed(video_ids, settings.augmentation.time_shift, with_targets),
+        observed=observed.sources(video_ids, settings.augmentation.time_shift, with_targets),
     )
     cache_bytes = settings.cache_megabytes * 2**20
     train = clips(selection.train, augmentation=settings.augmentation, cache_bytes=cache_bytes)
@@ -402,7 +406,7 @@ def _check_crops(shard_set: ShardSet, view: str, video_ids: Iterable[str], clip:
 def _description(
     job: PretrainJob,
     shards: dict[str, ShardSet],
-    signals: Signals,
+    observed: ObservedViews,
     selection: Selection,
     choosing: BestEpochVideos | None,
     world: World,
@@ -433,7 +437,7 @@ def _description(
                 view: {"content": fingerprint([[name, table[name].crc32] for name in ids if name in table])}
                 for view, table in tables.items()
             },
-            **signals.contents(ids),
+            **observed.contents(ids),
         },
         "init": {v: sha256_of(job.init / f"{v}.safetensors") for v in job.views} if job.init else None,
     }

@@ -15,8 +15,8 @@ if TYPE_CHECKING:
     from cocon.shards.signals import SignalShard
 
 
-class Signals:
-    """The shards of the trained views that are no pictures. A training on videos has none.
+class ObservedViews:
+    """The shards of the trained views of tracks and sensors. A training on videos has none.
 
     Args:
         folder: has a folder of shards per view.
@@ -24,7 +24,7 @@ class Signals:
 
     Attributes:
         of_clips: by view, the signals of clips, which are read like the shards of pictures.
-        of_recordings: by view, the signals of long recordings, from which :meth:`observed` cuts ranges.
+        of_recordings: by view, the signals of long recordings, from which :meth:`sources` cuts ranges.
 
     Raises:
         ShardError: a shard is missing or damaged.
@@ -46,7 +46,7 @@ class Signals:
         else:
             self.of_recordings[view] = SignalShard(folder, shards_of(view))
 
-    def observed(self, video_ids: Sequence[str], shift: int, with_targets: bool) -> list["ObservedClips"]:
+    def sources(self, video_ids: Sequence[str], shift: int, with_targets: bool) -> list["ObservedClips"]:
         """Return a source of blocks for each tracker or sensor of recordings.
 
         The arguments and the errors are those of :class:`~cocon.data.observed.ObservedClips`.
