@@ -29,7 +29,7 @@ PREDICTIONS = "predictions"
 CLIPS = "clips"
 #: The instances of two views.
 PAIRS = "pairs"
-#: A view's instances with the measures of tracks or of a sensor at their times.
+#: A view's instances with the measures of tracks or of a sensor at their times; only L_measures does so.
 MEASURES = "measures"
 #: Whatever a plugin's term computes from the clips, which it encodes itself.
 BATCH = "batch"

@@ -41,7 +41,7 @@ _ROUNDING = 1e-4  # cosines that vary less than this have no correlation
 _CHANCE_BATCHES = 32  # the loss at chance is averaged over so many, where it differs between them
 
 
-class CollapseWarning(Callback):
+class CollapseMonitor(Callback):
     """Logs the terms at chance, and warns in the epoch in which a view collapses.
 
     Args:

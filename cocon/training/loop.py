@@ -63,7 +63,7 @@ class RunContext:
 
 
 class Callback:
-    """Hooks into a :class:`Loop`. Each hook does nothing by default, and is called in every process."""
+    """Hooks into a :class:`Loop`. Each hook does nothing by default, and all but one run in every process."""
 
     def measure_start(self, loop: "Loop[Any]") -> Row:
         """Return measurements before the first step; if there are any, they become a row of epoch 0."""

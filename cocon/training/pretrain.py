@@ -33,7 +33,7 @@ from cocon.registry.views import view_named
 from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters, read_with
 from cocon.training.best_epoch import BestEpoch, BestEpochByProbe, load_best
-from cocon.training.collapse import CollapseWarning, findings
+from cocon.training.collapse import CollapseMonitor, findings
 from cocon.training.devices import World
 from cocon.training.initialise import InitSettings, initial_network
 from cocon.training.log import Reporter, write_log
@@ -296,7 +296,7 @@ def _callbacks(
     def middle_clips(video_ids: Iterable[str], clip: Clip) -> ClipDataset:
         return ClipDataset(train.shards, list(video_ids), clip, None, observed=train.observed)
 
-    callbacks: list[Callback] = [CollapseWarning(loss, networks, train)]
+    callbacks: list[Callback] = [CollapseMonitor(loss, networks, train)]
     if probed:
         callbacks.append(OnlineProbe(probed, middle_clips(probed.videos.labels, probed.clip), networks))
     if choosing:
