@@ -18,10 +18,9 @@ from cocon.models.plugin import TRIAL_BLOCKS, PluginEncoder, PluginModule, block
 from cocon.registry.parts import PARTS, Part
 from cocon.registry.plugins import blamed_on
 from cocon.registry.pretrainings import BATCH, CLIPS, PAIRS, PRESETS, STAGE1, TERMS
-from cocon.training.gradient_cache import EncoderState, refusal_of_caching
+from cocon.training.gradient_cache import EncoderState, check_caching, refusal_of_caching
 from cocon.training.parameter_groups import parameter_groups
 from cocon.training.seeds import seed_python_and_numpy
-from cocon.training.trainer import check_caching
 
 log = logging.getLogger(__name__)
 
@@ -94,8 +93,7 @@ def _try_term(
     def of_batch() -> Tensor:
         videos = [str(number // per_video) for number in range(_VIDEOS * per_video)]
         inputs = {view: torch.rand(len(videos), clip.blocks, *block_shape(view, clip)) for view in views}
-        present = dict.fromkeys(views, torch.ones(len(videos), dtype=torch.bool))
-        return torch.stack([*term.of_batch(inputs, videos, present).values()])
+        return torch.stack([*term.of_batch(inputs, videos, present={}).values()])
 
     def of_rows() -> Tensor:
         rows = {PAIRS: clips * clip.blocks, CLIPS: clips // 2}.get(kind, clips * clip.predicted_blocks)
