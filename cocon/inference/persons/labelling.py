@@ -1,6 +1,7 @@
 """Finds the persons of many videos, and chooses the shape and the length of their crops for a model."""
 
 import logging
+import time
 from collections.abc import Iterator, Sequence
 
 import numpy as np
@@ -10,6 +11,7 @@ from cocon.inference.labeller import Labeller
 from cocon.inference.persons.scene import Scene, find_persons
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.reference import MORE_PERSONS, OTHER_SHAPE
+from cocon.text.terminal import roughly
 from cocon.text.words import counted
 from cocon.video.whole import USUAL_FPS
 
@@ -37,11 +39,15 @@ def crop_aspect(features: FeatureExtractor) -> float:
 def scenes_in_batches(labeller: Labeller, videos: Sequence[Video]) -> Iterator[Sequence[Scene]]:
     """Yield the persons of a batch of videos at a time, and log that they are being labelled."""
     level = logging.DEBUG if labeller.features.machine.quiet else logging.INFO
+    began = time.monotonic()
     for first in range(0, len(videos), _VIDEOS_AT_ONCE):
+        seconds_so_far = time.monotonic() - began
         scenes = find_persons(labeller.features, videos[first : first + _VIDEOS_AT_ONCE], labeller.kept)
         message = f"labelling {counted(sum(len(scene.persons) for scene in scenes), 'person')}"
         if len(scenes) < len(videos):
             message += f" in the videos {first + 1:,} to {first + len(scenes):,} of {len(videos):,}"
+        if first:
+            message += f"; about {roughly(seconds_so_far * (len(videos) / first - 1))} left"
         log.log(level, "%s", message)
         yield scenes
 
