@@ -291,8 +291,7 @@ recipes:
         temperature: 0.07
         cooperation: 1
         earned: 20
-      augmentation: {flow_flip: 0.5, mask_flip: 0.5, pose_flip: 0.5, resized_crop: [rgb],
-        grey: 0, brightness: 0.2, contrast: 0.2, saturation: 0.2, hue: 0}
+      augmentation: {flow_flip: 0.5, mask_flip: 0.5, pose_flip: 0.5}
       amp: bf16
       channels_last_3d: true
     evaluation:

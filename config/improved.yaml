@@ -26,12 +26,6 @@ recipes:
         flow_flip: 0.5
         mask_flip: 0.5
         pose_flip: 0.5
-        resized_crop: [rgb]
-        grey: 0                         # between views, colour is no shortcut that needs hiding
-        brightness: 0.2
-        contrast: 0.2
-        saturation: 0.2
-        hue: 0
     evaluation:
       pretrainings: [random, cmc_sync]
       protocols: [linear, retrieval, finetune_probe]

@@ -6,13 +6,6 @@ changed:
     pretraining.augmentation.flow_flip: 0.5
     pretraining.augmentation.mask_flip: 0.5
     pretraining.augmentation.pose_flip: 0.5
-    pretraining.augmentation.resized_crop:
-    - rgb
-    pretraining.augmentation.grey: 0.0
-    pretraining.augmentation.brightness: 0.2
-    pretraining.augmentation.contrast: 0.2
-    pretraining.augmentation.saturation: 0.2
-    pretraining.augmentation.hue: 0.0
     pretraining.optimiser: muon
     pretraining.decoupled_weight_decay: true
     evaluation.pretrainings:
@@ -45,13 +38,6 @@ changed:
     pretraining.augmentation.flow_flip: 0.5
     pretraining.augmentation.mask_flip: 0.5
     pretraining.augmentation.pose_flip: 0.5
-    pretraining.augmentation.resized_crop:
-    - rgb
-    pretraining.augmentation.grey: 0.0
-    pretraining.augmentation.brightness: 0.2
-    pretraining.augmentation.contrast: 0.2
-    pretraining.augmentation.saturation: 0.2
-    pretraining.augmentation.hue: 0.0
     pretraining.optimiser: muon
     pretraining.decoupled_weight_decay: true
     pretraining.schedule: cosine
