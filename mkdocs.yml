@@ -61,6 +61,7 @@ nav:
           - Clusters and large datasets: cluster.md
   - Project:
       - Contributing: contributing.md
+      - The packages: packages.md
       - Plugins: plugins.md
       - Your own rules: own_rules.md
       - Design decisions: design.md

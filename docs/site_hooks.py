@@ -14,6 +14,7 @@ from mkdocs.structure.files import File, Files
 ROOT_FILES = {
     "README.md": "index.md",
     "CONTRIBUTING.md": "contributing.md",
+    "cocon/README.md": "packages.md",
     ".github/SECURITY.md": "security.md",
     "config.yaml": "config.yaml",
     "CITATION.cff": "CITATION.cff",
@@ -51,7 +52,8 @@ def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
         markdown += "\n## In detail\n" + "".join(f"\n::: {name}\n" for name in _API.findall(markdown))
     if page.file.src_uri == "commands.md":
         markdown += "\n## Options\n" + "".join(map(_options_of, _COMMANDS))
-    folder = "" if page.file.src_uri in ROOT_FILES.values() else "docs"
+    sources = {name: source for source, name in ROOT_FILES.items()}
+    folder = posixpath.dirname(sources[page.file.src_uri]) if page.file.src_uri in sources else "docs"
     lines = _LINK.sub(lambda link: in_site(folder, link[1]), markdown).split("\n")
     return "\n".join(
         _CODE.sub(lambda code: code[0].replace("\\|", "|"), line) if line.startswith("|") else line

@@ -20,8 +20,8 @@ LINK = re.compile(r"\]\(([^)\s]+)\)")
 
 
 def documents(repository: Path) -> list[Path]:
-    folders = (repository, repository / "docs", repository / "config", repository / ".github")
-    return sorted(path for folder in folders for path in folder.glob("*.md"))
+    folders = (".", "docs", "cocon", "config", ".github")
+    return sorted(path for folder in folders for path in (repository / folder).glob("*.md"))
 
 
 def headings(document: Path) -> set[str]:
@@ -160,7 +160,17 @@ def test_contributing_names_files_and_names_that_exist(repository: Path) -> None
     assert [name for name, path in inside if not defines(repository / path, name)] == []
 
 
-@pytest.mark.parametrize("way", ["one video", "one prediction", "one label"])
+def test_every_package_has_its_line(repository: Path) -> None:
+    folder = repository / "cocon"
+    rows = re.findall(r"^\| `(\w+)/` \| (.+) \|$", (folder / "README.md").read_text(), re.M)
+    packages = {path.parent.name for path in folder.glob("*/__init__.py")} | {"program"}  # it has only links
+    assert sorted(name for name, _ in rows) == sorted(packages)
+    named = re.findall(r"`([\w/]+(?:/|\.py))`", " ".join(content for _, content in rows))
+    assert named
+    assert [name for name in named if not (folder / name).exists()] == []
+
+
+@pytest.mark.parametrize("way", ["the paper's run", "one prediction"])
 def test_a_guided_way_names_files_that_exist(repository: Path, way: str) -> None:
     section = (repository / "CONTRIBUTING.md").read_text().split(f"### Follow {way}\n")[1].partition("\n#")[0]
     _, _, *cells = re.findall(r"^\|.*\| (.+) \|$", section, re.M)
