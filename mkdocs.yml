@@ -17,8 +17,7 @@ nav:
       - What CoCon does: introduction.md
       - Your own clips: own_videos.md
       - Read the report: report.md
-      - Rare classes and unknown actions: classes.md
-      - Several labels and explanations: several_labels.md
+      - Classes, labels and explanations: several_labels.md
       - Improve a result: improve.md
       - Label fewer videos: few_labels.md
       - Use a model on another camera: another_camera.md
@@ -27,12 +26,11 @@ nav:
       - A model of RGB alone: rgb_alone.md
       - Persons, labelled videos and streams: watch.md
       - A model in your own program: serve.md
-      - Use the shards in your own code: own_code.md
+      - Your own code: plugins.md
       - The paper's pipeline: reproduce_paper.md
       - When something fails: troubleshooting.md
   - Results:
-      - Clips: results.md
-      - Timelines: results_timelines.md
+      - Accuracy: results.md
       - Speed: speed.md
   - Limits: limits.md
   - Reference:
@@ -56,15 +54,11 @@ nav:
           - Timelines: events.md
       - Running:
           - Reruns: reruns.md
-          - Training: training.md
-          - GPUs: gpu.md
+          - Training and GPUs: training.md
           - Clusters and large datasets: cluster.md
   - Project:
       - Contributing: contributing.md
       - The packages: packages.md
-      - Plugins: plugins.md
-      - Your own rules: own_rules.md
-      - Design decisions: design.md
       - Upgrade: upgrade.md
       - Security: security.md
 

@@ -184,13 +184,16 @@ def test_a_guided_way_names_files_that_exist(repository: Path, way: str) -> None
         ] == []
 
 
-def python_blocks(page: Path) -> list[str]:
-    return re.findall(r"```python\n(.*?)```", page.read_text(), re.S)
+def python_blocks(page: Path, section: str = "") -> list[str]:
+    text = page.read_text()
+    if section:
+        text = text.split(f"\n## {section}\n")[1].partition("\n## ")[0]
+    return re.findall(r"```python\n(.*?)```", text, re.S)
 
 
-def python_of(page: Path) -> str:
-    """The blocks of Python on a page, as one program."""
-    return "\n".join(python_blocks(page))
+def python_of(page: Path, section: str = "") -> str:
+    """The blocks of Python on a page or in one of its sections, as one program."""
+    return "\n".join(python_blocks(page, section))
 
 
 def test_the_api_has_all_that_examples_and_pages_import(repository: Path) -> None:

@@ -1,4 +1,4 @@
-"""The method in one file, and the page on using the shards in one's own code."""
+"""The method in one file, and the manual's section on using the shards in one's own code."""
 
 import runpy
 from pathlib import Path
@@ -82,6 +82,6 @@ def test_the_page_trains_a_network_and_reads_frames(
     monkeypatch.chdir(project)
     torch.manual_seed(0)
     names: dict[str, Any] = {}
-    exec(python_of(repository / "docs/own_code.md"), names)
+    exec(python_of(repository / "docs/plugins.md", "Use the shards"), names)
     assert capsys.readouterr().out == "tensor(1.)\n"
     np.testing.assert_array_equal(names["first_frame"], names["shards"].read("00", [0])[0])

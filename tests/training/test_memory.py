@@ -57,5 +57,6 @@ def test_the_manual_has_the_need_of_the_papers_recipe(repository: Path) -> None:
     recipe = config.recipes["r18_128"]
     each = [footprint_of(view, recipe.clip, recipe.network) for view in config.views]
     needs = [need_of(recipe, "stage2", each, bf16=bf16, labelled=0) for bf16 in (True, False)]
-    row = re.search(r"^\| `r18_128` \| 16 \| (.*) \|$", (repository / "docs" / "gpu.md").read_text(), re.M)
+    page = (repository / "docs" / "training.md").read_text()
+    row = re.search(r"^\| `r18_128` \| 16 \| (.*) \|$", page, re.M)
     assert row[1] == " | ".join(f"{need.bytes / 2**30:.1f} GiB" for need in needs)

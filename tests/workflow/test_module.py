@@ -1,4 +1,4 @@
-"""The workflow as a part of another one: docs/own_rules.md, and what snakedeploy sets up."""
+"""The workflow as a part of another one: docs/plugins.md, and what snakedeploy sets up."""
 
 import csv
 import re
@@ -80,16 +80,13 @@ def test_a_rule_of_one_s_own_reruns_as_in_plain_snakemake(workflow: Workflow, re
 
 @pytest.mark.e2e
 def test_the_manual_s_own_rules_and_its_renamed_module(workflow: Workflow, repository: Path) -> None:
-    example, module = re.findall(
-        r"```snakemake\n(.*?)```", (repository / "docs/own_rules.md").read_text(), re.S
-    )
+    (module,) = re.findall(r"```snakemake\n(.*?)```", (repository / "docs/plugins.md").read_text(), re.S)
     datasets = {"mine": tiny.own_videos(workflow.folder)}
     recipe = with_keys(tiny.RECIPE, {"evaluation.pretrainings": ["random"]})
     workflow.configure({"views": ["rgb"], "datasets": datasets, "recipes": {"tiny": recipe}})
     results = workflow.folder / "results" / "mine"
 
     workflow.snakefile = repository / "examples" / "own_rules.smk"
-    assert workflow.snakefile.read_text() == example
     workflow.run("results/mine/lab/mean_rgb.csv", "results/mine/lab/features_random_rgb.csv")
     features = read_features(results / "features/random/rgb.h5")
     rows = list(csv.reader((results / "lab/features_random_rgb.csv").read_text().splitlines()))
