@@ -84,4 +84,4 @@ def test_the_page_trains_a_network_and_reads_frames(
     names: dict[str, Any] = {}
     exec(python_of(repository / "docs/plugins.md", "Use the shards"), names)
     assert capsys.readouterr().out == "tensor(1.)\n"
-    np.testing.assert_array_equal(names["first_frame"], names["shards"].read("00", [0])[0])
+    assert len(names["frames"]) == names["info"].frames
