@@ -58,7 +58,8 @@ recipes:
   # ---- CoCon on UCF101, ResNet-18 at 128 px (Rai et al., CVPR workshop 2021, arXiv 2104.14764).
   # Command:   snakemake --cores all eval_ucf101 eval_hmdb51
   # Hardware:  1, 2 or 4 GPUs, 64 clips per step (the paper has 4; we have not run it)
-  # Expected:  see docs/results.md#published-results
+  # Expected:  fine-tune top-1, mean of 3 splits (the paper gives no range): UCF101 RGB 70.5 (71.0 in its text),
+  #            ensemble 82.4, random initialisation 46.7; HMDB51 RGB 38.4, ensemble 52.0, random 20.6
   # Masks and poses come from Detectron2 and MMPose where these can run; the authors took both from Detectron2. A run
   # begins by listing its differences from the paper.
   r18_128:
@@ -94,7 +95,7 @@ recipes:
   # ---- CoCon on Kinetics-400, ResNet-18 at 128 px.
   # Command:   snakemake --cores all eval_ucf101_by_kinetics eval_hmdb51_by_kinetics
   # Hardware:  1, 2 or 4 GPUs, 64 clips per step (the paper has 4; we have not run it)
-  # Expected:  see docs/results.md#published-results
+  # Expected:  fine-tune top-1 (the paper, two views): UCF101 RGB 71.6, ensemble 78.1; HMDB51 RGB 46.0, ensemble 52.0
   r18_128_kinetics:
     extraction:
       <<: *extraction
@@ -120,7 +121,7 @@ recipes:
   # ---- CoCon on Kinetics-400 at 224 px.
   # Command:   snakemake --cores all eval_ucf101_224 eval_hmdb51_224
   # Hardware:  4 GPUs (the paper's; we have not run it)
-  # Expected:  see docs/results.md#published-results
+  # Expected:  fine-tune top-1 (the paper, two views): UCF101 RGB 79.1, ensemble 82.0; HMDB51 RGB 48.5, ensemble 53.1
   r34_224_kinetics:
     extraction: {<<: *extraction, rgb: {short_side: 256}, flow: *kinetics_flow}
     clip: *clip_224
