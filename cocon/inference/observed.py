@@ -19,6 +19,7 @@ from cocon.datasets.partners.placing import place_signals
 from cocon.datasets.partners.search import PartnerSearch, ViewSource
 from cocon.datasets.precomputed import with_precomputed
 from cocon.errors import ConfigError, DatasetError
+from cocon.inference.compat.signals import as_in_training
 from cocon.inference.readings import MAIN_CAMERA, reading_for, split_frame_rate, with_readings
 from cocon.inference.saved_model.config import ModelConfig
 from cocon.inference.views.observed import ObservedModel
@@ -163,7 +164,7 @@ def _warn_about_camera(source: ViewSource, files: Mapping[Path, Path], search: P
 def _checked(source: ViewSource, files: dict[str, SignalFile], model: Trained) -> dict[str, SignalFile]:
     """Return the files of recordings as the model reads them. Those beside videos have to fit it."""
     measures = model.observed[source.name].measures
-    files = _as_in_training(files, measures)
+    files = as_in_training(files, measures)
     for file in files.values() if source.folder else ():
         measures.layout.places_of(file.outline.layout, file.path, "the model")
     return files
@@ -207,31 +208,6 @@ def _options(measures: Measures, given: GivenViews) -> ReadOptions:
         return options
     # A channel of the model stays one, even if it looks like a counter in a new file.
     return options.with_defaults(dict.fromkeys(measures.layout.names, "channel"))
-
-
-def _as_in_training(files: dict[str, SignalFile], measures: Measures) -> dict[str, SignalFile]:
-    """Read the files as release 0.9.0 did, if only that gives the points which its model has learned."""
-    if not files or not measures.options.legacy:
-        return files
-    legacy = {name: replace(file, options=file.options._replace(legacy=True)) for name, file in files.items()}
-    for name, file in files.items():
-        if _fits(file, measures):
-            break
-        if _fits(legacy[name], measures):
-            log.warning(
-                "the model was trained by a release that misread the animals or columns of files such as %s, "
-                "so they are read in that way; `cocon run --new-defaults` retrains it",
-                file.path,
-            )
-            return legacy
-    return files
-
-
-def _fits(file: SignalFile, measures: Measures) -> bool:
-    try:
-        return measures.layout.holds(file.outline.layout)
-    except DatasetError:
-        return False
 
 
 def _offset(view: str, video: Video, read_offsets: Callable[[Path], Offsets]) -> float | None:

@@ -54,7 +54,7 @@ class Measures(BaseModel, frozen=True):
     subject: Keypoints | Channels
     means: tuple[tuple[float, ...], ...] = ()
     deviations: tuple[tuple[float, ...], ...] = ()
-    options: ReadOptions = ReadOptions(legacy=True)
+    options: ReadOptions = ReadOptions(literal=True)
     usually_missing: tuple[float, ...] = ()
     in_pixels: bool = True
     file_rate: float | None = None
@@ -76,7 +76,7 @@ class Measures(BaseModel, frozen=True):
         rate = statistics.median_high(rate_of(np.asarray(signal.times_N)) for signal in signals)
         subject: Keypoints | Channels
         if signals[0].is_keypoints:
-            subject = Keypoints.fit(signals, 0.0 if options.legacy else training_threshold(signals))
+            subject = Keypoints.fit(signals, training_threshold(signals) if options.repairs_tracks else 0.0)
         else:
             signals = without_glitches(signals)
             subject = Channels.fit(signals)

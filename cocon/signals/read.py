@@ -59,7 +59,7 @@ def read_signal(path: Path, options: ReadOptions = DEFAULT_OPTIONS) -> Signal:
         raise DatasetError(f"{path} cannot be read: {error.strerror or error}") from None
     if options.region and signal.is_keypoints:
         signal = _animals_in(Region(*options.region), signal, path)
-    return joined_tracks(signal, with_untracked=not options.legacy)
+    return joined_tracks(signal, with_untracked=options.repairs_tracks)
 
 
 def _read_any_format(path: Path, options: ReadOptions) -> Signal:

@@ -37,7 +37,7 @@ def files_in(
     Raises:
         DatasetError: two files belong to one recording.
     """
-    paths = signal_files(folder, legacy=options.legacy)
+    paths = signal_files(folder, prefers_corrected=options.repairs_tracks)
     if table and table.resolve() != folder.resolve():
         paths = [path for path in paths if not path.resolve().is_relative_to(table.resolve())]
     by_recording: dict[Path, Path] = {}

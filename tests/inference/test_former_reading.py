@@ -5,7 +5,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from cocon.inference.observed import _as_in_training
+from cocon.inference.compat.signals import as_in_training
 from cocon.signals.clock import DEFAULT_OPTIONS, SignalFile
 from cocon.signals.layout import Layout
 from cocon.signals.measures import Measures
@@ -20,9 +20,9 @@ def test_files_get_the_reading_that_fits_the_model(
     np.savetxt(
         path, np.random.default_rng(0).uniform(10, 90, (200, 6)), "%.2f", ",", header=header, comments=""
     )
-    legacy = DEFAULT_OPTIONS._replace(legacy=True)
-    trained_on = SignalFile(path, 20, options=legacy).read()
+    literal = DEFAULT_OPTIONS._replace(literal=True)
+    trained_on = SignalFile(path, 20, options=literal).read()
     arranged = Layout.of(trained_on).arranged(trained_on, path, "the model")
-    files = _as_in_training({"a": SignalFile(path, 20)}, Measures.fit([arranged], 0.2, legacy))
+    files = as_in_training({"a": SignalFile(path, 20)}, Measures.fit([arranged], 0.2, literal))
     np.testing.assert_array_equal(files["a"].read().values_NPD, trained_on.values_NPD)
     assert ("misread" in caplog.text) == was_misread

@@ -185,6 +185,11 @@ class _Dataset(Section):
         return {name: view.files for name, view in self.observed.items() if view.files and view.is_video}
 
     @property
+    def corrects_skeletons(self) -> bool:
+        """Whether NTU's furniture is left out, and MediaPipe's hands are moved to the depth of the wrists."""
+        return not self.legacy_skeletons
+
+    @property
     def published_views(self) -> dict[str, str]:
         """The source of each pretrained model by its view: the ``published_models``, and any pinned one
         that only ``model_views`` names.
@@ -569,6 +574,11 @@ class FolderDataset(OwnDataset):
     def is_multi_label(self) -> bool:
         """Whether ``multi_label`` is set, or ``columns`` names a separator or several columns of labels."""
         return not self.untrimmed and (self.multi_label or self.columns.imply_several_labels)
+
+    @property
+    def literal_signals(self) -> bool:
+        """Whether tracks and sensors are taken as they stand; see :mod:`cocon.signals.options`."""
+        return self.legacy_signals
 
     @property
     def idle(self) -> dict[str, str]:

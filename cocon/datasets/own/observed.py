@@ -98,7 +98,7 @@ def observed_files(
             files = {clip: file for clip, file in files.items() if not _is_empty(file)}
         else:
             _check_has_values(settings, name, files.values())
-        if isinstance(settings, FolderDataset) and (are_clips or not settings.legacy_signals):
+        if isinstance(settings, FolderDataset) and (are_clips or not settings.literal_signals):
             files = _without_labels(files, settings, classes)
         by_view[name] = files
     if all(by_view.values()):
@@ -185,8 +185,8 @@ def read_options(settings: Dataset, view: str) -> ReadOptions:
     roles = settings.observed[view].read_as or {}
     return ReadOptions(
         tuple(sorted(roles.items())),
-        legacy=isinstance(settings, FolderDataset) and settings.legacy_signals,
-        corrects_skeletons=not settings.legacy_skeletons,
+        literal=isinstance(settings, FolderDataset) and settings.literal_signals,
+        corrects_skeletons=settings.corrects_skeletons,
     )
 
 

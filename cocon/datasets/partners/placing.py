@@ -293,7 +293,7 @@ def _aligned(
     aligned = {}
     for view in sorted(files, key=lambda view: (files[view].offset is None, not files[view].ends_at(end))):
         file = files[view]
-        if file.offset is None and not file.options.legacy:
+        if file.offset is None and file.options.reads_clocks:
             file = _placed_by_clock(file, anchors, view, end)
         if math.isfinite(end) and not file.ends_at(end):
             _check_may_end_apart(file, view, recording, end)

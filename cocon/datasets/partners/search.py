@@ -117,7 +117,7 @@ class PartnerSearch:
         return signals
 
     def _pair_signals(self, source: ViewSource, folder: Path) -> Pairs:
-        files = self._besides_videos(signal_files(folder, legacy=source.options.legacy))
+        files = self._besides_videos(signal_files(folder, prefers_corrected=source.options.repairs_tracks))
         if self.table and self.table.resolve() != folder.resolve():
             tables = set(map(os.path.realpath, signal_files(self.table)))
             files = [file for file in files if os.path.realpath(file) not in tables]

@@ -1,1 +1,1 @@
-"""Reads what the predictions of earlier releases have left unfinished."""
+"""Supports the models of earlier releases, and the predictions that these have left unfinished."""

@@ -32,7 +32,7 @@ def split_individuals(names: Sequence[str], columns: Columns) -> dict[str, tuple
     keys = _split(_SIMBA_NUMBER, names)
     if is_simba and len(keys) == len(names):  # Beside other points, Tail_1 and Tail_2 are of one animal.
         return keys
-    if columns.options.legacy:
+    if not columns.options.finds_individuals:
         return {}
     for pattern in _ANY_NAMES:
         matches = [match for match in map(pattern.fullmatch, names) if match]

@@ -62,7 +62,7 @@ def convert_clock_times(
     has_stopwatch_times = False
     for recording, rows in recordings.items():
         file = signal_at(context.names.folder / recording)
-        if file and not file.options.legacy:
+        if file and file.options.reads_clocks:
             _subtract_counter(rows, times, file, export)
             has_stopwatch_times |= any(_is_stopwatch_time(cells[times.start]) for _, cells in rows)
             dated += filter(None, (_dated_row(where, cells, times, file) for where, cells in rows))

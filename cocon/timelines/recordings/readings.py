@@ -32,7 +32,7 @@ def annotations_of(settings: FolderDataset) -> Reading | None:
     key = repr((settings.table.absolute(), settings.videos, settings.columns, settings.literal_labels))
     key += repr(current_reading())
     if view := settings.in_place_of_videos:  # Events are placed by the clocks of these files.
-        key += repr((settings.observed[view], settings.legacy_signals))
+        key += repr((settings.observed[view], settings.literal_signals))
     may_be_clips = not settings.untrimmed and (key, False) not in cache
     if may_be_clips and only_seems_to_have_times(settings.table, settings.videos, settings.columns):
         return None

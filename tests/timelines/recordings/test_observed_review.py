@@ -257,7 +257,7 @@ def test_a_later_h5_of_a_tracker_is_preferred_and_forms_that_differ_are_named() 
     for path in (csv, h5):
         write(str(path))
     os.utime(csv, (0, 0))
-    assert (signal_files(csv.parent), signal_files(csv.parent, legacy=True)) == ([h5], [csv])
+    assert (signal_files(csv.parent), signal_files(csv.parent, prefers_corrected=False)) == ([h5], [csv])
     write_sensor("acc", range(60))
     write("acc/a.txt", "time,x", "0,0.5", "1,0.5")
     assert "its .txt file differs, and is not read" in review(dataset())

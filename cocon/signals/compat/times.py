@@ -17,7 +17,7 @@ from cocon.text.times import parse_time
 _TIME_OF_DAY = re.compile(r"(\d+:\d\d(?::\d\d)?)(?:[.,](\d+)|:(\d{3}))?(?![\d:])( ?[ap]m)?", re.I)
 
 
-def legacy_seconds(cells: list[str]) -> NDArray[np.float64]:
+def literal_seconds(cells: list[str]) -> NDArray[np.float64]:
     """Return the seconds of each cell, NaN for an empty one.
 
     Raises:
