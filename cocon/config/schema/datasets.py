@@ -185,6 +185,16 @@ class _Dataset(Section):
         return {name: view.files for name, view in self.observed.items() if view.files and view.is_video}
 
     @property
+    def pairs_by_words(self) -> bool:
+        """Whether files find their videos by the rules of :mod:`cocon.datasets.partners.compat.pairing`."""
+        return self.legacy_pairing
+
+    @property
+    def always_stretches(self) -> bool:
+        """Whether a clip's other files are stretched over it, whatever their times and offsets."""
+        return self.legacy_pairing
+
+    @property
     def corrects_skeletons(self) -> bool:
         """Whether NTU's furniture is left out, and MediaPipe's hands are moved to the depth of the wrists."""
         return not self.legacy_skeletons

@@ -30,7 +30,7 @@ from cocon.datasets.own.following import FollowedTable, follow_folders, is_follo
 from cocon.datasets.own.ranges import with_ranges
 from cocon.datasets.own.unlabelled import with_unlabelled
 from cocon.datasets.partners.cameras import without_other_media
-from cocon.datasets.partners.compat import pair_by_words
+from cocon.datasets.partners.compat.pairing import pair_by_words
 from cocon.datasets.partners.pairing import pair_files
 from cocon.datasets.published import Source
 from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
@@ -118,17 +118,17 @@ def _naming_files(settings: FolderDataset, rows: list[Row]) -> list[Row]:
     """
     folder = settings.videos
     view = settings.in_place_of_videos
-    if not (view or settings.legacy_pairing):
+    if not (view or settings.pairs_by_words):
         rows = _with_completed_names(settings, rows)
     cells = [row["video"] for _, row in rows]
     places = {cell: place_of(folder, cell)[1] for cell in cells if view or not os.path.splitext(cell)[1]}
     exists = os.path.isfile if view else os.path.lexists
     takes = [path for cell, path in places.items() if cell and not (exists(path) or signal_at(path))]
-    if not takes or (settings.legacy_pairing and not view):
+    if not takes or (settings.pairs_by_words and not view):
         return rows
     present = signals_below(folder) if view else without_other_media(list(videos_below(folder)))
     unnamed = sorted(set(present) - {place_of(folder, cell)[1] for cell in cells})
-    if settings.legacy_pairing:
+    if settings.pairs_by_words:
         paths = {os.path.relpath(path, folder): path for path in takes}
         files = {paths[name]: file for name, file in pair_by_words(paths, unnamed, folder, view).items()}
     else:

@@ -118,7 +118,7 @@ def _find_partners(settings: Dataset, videos: Sequence[Video]) -> Partners:
         offsets.check_names(settings.observed, [video.path for video in videos])
 
     def offset_of(view: str, video: Video) -> float | None:
-        if are_clips and settings.legacy_pairing:
+        if are_clips and settings.always_stretches:
             return None
         in_row = offset_in(video.cells, view, video.origin)
         return offsets.get(view, video.path, video.id) if in_row is None else in_row
@@ -136,7 +136,7 @@ def _find_partners(settings: Dataset, videos: Sequence[Video]) -> Partners:
         home,
         table,
         strict=not are_clips,
-        legacy=settings.legacy_pairing,
+        by_words=settings.pairs_by_words,
         known_pairs=partial(known_pairs, settings),
     )
     return search.find(sources)

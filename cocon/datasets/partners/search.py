@@ -10,7 +10,7 @@ from typing import NamedTuple
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.layout import layout_to_train
 from cocon.datasets.partners.cameras import holds_view, offset_by_names, video_files, with_offset
-from cocon.datasets.partners.compat import pair_by_words, pair_signals_of_recordings
+from cocon.datasets.partners.compat.pairing import pair_by_words, pair_signals_of_recordings
 from cocon.datasets.partners.names import Naming
 from cocon.datasets.partners.pairing import Pairs, pair_files
 from cocon.datasets.partners.placing import FilesByView
@@ -69,7 +69,8 @@ class PartnerSearch:
         home: the folder of the videos, if they have one.
         table: their labels or events, which may lie among the files.
         strict: whether every file of a tracker or a sensor has to belong to a video.
-        legacy: whether to pair as releases up to 0.12.0 did.
+        by_words: whether to pair by :mod:`cocon.datasets.partners.compat.pairing`, which takes no offset from
+            the names of files, and no layout for clips.
         known_pairs: given a view's name, the videos and its files, returns the pairs of earlier runs.
     """
 
@@ -78,7 +79,7 @@ class PartnerSearch:
     home: Path | None = None
     table: Path | None = None
     strict: bool = False
-    legacy: bool = False
+    by_words: bool = False
     known_pairs: Callable[[str, Collection[Path], Collection[Path]], dict[Path, Path]] | None = None
 
     def find(self, sources: Sequence[ViewSource]) -> Partners:
@@ -101,7 +102,7 @@ class PartnerSearch:
         second_videos = {}
         for path, video in {video.path: video for video in self.videos if video.path in files}.items():
             offset = self.offset_of(source.name, video)
-            if offset is None and not self.legacy:
+            if offset is None and not self.by_words:
                 offset = offset_by_names(files[path], path, source.name)
             second_videos[path] = with_offset(files[path], offset, path, source.rate)
         return second_videos
@@ -146,7 +147,7 @@ class PartnerSearch:
         }
         paired, naming = self._pair(source, folder, list(in_table.values()) or self._besides_videos(files))
         # The camera's own layout may give its regions the ids of the recordings.
-        ignores_layout = among_files or (self.legacy and not self.strict)
+        ignores_layout = among_files or (self.by_words and not self.strict)
         layout = {} if ignores_layout else {video.id: video.path for video in layout_to_train(folder)}
         laid_out = {video.path: layout[_id_of(video)] for video in self.videos if _id_of(video) in layout}
         return Pairs(paired | in_table | laid_out, naming)
@@ -188,8 +189,8 @@ class PartnerSearch:
             if len(names) == 1:
                 return Pairs(dict.fromkeys(names, folder), Naming())
             folder = folder.parent
-        if self.legacy:
-            return Pairs(self._former_pairs(source, folder, files), Naming())
+        if self.by_words:
+            return Pairs(self._pair_by_words(source, folder, files), Naming())
         pair = partial(pair_files, folder=folder, view=source.name, home=self.home, naming=source.naming)
         by_name, naming = pair(names.values(), files)
         paired = {path: by_name[name] for path, name in names.items() if name in by_name}
@@ -204,8 +205,8 @@ class PartnerSearch:
                 paired[path] = Footage((by_other_name[name],), Footage.of(path).region).path
         return Pairs(paired, naming if by_name else other_naming)
 
-    def _former_pairs(self, source: ViewSource, folder: Path, files: Sequence[Path]) -> dict[Path, Path]:
-        """Pair as releases up to 0.12.0 did, in which only recordings were ``strict``."""
+    def _pair_by_words(self, source: ViewSource, folder: Path, files: Sequence[Path]) -> dict[Path, Path]:
+        """Pair by the words in the names. With these rules, only recordings are ``strict``."""
         if self.strict and not source.is_video:
             return pair_signals_of_recordings(self.videos, files, folder)
         paths = {}

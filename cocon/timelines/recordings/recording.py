@@ -62,7 +62,7 @@ def recordings_of(settings: FolderDataset, rows: Sequence[Video]) -> dict[str, R
             )
     videos = [Video(name, path, "", name, {}) for name, path in files.items()]
     for name, folder in settings.second_cameras.items():
-        videos = without_second_videos(videos, name, folder, legacy=settings.legacy_pairing)
+        videos = without_second_videos(videos, name, folder, by_view_name=settings.pairs_by_words)
     files = {video.id: video.path for video in videos}
     rows_of: dict[str, list[Video]] = defaultdict(list)
     for row in rows:

@@ -128,7 +128,7 @@ class VideoLists:
                 review_numbering(settings, list(files.values()), view)
             if settings.observed and settings.form == CLIPS and self.look:
                 _review_observed_views(settings, listing)
-            if settings.legacy_pairing and self.look:
+            if settings.pairs_by_words and self.look:
                 _warn_of_misreading(self.config.results / dataset, settings, listing)
         # They stay until the end: the garbage collector need not scan them while jobs are planned.
         gc.freeze()
@@ -438,7 +438,7 @@ def _review_observed_views(settings: Dataset, listing: Listing) -> None:
 
 
 def _warn_of_misreading(results: Path, settings: Dataset, listing: Listing) -> None:
-    from cocon.datasets.partners.misread import first_misreading  # it loads all readers
+    from cocon.datasets.partners.compat.misread import first_misreading  # it loads all readers
 
     if fault := first_misreading(settings, listing):
         notice = (

@@ -99,7 +99,7 @@ def observed_settings(project: Project, dataset: str) -> Document:
             keys["training_only"] = True
     settings = {"observed": observed, "untrimmed": section.form != CLIPS}
     namings = project.lists.listing(dataset).namings
-    if namings and not section.legacy_pairing:
+    if namings and not section.pairs_by_words:
         settings["namings"] = {view: changed_keys(naming) for view, naming in namings.items()}
     return settings
 

@@ -14,7 +14,7 @@ from cocon.config.compat.releases import keep_release
 from cocon.config.load import load_config
 from cocon.datasets.frame_folders import review_numbering
 from cocon.datasets.given_views import GivenViews
-from cocon.datasets.partners.misread import first_misreading
+from cocon.datasets.partners.compat.misread import first_misreading
 from cocon.datasets.partners.review import doubts_about_pairing, files_by_video
 from cocon.datasets.registry import listing_of
 from cocon.shards import ShardSet
