@@ -59,7 +59,7 @@ def _joined(
         if not takes_any_table(stored) or (is_begun and (has_last_list or is_configured)):
             raise DatasetError(f"the project {name} was begun with a single table")
     columns = (stored.columns if stored else Columns()).changed_by(choices.columns)
-    reader = LabelReader(columns, legacy=not is_chosen("labels", config.results / name))
+    reader = LabelReader(columns, infers_form=is_chosen("labels", config.results / name))
     rows, splits = join_lists(splits, folder, reader)
 
     sources = " and ".join(f"{path} as the split '{split}'" for path, split in splits.items())

@@ -591,6 +591,21 @@ class FolderDataset(OwnDataset):
         return self.legacy_signals
 
     @property
+    def strict_splits(self) -> bool:
+        """Whether folders of splits need exact names; see :mod:`cocon.datasets.own.levels`."""
+        return self.legacy_folders
+
+    @property
+    def infers_form_of_labels(self) -> bool:
+        """Whether the cells of a table may show what form it has; see :mod:`cocon.datasets.labels.reader`."""
+        return not self.legacy_labels
+
+    @property
+    def splits_by_label_sets(self) -> bool:
+        """Whether all labels of a clip decide its role, and not only the rarest one."""
+        return not self.legacy_labels
+
+    @property
     def idle(self) -> dict[str, str]:
         """The keys without effect, including those for recordings in a data set of clips, and vice versa."""
         keys = (

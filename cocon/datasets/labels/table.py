@@ -20,7 +20,12 @@ _TITLES_OF_LABELS = ("label", "labels", "label name", "class", "class name", "ca
 
 @contextlib.contextmanager
 def open_videos(
-    path: Path, folders: Sequence[Path], columns: Columns, *, also: Collection[str] = (), legacy: bool = False
+    path: Path,
+    folders: Sequence[Path],
+    columns: Columns,
+    *,
+    also: Collection[str] = (),
+    infers_form: bool = True,
 ) -> Iterator[Table]:
     """Open a table of clips, and call its column of videos "video" if it has one.
 
@@ -29,7 +34,7 @@ def open_videos(
         folders: where its videos may lie.
         columns: the columns that the user has named.
         also: further titles by which its header is found.
-        legacy: the data set's ``legacy_labels``.
+        infers_form: see :func:`name_numbers_of_list`.
 
     Raises:
         DatasetError: the file is no table, or lacks a column that the user has named.
@@ -37,7 +42,7 @@ def open_videos(
     with open_clips(path, dict.fromkeys(also, ()) | dict(known_names(columns)), folders, columns) as opened:
         table = opened
         if opened.is_list:
-            name_numbers_of_list(table, folders, columns, legacy=legacy)
+            name_numbers_of_list(table, folders, columns, infers_form=infers_form)
         elif of_ids := list_of_ids(opened, folders):
             table = of_ids
         elif not name_by_titles(table, columns) and not named(table.columns, columns.names):
@@ -60,10 +65,10 @@ def name_asked_labels(table: Table, columns: Columns) -> None:
         table.rename(asked[columns.label[0]], "label")
 
 
-def name_usual_labels(table: Table, *, legacy: bool) -> None:
+def name_usual_labels(table: Table, *, infers_form: bool) -> None:
     """Make the column "label" of one with a usual title, or of a column for each class, if there is any.
 
-    With ``legacy``, a usual title always wins.
+    Without ``infers_form``, a usual title always wins.
 
     Raises:
         DatasetError: several columns may be meant, or that of a class has a stray value.
@@ -71,7 +76,7 @@ def name_usual_labels(table: Table, *, legacy: bool) -> None:
     if "label" in table.columns:
         return
     has_videos = "video" in table.columns
-    may_be_class = has_videos and not legacy and not named(table.columns, _TITLES_OF_LABELS)
+    may_be_class = has_videos and infers_form and not named(table.columns, _TITLES_OF_LABELS)
     classes = class_columns(table, is_strict=False) if may_be_class else []
     # Beside a single other column of 0 and 1, it more likely holds two classes, and the other a remark.
     is_among_classes = len(classes) > 2 and not usual_column(table, "label", but=classes)

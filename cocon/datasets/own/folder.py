@@ -87,7 +87,7 @@ def list_videos(settings: FolderDataset) -> list[Video]:
         return videos
     if not settings.is_multi_label:
         return with_dealt_roles(settings, videos, "group" in columns)
-    if not (settings.folds or settings.legacy_labels):
+    if settings.splits_by_label_sets and not settings.folds:
         return with_kept_split_of_sets(settings, videos, "group" in columns)
     strata = rarest_labels([video.label for video in videos])
     stand_ins = [replace(video, label=label) for video, label in zip(videos, strata, strict=True)]
@@ -235,7 +235,7 @@ def select_columns(settings: FolderDataset, table: Table) -> RangeColumns | None
 def _rows_from_folders(settings: FolderDataset) -> tuple[list[str], list[Row], None]:
     """Derive a table from the folder structure, and return it like :func:`in_table`."""
     table = table_from_folder(
-        settings.videos, all_formats=settings.all_formats, legacy=settings.legacy_folders
+        settings.videos, all_formats=settings.all_formats, strict_splits=settings.strict_splits
     )
     if settings.folds and table.split_by_folders:
         raise DatasetError(

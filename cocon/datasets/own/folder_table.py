@@ -128,7 +128,7 @@ class FolderTable:
 
 
 def table_from_folder(
-    folder: Path, *, all_formats: bool = True, by_content: bool = False, legacy: bool = False
+    folder: Path, *, all_formats: bool = True, by_content: bool = False, strict_splits: bool = False
 ) -> FolderTable:
     """Find the videos below a folder, and derive their classes, roles and groups from their paths.
 
@@ -150,7 +150,7 @@ def table_from_folder(
         by_content: decode a few frames of each video, to keep copies and clips of one recording together
             (:mod:`cocon.datasets.own.recordings`). Otherwise the result depends only on the paths, and a
             class that is not tested loses its label.
-        legacy: see :class:`~cocon.datasets.own.levels.FolderLevels`.
+        strict_splits: see :class:`~cocon.datasets.own.levels.FolderLevels`.
 
     Raises:
         DatasetError: the folder is missing or has no videos.
@@ -164,7 +164,7 @@ def table_from_folder(
             f"{folder} has no videos" + (f": {left_out_in_words(left_out)}" if left_out else ""),
             "put them into a folder per class: walking/a.mp4, or numbered images as walking/a/001.jpg",
         )
-    places = FolderLevels.of(videos, legacy=legacy).places(videos)
+    places = FolderLevels.of(videos, strict_splits=strict_splits).places(videos)
     if by_content:  # the reader of the written table would take these for empty cells
         places = [place._replace(label="") if place.label in EMPTY else place for place in places]
     if len({place.label for place in places} - {""}) < 2:
@@ -211,14 +211,14 @@ def _table_of_places(
 
 
 def table_from_videos(
-    videos: Sequence[Video], *, multi_label: bool = False, legacy: bool = False
+    videos: Sequence[Video], *, multi_label: bool = False, by_label_sets: bool = True
 ) -> tuple[Path, FolderTable]:
     """Split videos that have their labels, as :func:`table_from_folder` splits a folder by content.
 
     Args:
         videos: the videos in any order. A ``group`` that is empty or equals the id is ignored.
         multi_label: whether their labels are cells of :mod:`cocon.datasets.labels.sets`.
-        legacy: the data set's ``legacy_labels``.
+        by_label_sets: whether all labels of such a video decide its role, and not only the rarest one.
 
     Returns:
         The absolute folder that all of them are below, and their table.
@@ -244,7 +244,7 @@ def table_from_videos(
     # Ranges of one file would look like copies of each other.
     are_whole_files = not any(video.span for video in videos)
     table = _build_table(folder, files, labels, groups, split, by_content=are_whole_files, rare_classes=True)
-    if multi_label and not legacy:
+    if multi_label and by_label_sets:
         roles = deal_label_sets([row.group for row in table.rows], cells)
         dealt = (replace(row, split=role) for row, role in zip(table.rows, roles, strict=True))
         table = replace(table, rows=tuple(dealt))

@@ -4,7 +4,9 @@ import re
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import PurePosixPath
-from typing import NamedTuple, Self
+from typing import Annotated, NamedTuple, Self
+
+from pydantic import Field
 
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, role_of
 
@@ -42,8 +44,8 @@ class FolderLevels:
         above_classes: further folders that all videos are in, above those of the classes.
         has_classes: whether the next level has at least two folders, which are the classes.
         above_groups: further folders that all videos are in, between their class and their group.
-        legacy: whether the folders are read as by release 0.13.0, which knew only the exact names of splits
-            and expected labels in a test folder.
+        strict_splits: whether the folder of a split needs the exact name of its role, and a test folder the
+            same levels as the others.
     """
 
     outermost: Folders = ()
@@ -52,20 +54,22 @@ class FolderLevels:
     above_classes: Folders = ()
     has_classes: bool = False
     above_groups: Folders = ()
-    legacy: bool = False
+    strict_splits: Annotated[bool, Field(alias="legacy")] = False  # its key in the file of known clips
 
     @classmethod
-    def of(cls, videos: Sequence[PurePosixPath], *, legacy: bool = False) -> Self:
+    def of(cls, videos: Sequence[PurePosixPath], *, strict_splits: bool = False) -> Self:
         """Infer the levels from the paths of all videos below their folder."""
         folders = [video.parts[:-1] for video in videos]
         outermost = _common_levels(folders)
         folders = [parts[len(outermost) :] for parts in folders]
-        split_level = _split_level(folders, legacy)
-        only_held_out = split_level is None and not legacy and _has_only_held_out_folder(folders)
-        levels = cls(outermost, 0 if only_held_out else split_level, only_held_out, legacy=legacy)
+        split_level = _split_level(folders, strict_splits)
+        only_held_out = split_level is None and not strict_splits and _has_only_held_out_folder(folders)
+        levels = cls(
+            outermost, 0 if only_held_out else split_level, only_held_out, strict_splits=strict_splits
+        )
 
         folders, roles = levels._without_splits(folders)
-        if not legacy:  # a test folder may lack the levels of the others
+        if not strict_splits:  # a test folder may lack the levels of the others
             folders = [parts for parts, role in zip(folders, roles, strict=True) if role in (TRAIN, None)]
         above_classes = _common_levels(folders)
         folders = [parts[len(above_classes) :] for parts in folders]
@@ -88,16 +92,16 @@ class FolderLevels:
             places.append(Place(label, role, subfolders[0] if subfolders else group_in_name(video)))
         if self.split_level is None:
             return places
-        if self.has_classes and not self.legacy:
+        if self.has_classes and not self.strict_splits:
             places = _without_unlabelled_folders(places)
-        return _with_test_videos(places, may_hold_out=self.has_classes and not self.legacy)
+        return _with_test_videos(places, may_hold_out=self.has_classes and not self.strict_splits)
 
     def _without_splits(self, folders: Sequence[Folders]) -> tuple[list[Folders], list[str | None]]:
         """Take out the level of the splits. Return the other folders, and the role of each video."""
         level = self.split_level
         if level is None:
             return list(folders), [None] * len(folders)
-        role_by_name = _roles_of({_name_at(level, parts) for parts in folders}, exact=self.legacy)
+        role_by_name = _roles_of({_name_at(level, parts) for parts in folders}, exact=self.strict_splits)
         remaining: list[Folders] = []
         roles: list[str | None] = []
         for parts in folders:
@@ -164,13 +168,13 @@ def _are_splits(roles: Iterable[str]) -> bool:
     return TRAIN in distinct and len(distinct) > 1
 
 
-def _split_level(folders: Sequence[Folders], legacy: bool) -> int | None:
+def _split_level(folders: Sequence[Folders], strict_splits: bool) -> int | None:
     """Return the level, of the first two, whose folders are the splits."""
     for level in (0, 1):
         names = {_name_at(level, parts) for parts in folders}
         if _are_splits(_roles_of(names, exact=True).values()):
             return level
-        roles = _roles_of(names, exact=legacy)
+        roles = _roles_of(names, exact=strict_splits)
         if _are_splits(roles.values()) and (_differ_only_in_role(roles) or _share_classes(folders, level)):
             return level
     return None

@@ -85,14 +85,16 @@ def start_project(
     """
     views = views or GivenViews()
     results = settings.parent / config.results / name
-    legacy_labels = not is_chosen("labels", results)
+    reads_current_labels = is_chosen("labels", results)
     if isinstance(videos, Path):
         folder = videos
         generated_table = None
         is_signals = holds_signals(folder, table, views)
     else:
         multi_label = bool(Columns().changed_by(columns).separator)
-        folder, generated_table = table_from_videos(videos, multi_label=multi_label, legacy=legacy_labels)
+        folder, generated_table = table_from_videos(
+            videos, multi_label=multi_label, by_label_sets=reads_current_labels
+        )
         is_signals = False
     if is_signals and published_models:
         raise ConfigError(f"pretrained models need videos, and {folder} has only tracks or sensors")
@@ -116,7 +118,7 @@ def start_project(
         subjects=subjects,
         names_recipe=bool(recipe),
     )
-    if legacy_labels and user_gave_table:
+    if user_gave_table and not reads_current_labels:
         new.choose_for_dataset("The results are of an earlier release.", legacy_labels=True)
     if writes_table and isinstance(videos, Path) and not (motifs or views.views or results.exists()):
         refuse_joined_clips(folder)
@@ -146,7 +148,7 @@ def start_project(
     if writes_table:
         forget_known_clips(generated_path)
         generated_table = generated_table or generate_table(
-            new.section, with_classes=not motifs, legacy=is_earlier
+            new.section, with_classes=not motifs, strict_splits=is_earlier
         )
         generated_table.write(generated_path)
         tell(generated_table.describe(generated_path))
