@@ -9,7 +9,7 @@ from pydantic import ValidationError
 
 from cocon.config.problems import name_missing_part
 from cocon.config.schema.extraction import section_of_view
-from cocon.config.schema.published import PublishedSettings
+from cocon.config.schema.published import UNSTORED_SETTINGS, PublishedSettings
 from cocon.errors import CheckpointError
 from cocon.files.checked import in_short
 from cocon.registry.views import view_named
@@ -33,8 +33,8 @@ def settings_of(view: str, parameters: Mapping[str, Any]) -> str:
     section = PublishedSettings if is_pretrained else section_of_view(view)
     names = {entry.alias or name for name, entry in section.model_fields.items()}
     names.update(section.added_keys())
-    if is_pretrained and "weights" in parameters:  # shards name these keys only if they have the other value
-        parameters = {"own_processor": False, "legacy_networks": True, **parameters}
+    if is_pretrained and "weights" in parameters:
+        parameters = {**UNSTORED_SETTINGS, **parameters}
     try:
         settings = section.model_validate({key: parameters[key] for key in names & parameters.keys()})
     except ValidationError as error:

@@ -3,7 +3,7 @@
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from cocon.config.schema.extraction import has_legacy_borders
+from cocon.config.schema.extraction import has_sampled_borders
 from cocon.registry.views import by_origin
 from cocon.shards.format import VideoInfo
 from cocon.shards.ranges import chunk_of
@@ -45,6 +45,6 @@ def cuts_by_camera(shards: Mapping[str, Sequence[Shard]]) -> Iterator[str]:
         text = what_was_cut(row for shard in shards[view] for row in shard.videos.values())
         if not text:
             continue
-        if has_legacy_borders(shards[view][0].parameters):
+        if has_sampled_borders(shards[view][0].parameters):
             text += f" {_UNCHECKED}"
         yield f"{camera}: {text}" if camera else text

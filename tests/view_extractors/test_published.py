@@ -128,12 +128,14 @@ def test_in_int8_the_first_layers_stay_exact(models: dict[str, str], kind: str) 
 
     files = model_files(models[kind])
 
-    def rounded_outputs(legacy: bool) -> str:
-        graph = onnx.load_from_string(int8.converted(files, Inputs.of(files), legacy=legacy)).graph
+    def rounded_outputs(rounds_first_layers: bool) -> str:
+        graph = onnx.load_from_string(
+            int8.converted(files, Inputs.of(files), rounds_first_layers=rounds_first_layers)
+        ).graph
         return " ".join(node.output[0] for node in graph.node if node.op_type == "DynamicQuantizeMatMul")
 
-    assert ".0/" in rounded_outputs(legacy=True)
-    assert ".0/" not in rounded_outputs(legacy=False)
+    assert ".0/" in rounded_outputs(rounds_first_layers=True)
+    assert ".0/" not in rounded_outputs(rounds_first_layers=False)
 
 
 @pytest.mark.hub

@@ -13,7 +13,7 @@ from typing import Any
 
 import cv2
 
-from cocon.config.schema.extraction import DECODING, has_legacy_borders
+from cocon.config.schema.extraction import DECODING, has_sampled_borders
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import CoConError, ShardError
 from cocon.files import VIDEO_SUFFIXES, check_output, no_room, sha256_of, videos_below
@@ -179,7 +179,7 @@ def extract(
     states = {path: FileState.of(path) for path in set(videos.values())}
     sources = {key: _with_range(states[path], key, spans.get(key)) for key, path in videos.items()}
     if legacy_borders is None:
-        legacy_borders = cut_borders and any(map(_has_legacy_borders, outputs))
+        legacy_borders = cut_borders and any(map(_has_sampled_borders, outputs))
     decoding_options = Decoding(
         fps, brighten, as_displayed, skip_unchanged, scale_early, fill_gaps, cut_borders, legacy_borders, zoom
     )
@@ -238,9 +238,9 @@ def extract(
     return summary
 
 
-def _has_legacy_borders(output: Output) -> bool:
+def _has_sampled_borders(output: Output) -> bool:
     try:
-        return has_legacy_borders(Shard(output.path).parameters)
+        return has_sampled_borders(Shard(output.path).parameters)
     except (OSError, ShardError):
         return False
 

@@ -58,7 +58,10 @@ _BATCH_BYTES = 64 << 20
 
 
 class Decoding(NamedTuple):
-    """The options of the decoding, as described in :func:`view_extractors.pipeline.run.extract`."""
+    """The options of the decoding, as described in :func:`view_extractors.pipeline.run.extract`.
+
+    With ``samples_borders``, borders are judged on a few frames of a file, and not on all.
+    """
 
     fps: float
     brighten: bool
@@ -67,7 +70,7 @@ class Decoding(NamedTuple):
     scale_early: bool
     fill_gaps: bool
     cut_borders: bool
-    legacy_borders: bool = False
+    samples_borders: bool = False
     zoom: Callable[[Path], float] | None = None
 
 
@@ -306,7 +309,7 @@ class Stages:
         if item.region:
             return
         checked = without_empty_borders(item.path)
-        item.path = without_borders(item.path, check_all=False) if self.decoding.legacy_borders else checked
+        item.path = without_borders(item.path, check_all=False) if self.decoding.samples_borders else checked
         if item.path != checked:
             self._advice.add_cut_off(item.id)
         if picture := Footage.of(item.path).region:

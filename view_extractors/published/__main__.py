@@ -27,7 +27,9 @@ def _command() -> None:
             extractor.prepare(Resources(device="cpu"))
             if folders and isinstance(extractor, Published) and extractor.precision == "int8":
                 path = converted_path(
-                    extractor.files, extractor.inputs, legacy=extractor.settings.legacy_networks
+                    extractor.files,
+                    extractor.inputs,
+                    rounds_first_layers=extractor.settings.rounds_first_layers,
                 )
                 shutil.copyfile(path, Path(folders[0], path.name))
         case ["text", source, output]:

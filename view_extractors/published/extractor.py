@@ -24,12 +24,12 @@ _encoders: dict[tuple[str, tuple[int, int], str, bool, Resources], Encoder] = {}
 
 
 def _encoder(
-    files: ModelFiles, inputs: Inputs, precision: str, legacy: bool, resources: Resources
+    files: ModelFiles, inputs: Inputs, precision: str, rounds_first_layers: bool, resources: Resources
 ) -> Encoder:
     """Return the model's encoder, which is loaded on the first call."""
-    key = (files.checksum, inputs.size, precision, legacy, resources)
+    key = (files.checksum, inputs.size, precision, rounds_first_layers, resources)
     if key not in _encoders and precision == "int8":
-        _encoders[key] = _int8_encoder(files, inputs, resources.threads, legacy)
+        _encoders[key] = _int8_encoder(files, inputs, resources.threads, rounds_first_layers)
     elif key not in _encoders:
         from view_extractors.published.networks import torch_encoder
 
@@ -37,10 +37,10 @@ def _encoder(
     return _encoders[key]
 
 
-def _int8_encoder(files: ModelFiles, inputs: Inputs, threads: int, legacy: bool) -> Encoder:
+def _int8_encoder(files: ModelFiles, inputs: Inputs, threads: int, rounds_first_layers: bool) -> Encoder:
     """Load the converted network, and raise AssetError if there is none and it cannot be made here."""
     try:
-        return int8_encoder(files, inputs, threads, legacy=legacy)
+        return int8_encoder(files, inputs, threads, rounds_first_layers=rounds_first_layers)
     except (AssetError, ModuleNotFoundError) as error:
         if not is_installed("onnxruntime"):
             raise
@@ -79,7 +79,6 @@ class Published(SegmentExtractor):
     def parameters(self) -> dict[str, Any]:
         """The settings as they were resolved, and the checksum of the model."""
         processor = {"own_processor": True, "processor": fingerprint(self.files.image_processor)}
-        has_exact_layers = self.precision == "int8" and not self.settings.legacy_networks
         return {
             "model": self.files.source,
             "frames": self.frames,
@@ -87,7 +86,7 @@ class Published(SegmentExtractor):
             "weights": self.files.checksum,
             **(processor if self.own_processor else {}),
             **({"halve_short": True} if self.settings.halve_short else {}),
-            **({"legacy_networks": False} if has_exact_layers else {}),
+            **(self.settings.network_parameters if self.precision == "int8" else {}),
             "backend": self.backend,
             "opencv": cv2.__version__,
         }
@@ -96,7 +95,7 @@ class Published(SegmentExtractor):
         """Load the network."""
         super().prepare(resources)
         self._encode = _encoder(
-            self.files, self.inputs, self.precision, self.settings.legacy_networks, resources
+            self.files, self.inputs, self.precision, self.settings.rounds_first_layers, resources
         )
         self._pixels: Pixels = self.inputs.normalised
         if self.own_processor:

@@ -25,7 +25,8 @@ log = logging.getLogger(__name__)
 
 #: part of the cached file's name: raise it when the conversion changes
 _CONVERSION = 3
-_LEGACY_CONVERSION = 2
+#: the same, for a network whose first layers are rounded too
+_CONVERSION_OF_ALL_LAYERS = 2
 EXACT_LAYERS = 4
 """The number of first layers that stay in float32.
 
@@ -41,7 +42,7 @@ _CHECKSUM_BYTES = 8
 
 
 def int8_encoder(
-    files: ModelFiles, inputs: Inputs, threads: int, *, legacy: bool = False
+    files: ModelFiles, inputs: Inputs, threads: int, *, rounds_first_layers: bool = False
 ) -> Callable[[np.ndarray], np.ndarray]:
     """Return a function that maps one normalised image or clip (T, 3, H, W) to vectors (T, D).
 
@@ -49,26 +50,26 @@ def int8_encoder(
         files: the model's downloaded files.
         inputs: the model's input format.
         threads: the number of CPU threads.
-        legacy: whether the first layers are rounded too, as up to release 0.13.0.
+        rounds_first_layers: whether the first layers are rounded too; see :data:`EXACT_LAYERS`.
     """
-    session = cpu_session(converted(files, inputs, legacy=legacy), threads)
+    session = cpu_session(converted(files, inputs, rounds_first_layers=rounds_first_layers), threads)
     return lambda frames_TCHW: session.run(None, {"frames": frames_TCHW})[0]
 
 
-def converted_path(files: ModelFiles, inputs: Inputs, *, legacy: bool = False) -> Path:
+def converted_path(files: ModelFiles, inputs: Inputs, *, rounds_first_layers: bool = False) -> Path:
     """Return the file of the int8 network in the cache. The arguments are those of :func:`int8_encoder`."""
     # The checksum leaves out processor_config.json, which can state the size.
     size = "-{}x{}".format(*inputs.size) if "processor_config.json" in files.files else ""
-    conversion = _LEGACY_CONVERSION if legacy else _CONVERSION
+    conversion = _CONVERSION_OF_ALL_LAYERS if rounds_first_layers else _CONVERSION
     return cache_folder() / "published" / f"{files.checksum}{size}.int8-{conversion}"
 
 
-def converted(files: ModelFiles, inputs: Inputs, *, legacy: bool = False) -> bytes:
+def converted(files: ModelFiles, inputs: Inputs, *, rounds_first_layers: bool = False) -> bytes:
     """Return the int8 network in ONNX format, from beside the model's files or from the cache.
 
     A missing or damaged one is converted first.
     """
-    path = converted_path(files, inputs, legacy=legacy)
+    path = converted_path(files, inputs, rounds_first_layers=rounds_first_layers)
     if network := _read(Path(files.folder, path.name)) or _read(path):
         return network
     with cache_lock(path.name):
@@ -77,7 +78,8 @@ def converted(files: ModelFiles, inputs: Inputs, *, legacy: bool = False) -> byt
         log.info("converting %s to int8; this happens once", files.source)
         model = _exported(files, inputs)
         architecture = files.document("config.json").get("model_type", "")
-        quantise(model, exact_layers=0 if legacy else _FEWER_EXACT_LAYERS.get(architecture, EXACT_LAYERS))
+        exact_layers = 0 if rounds_first_layers else _FEWER_EXACT_LAYERS.get(architecture, EXACT_LAYERS)
+        quantise(model, exact_layers=exact_layers)
         network = bytes(model.SerializeToString())
         with atomic_path(path) as temporary:
             temporary.write_bytes(xxh64_digest(network) + network)

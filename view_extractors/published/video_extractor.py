@@ -40,7 +40,7 @@ class PublishedVideo(SegmentExtractor):
         """The settings as they were resolved, and the checksum of the model."""
         height, width = self.inputs.size
         size = height if height == width else 0  # only a model's own size may be oblong
-        has_changed = self.precision != "float32" or self.inputs.architecture == "videomae"
+        depends_on_switches = self.precision != "float32" or self.inputs.architecture == "videomae"
         return {
             "model": self.files.source,
             "video": {"frames": self.inputs.frames, "size": size, "layer": self.inputs.layer},
@@ -48,7 +48,7 @@ class PublishedVideo(SegmentExtractor):
             "weights": self.files.checksum,
             "processor": fingerprint(self.files.video_processor),
             "halve_short": self.settings.halve_short,
-            **({"legacy_networks": False} if has_changed and not self.settings.legacy_networks else {}),
+            **(self.settings.network_parameters if depends_on_switches else {}),
             "backend": self.backend,
             "opencv": cv2.__version__,
         }
@@ -57,7 +57,12 @@ class PublishedVideo(SegmentExtractor):
         """Load the network."""
         super().prepare(resources)
         self._encode = _encoder(
-            self.files, self.inputs, self.precision, self.settings.legacy_networks, resources
+            self.files,
+            self.inputs,
+            self.precision,
+            resources,
+            rounds_first_layers=self.settings.rounds_first_layers,
+            has_pooled_norm=self.settings.has_pooled_norm,
         )
 
     def embed(self, segment: Sequence[np.ndarray], is_halved: bool) -> list[Any]:
@@ -77,19 +82,32 @@ class PublishedVideo(SegmentExtractor):
 
 
 #: a process that extracts several times, as the one behind a loaded model does, loads each network once
-_encoders: dict[tuple[str, VideoInputs, str, bool, Resources], Encoder] = {}
+_encoders: dict[tuple[str, VideoInputs, str, Resources, bool, bool], Encoder] = {}
 
 
 def _encoder(
-    files: ModelFiles, inputs: VideoInputs, precision: str, legacy: bool, resources: Resources
+    files: ModelFiles,
+    inputs: VideoInputs,
+    precision: str,
+    resources: Resources,
+    *,
+    rounds_first_layers: bool,
+    has_pooled_norm: bool,
 ) -> Encoder:
     """Return the model's encoder, which is loaded on the first call."""
     from view_extractors.published.clip_queue import ClipQueue
     from view_extractors.published.video_networks import VideoNetwork
 
-    key = (files.checksum, inputs, precision, legacy, resources)
+    key = (files.checksum, inputs, precision, resources, rounds_first_layers, has_pooled_norm)
     if key not in _encoders:
-        network = VideoNetwork(files, inputs, precision, resources, legacy=legacy)
+        network = VideoNetwork(
+            files,
+            inputs,
+            precision,
+            resources,
+            rounds_first_layers=rounds_first_layers,
+            has_pooled_norm=has_pooled_norm,
+        )
         if is_gpu(network.device):
             _encoders[key] = ClipQueue(network).submit
         else:

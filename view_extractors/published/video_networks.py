@@ -33,13 +33,13 @@ class ClipEncoder(nn.Module):
     """Maps normalised clips (B, T, 3, H, W) to the mean token of each time step, (B, S, D).
 
     Layers after ``inputs.layer`` are neither loaded nor computed. The model's last layer norm still follows.
-    With ``legacy``, a fine-tuned VideoMAE has none, as up to release 0.13.0.
+    That of a fine-tuned VideoMAE belongs to its classifier, and follows only with ``has_pooled_norm``.
 
     Raises:
         AssetError: the model cannot be loaded.
     """
 
-    def __init__(self, files: ModelFiles, inputs: VideoInputs, *, legacy: bool = False) -> None:
+    def __init__(self, files: ModelFiles, inputs: VideoInputs, *, has_pooled_norm: bool = True) -> None:
         super().__init__()
         self.inputs = inputs
         config = load_config(files)
@@ -52,7 +52,7 @@ class ClipEncoder(nn.Module):
         else:
             self.model = _load_with_resized_positions(files, config, inputs)
         is_videomae = inputs.architecture == "videomae"
-        self.pooled_norm = _classifiers_norm(files) if is_videomae and not legacy else nn.Identity()
+        self.pooled_norm = _classifiers_norm(files) if is_videomae and has_pooled_norm else nn.Identity()
 
     def first_layers(self, count: int) -> list[nn.Module]:
         """Return up to ``count`` of the transformer's first layers."""
@@ -211,7 +211,8 @@ class VideoNetwork:
         inputs: what it is shown, and how deep it runs.
         precision: ``auto``, ``int8`` (on the CPU) or ``float32``.
         resources: the device, and the threads of a CPU.
-        legacy: whether to compute as release 0.13.0 did, which also rounded the first layers to int8.
+        rounds_first_layers: whether int8 applies to the first layers too.
+        has_pooled_norm: see :class:`ClipEncoder`.
 
     Raises:
         CoConError: the model cannot be loaded, or a GPU is requested and cannot be used.
@@ -224,7 +225,8 @@ class VideoNetwork:
         precision: str,
         resources: Resources,
         *,
-        legacy: bool = False,
+        rounds_first_layers: bool = False,
+        has_pooled_norm: bool = True,
     ) -> None:
         if precision == "int8":
             resources = Resources(resources.threads, "cpu")
@@ -234,9 +236,10 @@ class VideoNetwork:
         self._source = files.source
         self._mean_C11 = 255 * torch.tensor(inputs.mean).view(3, 1, 1).to(self.device)
         self._std_C11 = 255 * torch.tensor(inputs.std).view(3, 1, 1).to(self.device)
-        encoder = ClipEncoder(files, inputs, legacy=legacy)
+        encoder = ClipEncoder(files, inputs, has_pooled_norm=has_pooled_norm)
         if self.arithmetic == torch.int8:
-            quantise_linear_layers(encoder, spared=encoder.first_layers(0 if legacy else EXACT_LAYERS))
+            exact_layers = 0 if rounds_first_layers else EXACT_LAYERS
+            quantise_linear_layers(encoder, spared=encoder.first_layers(exact_layers))
         else:
             for module in encoder.modules():
                 if isinstance(module, nn.Linear):  # autocast would convert frozen weights at every call

@@ -19,8 +19,8 @@ MAX_FAILED_FRACTION = 0.05
 DECODING = ("fps", "brighten", "as_displayed", "skip_unchanged", "scale_early", "fill_gaps", "cut_borders")
 
 
-def has_legacy_borders(parameters: Mapping[str, Any]) -> bool:
-    """Return whether a shard with these parameters is cut as in release 0.17.0, which stored no such key."""
+def has_sampled_borders(parameters: Mapping[str, Any]) -> bool:
+    """Return whether a shard's borders were judged on a few frames. Release 0.17.0 did, and stored no key."""
     return bool(parameters.get("cut_borders") and parameters.get("legacy_borders", True))
 
 
@@ -28,7 +28,7 @@ def decoding_of(parameters: Mapping[str, Any]) -> dict[str, Any]:
     """Return the settings of all views that a shard with these parameters was extracted with."""
     decoding = {key: parameters.get(key, Extraction.model_fields[key].default) for key in DECODING}
     if decoding["cut_borders"]:
-        decoding["legacy_borders"] = has_legacy_borders(parameters)
+        decoding["legacy_borders"] = has_sampled_borders(parameters)
     return decoding
 
 
@@ -120,6 +120,11 @@ class Extraction(Extensible):
         if "short_side" in section.model_fields_set:
             return section
         return section.model_copy(update={"short_side": self.rgb.short_side})
+
+    @property
+    def samples_borders(self) -> bool:
+        """Whether borders are judged on a few frames of a file, and not on all."""
+        return self.legacy_borders
 
     @property
     def idle(self) -> dict[str, str]:

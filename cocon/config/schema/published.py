@@ -6,6 +6,9 @@ from pydantic import Field
 
 from cocon.config.schema.base import PositiveInt, Section, ViewExtraction
 
+#: The settings of a shard that lacks these keys. Shards store them only if they have the other value.
+UNSTORED_SETTINGS = {"own_processor": False, "legacy_networks": True}
+
 
 class VideoEncoding(Section):
     """What V-JEPA 2, VideoMAE, TimeSformer, ViViT and VideoPrism see, and which of their layers is read."""
@@ -52,6 +55,21 @@ class PublishedExtraction(ViewExtraction):
         "fine-tuned VideoMAE lacks its last norm",
     )
     video: VideoEncoding = VideoEncoding()
+
+    @property
+    def rounds_first_layers(self) -> bool:
+        """Whether int8 applies to the first layers too."""
+        return self.legacy_networks
+
+    @property
+    def has_pooled_norm(self) -> bool:
+        """Whether a fine-tuned VideoMAE ends with the norm of its classifier."""
+        return not self.legacy_networks
+
+    @property
+    def network_parameters(self) -> dict[str, bool]:
+        """The parameters by which a shard tells how its first layers and its last norm were computed."""
+        return {} if self.legacy_networks else {"legacy_networks": False}
 
 
 class PublishedSettings(PublishedExtraction):

@@ -5,7 +5,7 @@ from statistics import mean
 from typing import Any
 
 from cocon.classifiers.costs import COST_IN_WORDS, DELIVERED, FAST, cost_of
-from cocon.config.schema.extraction import has_legacy_borders
+from cocon.config.schema.extraction import has_sampled_borders
 from cocon.evaluation.by_class import ByClass
 from cocon.evaluation.class_tables import class_note, class_table, threshold_note, threshold_table
 from cocon.evaluation.headline import Headline
@@ -258,8 +258,8 @@ def _borders(config: ModelConfig, cuts: Sequence[str]) -> str:
     """Return the section on the borders that a model cuts off videos, or nothing if it reads whole frames."""
     if not cuts_borders(config.extraction):
         return ""
-    is_legacy = any(map(has_legacy_borders, config.extraction.values()))
-    condition = "nothing moves in them in 12 of its frames" if is_legacy else "they are empty in every frame"
+    is_sampled = any(map(has_sampled_borders, config.extraction.values()))
+    condition = "nothing moves in them in 12 of its frames" if is_sampled else "they are empty in every frame"
     rule = f"It cuts borders, such as black bars, off a new video if {condition}."
     paragraphs = ["## Borders", rule, *map(_text, cuts or ["No video of its project was cut."])]
     return "".join(f"\n{paragraph}\n" for paragraph in paragraphs)
