@@ -20,6 +20,8 @@ if not TYPE_CHECKING:
 
 RANDOM = "random"
 STAGE1 = "stage1"
+#: The folder into which stage 2 writes an encoder per view.
+STAGE2_FOLDER = "together"
 #: The baseline without cooperation, which has the budget of the other methods.
 CPC = "cpc"
 # The kinds of terms, by what they compare.

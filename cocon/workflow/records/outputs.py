@@ -14,7 +14,7 @@ from cocon.errors import CoConError
 from cocon.files.file_managers import is_hidden
 from cocon.files.ownership import written_names
 from cocon.files.sampled_hash import whole_hash
-from cocon.files.unlisted import ENCODERS
+from cocon.registry.pretrainings import STAGE2_FOLDER
 from cocon.shards.format import shard_hash
 from cocon.workflow.records.store import FOLDER, read, write_record
 
@@ -88,7 +88,7 @@ def recorded_outputs(root: Path, dataset: str) -> Iterator[tuple[str, Output]]:
             today = folder + name if path.startswith(former) else path
             yield today, Output(dataset, name, file, record["at"], contents.get(name), is_copy=False)
             # The rule `encoder` copies the files of this folder beside it, and keeps no record.
-            if os.path.basename(today) == ENCODERS:
+            if os.path.basename(today) == STAGE2_FOLDER:
                 copies = {str(copy).removeprefix(folder) for copy in Path(today).parent.glob("*.safetensors")}
                 copies.update(other for other in contents if other.endswith(".safetensors"))
                 for copy in copies:

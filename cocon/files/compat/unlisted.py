@@ -8,10 +8,9 @@ from pathlib import Path, PurePosixPath
 from typing import Any
 
 from cocon.files import read_json
+from cocon.registry.pretrainings import STAGE2_FOLDER
 from cocon.registry.views import view_named
 
-#: The folder into which stage 2 of the pretraining writes an encoder per view.
-ENCODERS = "together"
 _ONNX_INDICES = ("onnx.json", "onnx.windows.json", "onnx.classifier.json")
 _LICENCES = ("LICENCES.md", "MIT.txt", "Apache-2.0.txt")
 #: The files of transformers' format that a bundle has of a pretrained model, and its converted network.
@@ -32,7 +31,7 @@ def described_files(folder: Path) -> list[str]:
         return names
     if (export := _description(folder / "config.json", "cocon-encoder")) is not None:
         return ["config.json", *(f"{view}.safetensors" for view in _entry(export, "views"))]
-    if folder.name == ENCODERS:
+    if folder.name == STAGE2_FOLDER:
         return [path.name for path in folder.glob("*.safetensors") if view_named(path.stem).is_encoded]
     return []
 
