@@ -75,6 +75,16 @@ class ClassifierSwitches(Section):
         """Return the default switches, under which every class weighs the same, or else every clip."""
         return cls(legacy_classifier=not balanced)
 
+    @property
+    def is_balanced(self) -> bool:
+        """Whether every class weighs the same, and not every clip."""
+        return not self.legacy_classifier
+
+    @property
+    def probes_single_view(self) -> bool:
+        """Whether a single view gets a plain linear probe in the place of the weighted classifier."""
+        return self.legacy_classifier
+
 
 class Relations(Section):
     """Do the views agree on which classes are alike? See cocon/evaluation/relations.py."""
@@ -189,9 +199,19 @@ class Evaluation(BuiltIn):
         return self.model_protocol != "linear"
 
     @property
+    def is_balanced(self) -> bool:
+        """Whether every class weighs the same, and not every clip, where a classifier can do either."""
+        return not self.legacy_classifier
+
+    @property
+    def recorded_balance(self) -> dict[str, bool]:
+        """The key behind :attr:`is_balanced` with its value, as the records of jobs have it."""
+        return {"legacy_classifier": self.legacy_classifier}
+
+    @property
     def balances_classes(self) -> bool:
         """Whether clips get the weighted classifier in which every class counts the same."""
-        return self.ensemble_views == "weighted" and not self.legacy_classifier
+        return self.ensemble_views == "weighted" and self.is_balanced
 
     @property
     def idle(self) -> dict[str, str]:

@@ -197,7 +197,7 @@ def finetune(
         "mirror": flips and depends.get("mirror", True),
     }
     if section.head == "probe" and config.datasets[dataset].own:
-        settings["balance_classes"] = not recipe.evaluation.legacy_classifier
+        settings["balance_classes"] = recipe.evaluation.is_balanced
     seed = project.paths.seed_of(run)
     training = project.job(
         classifier,
@@ -260,7 +260,7 @@ def _finetuning_depends(config: Config, dataset: str, view: str, section: Finetu
     if section.head == "probe":
         depends |= mirror_settings(recipe, [view])
         if config.datasets[dataset].own:
-            depends["evaluation"] = {"legacy_classifier": recipe.evaluation.legacy_classifier}
+            depends["evaluation"] = recipe.evaluation.recorded_balance
     return depends
 
 

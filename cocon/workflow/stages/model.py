@@ -1,14 +1,9 @@
 """The job that writes the model of a data set."""
 
-import logging
-from collections import Counter
 from collections.abc import Collection
 
-from cocon.config.compat.defaults import kept_keys
-from cocon.config.compat.releases import release_for
 from cocon.config.keys_read import clip_settings, mirror_settings, protocol_settings
 from cocon.datasets.frame_folders import example_folder, misses_colour, reading_of
-from cocon.datasets.labels.counts import are_unequal
 from cocon.datasets.manifest import TRAIN
 from cocon.datasets.own.unlabelled import has_report, uses_unlabelled
 from cocon.errors import ConfigError
@@ -26,8 +21,6 @@ from cocon.workflow.stages.evaluation import (
     teacher_features,
 )
 from cocon.workflow.stages.observed import observed_settings
-
-log = logging.getLogger(__name__)
 
 
 def model(project: Project, dataset: str) -> Job:
@@ -146,29 +139,6 @@ def model_job(
         settings=settings,
         device=config.device,
         shard_count=config.shard_count(dataset),
-    )
-
-
-def warn_of_rare_classes(project: Project, dataset: str) -> None:
-    """Say how to get the current classifier, if a project of unequal classes keeps that of 0.14.0."""
-    config = project.config
-    section = config.datasets[dataset]
-    evaluation = config.recipe_of(dataset).evaluation
-    if not (section.own and evaluation.legacy_classifier and evaluation.ensemble_views == "weighted"):
-        return
-    if not are_unequal(
-        Counter(video.label for video in project.lists.videos(dataset) if video.label).values()
-    ):
-        return
-    remedy = f"`recipes: {{{section.recipe}: {{evaluation: {{legacy_classifier: false}}}}}}` to its settings"
-    # In an earlier project, the new defaults would also change how views are extracted.
-    is_only_change = list(kept_keys(config, dataset)) == ["evaluation.legacy_classifier"]
-    if is_only_change and release_for(config, dataset) == "0.14.0":
-        remedy = "--new-defaults to your `cocon run`"
-    log.warning(
-        "%s has classes of unequal size, and keeps an earlier classifier that neglects rare ones; for the "
-        "current one, which extracts and pretrains nothing, add %s",
-        *(dataset, remedy),
     )
 
 

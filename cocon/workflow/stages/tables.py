@@ -49,7 +49,7 @@ def audit(project: Project, dataset: str) -> Job:
         }
     fusion: dict[str, Any] = {"ensemble": evaluation.ensemble, "ensemble_views": evaluation.ensemble_views}
     if evaluation.ensemble_views == "weighted":
-        fusion["legacy_classifier"] = evaluation.legacy_classifier
+        fusion |= evaluation.recorded_balance
     if evaluation.balances_classes:  # its answers stand in for those of the model
         fusion["keep_views"] = evaluation.keep_views
     linear = evaluation.section("linear")

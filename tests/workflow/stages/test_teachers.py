@@ -9,6 +9,7 @@ from cocon.commands.run_folder import chosen_keys
 from cocon.commands.run_guide import Choices
 from cocon.config.compat.releases import keep_release
 from cocon.config.load import load_settings
+from cocon.workflow.compat.rare_classes import warn_of_rare_classes
 from cocon.workflow.project import Project
 from cocon.workflow.stages import evaluation, extraction, model
 from cocon.workflow.stages.evaluated import summary_rows
@@ -70,13 +71,13 @@ def test_only_our_own_fine_tuning_balances_the_classes(protocol: str, balanced: 
 def test_an_earlier_project_keeps_its_classifier_and_says_how_to_change_that(
     release: str, caplog: pytest.LogCaptureFixture
 ) -> None:
-    model.warn_of_rare_classes(project_with(), "mine")
+    warn_of_rare_classes(project_with(), "mine")
     assert "unequal" not in caplog.text
     keep_release(Path("results/mine"), release)
     project = project_with(published_teachers=True)
     assert summary_rows(project.config, "mine", "cmc_sync", "linear") == ["rgb"]
     assert project.config.teaching_views_of("mine") == []
-    model.warn_of_rare_classes(project, "mine")
+    warn_of_rare_classes(project, "mine")
     assert "legacy_classifier" in caplog.text
 
 
