@@ -75,6 +75,20 @@ USING_A_MODEL = ("inference", "labelling", "api", "cocon")
 LAYERS = (*PIPELINE, *TIMELINES, *USING_A_MODEL)
 LAYER = {package: number for number, layer in enumerate(LAYERS) for package in layer.split()}
 
+#: The files outside of ``compat`` and the schema that may say "legacy".
+SAYS_LEGACY = {
+    "cocon/config/ignored.py",  # names a user's key in a message
+    "cocon/datasets/own/levels.py",  # a key of the file of known clips
+    "cocon/workflow/setup/new_project.py",  # writes a user's key
+    "cocon/workflow/stages/extraction.py",  # passes a flag of the extractors
+    "view_extractors/cli.py",  # that flag
+    "view_extractors/pipeline/run.py",  # a public argument, and its key in shards
+    # These read a user's key, and have no switch of their own yet.
+    "cocon/classifiers/clips/calibration.py",
+    "cocon/classifiers/clips/training_set.py",
+    "cocon/evaluation/label_quality.py",
+}
+
 
 @functools.cache
 def imports(folder: Path) -> list[tuple[str, str]]:
@@ -168,6 +182,17 @@ def test_no_modules_import_each_other_in_a_circle(repository: Path, package: str
         if name and name != importer:
             graph[importer].add(name)
     list(graphlib.TopologicalSorter(graph).static_order())  # a CycleError names the circle
+
+
+def test_switches_are_named_after_what_they_do(repository: Path) -> None:
+    """Only ``compat`` and the schema know which of them an earlier release had."""
+    saying = set()
+    for path in (*repository.glob("cocon/**/*.py"), *repository.glob("view_extractors/**/*.py"), *RULE_FILES):
+        file = path.relative_to(repository)
+        knows_releases = "compat" in file.with_suffix("").parts or file.is_relative_to("cocon/config/schema")
+        if not knows_releases and "legacy" in path.read_text().lower():
+            saying.add(file.as_posix())
+    assert saying == SAYS_LEGACY
 
 
 def test_cocon_does_not_import_the_extractors(repository: Path) -> None:
