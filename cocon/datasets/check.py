@@ -31,7 +31,6 @@ from cocon.datasets.manifest import (
 from cocon.datasets.own.copies import find_copies, signature
 from cocon.datasets.own.ranges import by_file, check_ends
 from cocon.datasets.own.recordings import small_frames
-from cocon.datasets.progress import READING, in_processes, progress_of
 from cocon.datasets.splits import evaluated_splits
 from cocon.errors import DatasetError
 from cocon.files import (
@@ -42,7 +41,9 @@ from cocon.files import (
     full_disk_named,
     sha256_of,
 )
+from cocon.machine.workers import in_processes
 from cocon.shards.format import FileState
+from cocon.text.progress import READING, progress_of
 from cocon.text.terminal import printable, say
 from cocon.video import Footage, Span, VideoError, open_video
 from cocon.video.reading import Reading, current_reading
@@ -219,7 +220,7 @@ def facts_of_all(videos: Sequence[Video], memory: Path, processes: int) -> dict[
         results = chain(
             list(facts_by_id.items()), in_processes(partial(_read, current_reading()), pending, processes)
         )
-        for video_id, facts in progress_of(results, len(videos), len(videos), READING):
+        for video_id, facts in progress_of(results, len(videos), READING):
             facts_by_id[video_id] = facts
             if keys[video_id] and keys[video_id] not in cached:
                 with full_disk_named(memory):

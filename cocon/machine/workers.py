@@ -8,15 +8,17 @@ import os
 import signal
 import threading
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor, as_completed
 from multiprocessing.connection import wait
-from typing import Any
+from typing import Any, TypeVar
 
 from cocon import system
 from cocon.machine.exit_status import SIGNALS
 from cocon.text import messages
 
 log = logging.getLogger(__name__)
+Task = TypeVar("Task")
+Result = TypeVar("Result")
 
 #: seconds to wait for a pool whose workers were terminated; one may have left half of a result
 _PATIENCE = 10
@@ -32,6 +34,16 @@ def worker_pool(processes: int) -> Iterator[ProcessPoolExecutor]:
     """
     with _pool(processes, "spawn") as pool:
         yield pool
+
+
+def in_processes(make: Callable[[Task], Result], tasks: Sequence[Task], processes: int) -> Iterator[Result]:
+    """Run ``make`` on each task in up to so many processes, and yield the results as they finish."""
+    if processes <= 1 or len(tasks) <= 1:
+        yield from map(make, tasks)
+        return
+    with worker_pool(min(processes, len(tasks))) as pool:
+        for finished in as_completed([pool.submit(make, task) for task in tasks]):
+            yield finished.result()
 
 
 def results_of(tasks: Sequence[Callable[[], Any]], workers: int) -> list[Any]:

@@ -11,10 +11,11 @@ from pathlib import Path
 from cocon.config.schema import DemoDataset
 from cocon.datasets.demo import list_videos, truth_path
 from cocon.datasets.manifest import Video
-from cocon.datasets.progress import RENDERING, in_processes, progress_of
 from cocon.errors import DatasetError
 from cocon.files import file_lock, fingerprint, write_csv
 from cocon.files.written import replacing, set_aside
+from cocon.machine.workers import in_processes
+from cocon.text.progress import RENDERING, progress_of
 from cocon.versions import STAGES
 
 
@@ -45,7 +46,8 @@ def render(settings: DemoDataset, processes: int = 1) -> None:
         render_clip = partial(_render_clip, settings, work)
         # The first clip compiles the kernels, so that the workers find them cached.
         rendered = chain(map(render_clip, pending[:1]), in_processes(render_clip, pending[1:], processes))
-        for video_id in progress_of(rendered, len(pending), len(videos), RENDERING):
+        done_before = len(videos) - len(pending)
+        for video_id in progress_of(rendered, len(videos), RENDERING, done_before=done_before):
             (work / f"{video_id}.done").touch()
         for video in videos:
             # Every clip of ours has its truth.

@@ -11,13 +11,14 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from cocon.datasets.progress import RENDERING, in_processes, progress_of
 from cocon.files import write_csv
 from cocon.files.written import replacing, set_aside
+from cocon.machine.workers import in_processes
 from cocon.renderer import FRAMES_PER_SECOND
 from cocon.renderer.camera import Filming
 from cocon.renderer.clip import Actor, ClipKey, act, film, person_of, write_video
 from cocon.renderer.truth import Truth
+from cocon.text.progress import RENDERING, progress_of
 
 FRAMES = 40
 SIZE = 240
@@ -90,7 +91,7 @@ def render_pairs(root: Path, seed: int = 0, processes: int = 1) -> None:
         AssetError: the model of the human body cannot be downloaded.
     """
     rendered = in_processes(partial(_render_clip, root, seed), list(PAIRS), processes)
-    for _ in progress_of(rendered, len(PAIRS), len(PAIRS), RENDERING):
+    for _ in progress_of(rendered, len(PAIRS), RENDERING):
         pass
     rows = [
         {"video": f"{name}.mp4", "first": pair.first.action, "second": pair.second.action}

@@ -59,8 +59,8 @@ def test_embed_quietly(data: Path, exported: Path, tmp_path: Path, capfd: pytest
 
 IN_A_NOTEBOOK = """
 import logging, sys
-import cocon, cocon.inference.views.progress
-cocon.inference.views.progress._INTERVAL = 0
+import cocon, cocon.text.progress
+cocon.text.progress._INTERVAL = 0
 encoder = cocon.load_encoder(sys.argv[1], device="cpu")
 encoder.embed(sys.argv[3:], threads=1, videos_at_once=1, quiet=sys.argv[2] == "quiet")
 for name in ("", "cocon", "view_extractors"):

@@ -15,10 +15,10 @@ from torch.utils.data import Dataset
 import cocon.cli
 import view_extractors.cli
 from cocon.data.loader import Loader
-from cocon.datasets.progress import RENDERING, progress_of
 from cocon.machine.workers import worker_pool
 from cocon.registry.commands import all_commands
 from cocon.text import messages
+from cocon.text.progress import RENDERING, progress_of
 from tests import warm
 
 ROOT = Path(__file__).parents[2]
@@ -145,7 +145,7 @@ def test_bars_and_messages_between_them(
 ) -> None:
     monkeypatch.setattr(sys.stderr, "isatty", lambda: True)
     with messages.of_command(argparse.Namespace(message_level=level), "a test", []):
-        for _ in progress_of(iter("ab"), 2, 2, RENDERING):
+        for _ in progress_of(iter("ab"), 2, RENDERING):
             logging.getLogger("cocon.x").warning("between")
     written = capsys.readouterr().err
     assert ("rendering clips" in written) == shown
@@ -154,7 +154,7 @@ def test_bars_and_messages_between_them(
 
 
 def test_no_bar_without_a_terminal_but_lines(as_program: None, capsys: pytest.CaptureFixture[str]) -> None:
-    assert list(progress_of(iter("ab"), 2, 2, RENDERING)) == ["a", "b"]
+    assert list(progress_of(iter("ab"), 2, RENDERING)) == ["a", "b"]
     assert capsys.readouterr().err == "rendered 1 of 2 clips\nrendered 2 of 2 clips\n"
 
 

@@ -12,7 +12,7 @@ from itertools import islice
 
 import numpy as np
 
-from cocon.datasets.progress import COMPARING, progress_of
+from cocon.text.progress import COMPARING, progress_of
 
 FRAMES = 100
 """A signature holds at most this many frames, from the beginning of a video."""
@@ -77,7 +77,7 @@ def find_copies(
         sketches = {video: sketch(frames) for side in (queries, gallery) for video, frames in side.items()}
     nearest = _candidates(list(queries), list(gallery), sketches)
     if len(queries) >= _MANY:
-        nearest = progress_of(nearest, len(queries), len(queries), COMPARING)
+        nearest = progress_of(nearest, len(queries), COMPARING)
     for video, candidates in nearest:
         for other, is_mirrored in candidates:
             query_THW = queries[video][..., ::-1] if is_mirrored else queries[video]

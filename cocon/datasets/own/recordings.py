@@ -12,7 +12,7 @@ import numpy as np
 
 from cocon.datasets.own.copies import find_copies, signature
 from cocon.datasets.own.scenes import colour_histogram, split_by_scenes
-from cocon.datasets.progress import READING, progress_of
+from cocon.text.progress import READING, progress_of
 from cocon.video import Span, VideoError, duration, open_video
 
 #: Copies are recognised by their first frames at this rate.
@@ -71,7 +71,7 @@ def split_by_recordings(
         For each video the number of the first one of its group, and the numbers of those to be tested.
     """
     contents = progress_of(
-        map(_colours_and_signature, paths), len(paths), len(paths), READING, _MIN_PROGRESS_STEP
+        map(_colours_and_signature, paths), len(paths), READING, min_step=_MIN_PROGRESS_STEP
     )
     histograms, signatures = zip(*contents, strict=True)
     decoded = {str(video): frames for video, frames in enumerate(signatures) if len(frames)}

@@ -23,7 +23,6 @@ from cocon.files.locks import hold
 from cocon.inference.archive.kept import KeptResults
 from cocon.inference.archive.part_files import read_finished, write_part
 from cocon.inference.archive.parts import Part, Workload, count_of_parts, divide, seconds_of
-from cocon.inference.views.progress import Progress
 from cocon.installation import require_slurm_executor
 from cocon.machine.exit_status import stops_raised_again
 from cocon.machine.gpu import find_gpus
@@ -31,6 +30,7 @@ from cocon.machine.host import available_cores, put_commands_on_path
 from cocon.machine.memory import memory_mb
 from cocon.machine.storage import keep_cache_in_reach
 from cocon.planning.memory import CUDA_MB
+from cocon.text.progress import Progress
 from cocon.text.terminal import duration
 from cocon.text.words import counted
 from cocon.wiring import cluster_jobs
@@ -216,12 +216,12 @@ def _new_folder_of_jobs(root: Path) -> Iterator[Path]:
 def _progress_shown(kept: KeptResults) -> Iterator[None]:
     """Show how many of the pending videos have their file, and the time left."""
     count_before = len(kept.file_names())
-    progress = Progress(len(kept.pending), [Jobs], quiet=False)
+    progress = Progress(len(kept.pending))
     ended = threading.Event()
 
     def follow() -> None:
         while not ended.wait(_SECONDS_BETWEEN_LOOKS):
-            progress.update(Jobs, 0, len(kept.file_names()) - count_before)
+            progress.show(len(kept.file_names()) - count_before)
 
     thread = threading.Thread(target=follow, daemon=True)
     thread.start()

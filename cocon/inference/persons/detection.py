@@ -17,7 +17,7 @@ from cocon.datasets.manifest import Video
 from cocon.inference.persons.person import region_of
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.kept_chunks import EncodedChunk
-from cocon.inference.views.progress import Progress
+from cocon.text.progress import Progress
 from cocon.video import Footage, Instant, Region, VideoError, open_video
 from cocon.video.borders import without_borders
 from cocon.video.halving import resized
@@ -148,14 +148,14 @@ def detect_in_chunks(features: FeatureExtractor, chunks: Sequence[Video]) -> Ite
     They are the stacked fields of :class:`Detections`, the ``times`` of these frames, the ``end`` of the
     chunk in seconds, and the ``scene``: its arena, or its frame without black borders.
     """
-    progress = Progress(len(chunks), ["detector"], features.machine.quiet)
+    progress = Progress(len(chunks), quiet=features.machine.quiet)
     try:
         for count, chunk in enumerate(chunks, 1):
             try:
                 detected = _detect_in_chunk(features, chunk)
             except VideoError as error:
                 detected = EncodedChunk({}, str(error))
-            progress.update("detector", 0, count)
+            progress.show(count)
             yield detected
     finally:
         progress.close()

@@ -8,15 +8,17 @@ from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
-from tqdm import tqdm
 
 from cocon.errors import CoConError, DatasetError
 from cocon.files import atomic_path, check_folder, file_lock
 from cocon.files.checked import read_npz, reading
 from cocon.inference.views.windows import Windows
-from cocon.text.messages import has_bars
+from cocon.text.progress import INDEXING, progress_of
 
 log = logging.getLogger(__name__)
+
+#: Progress is logged rarely, since an extraction reports its own.
+_MIN_PROGRESS_STEP = 100
 
 Embed = Callable[[Mapping[str, np.ndarray]], np.ndarray]
 """A function that maps features (N, D) by view to rows (N, E) whose dot products are similarities."""
@@ -88,7 +90,7 @@ def kept_index(
     Args:
         path: ``.npz`` file of the rows; their vectors are in a file of the same name with ``.f32``.
         key: identifies what it is computed from.
-        count: number of videos, for the progress bar.
+        count: number of videos, for showing the progress.
         videos: returns the videos' windows; it is called only if the index is built.
         embed: turns features into vectors.
 
@@ -101,8 +103,8 @@ def kept_index(
     with file_lock(path.with_suffix(".lock")):
         if not _read(path, key):
             log.info("indexing %d videos into %s; this happens once", count, path.parent)
-            with tqdm(videos(), total=count, unit=" videos", disable=not has_bars()) as counted:
-                _write(path, key, counted, embed)
+            counted = progress_of(videos(), count, INDEXING, min_step=_MIN_PROGRESS_STEP)
+            _write(path, key, counted, embed)
         index = _read(path, key)
     assert index is not None
     return index

@@ -8,12 +8,13 @@ import shutil
 import sys
 import tempfile
 import weakref
-from collections.abc import Callable, Generator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
 from concurrent.futures import FIRST_EXCEPTION, Future, wait
 from dataclasses import asdict, dataclass, field
 from functools import partial
 from itertools import chain, groupby, islice
 from pathlib import Path
+from threading import Lock
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -23,7 +24,6 @@ from cocon.datasets.manifest import Video
 from cocon.errors import CheckpointError, ConfigError
 from cocon.export.parameters import settings_of
 from cocon.files import full_disk_named
-from cocon.inference.views.progress import Progress
 from cocon.inference.views.worker import Listener, Worker, new_worker
 from cocon.installation import is_installed
 from cocon.machine.exit_status import stops_postponed
@@ -36,6 +36,7 @@ from cocon.shards.compare import differences
 from cocon.shards.format import FileState
 from cocon.shards.reader import close_files
 from cocon.shards.writer import VERSIONS
+from cocon.text.progress import Progress
 from cocon.video.footage import decoding_key
 from cocon.video.precomputed import EXPECTED
 from cocon.video.reading import READING, Reading
@@ -94,6 +95,23 @@ class _Batch(NamedTuple):
     @property
     def running(self) -> bool:
         return not all(future.done() for future in self.futures)
+
+
+class _SlowestWorker:
+    """Shows the progress of the slowest of several workers, which all extract the same videos."""
+
+    def __init__(self, workers: Iterable[_Key], progress: Progress) -> None:
+        self._progress = progress
+        self._done = dict.fromkeys(workers, 0.0)
+        self._done_by_batch: dict[tuple[_Key, int], float] = {}
+        self._lock = Lock()
+
+    def update(self, worker: _Key, batch: int, videos: float) -> None:
+        """Record that ``worker`` has finished this many ``videos`` of the batch with the number ``batch``."""
+        with self._lock:
+            self._done[worker] += videos - self._done_by_batch.get((worker, batch), 0)
+            self._done_by_batch[worker, batch] = videos
+            self._progress.show(min(self._done.values()))
 
 
 class Extractor:
@@ -164,7 +182,8 @@ class Extractor:
         if replicas > 1 and not self.machine.threads:
             threads = max(threads, 2)  # the replica with the last batch takes over a core that is free
         started: list[_Batch] = []
-        progress = Progress(len(videos), groups, self.machine.quiet)
+        progress = Progress(len(videos), quiet=self.machine.quiet)
+        slowest = _SlowestWorker(groups, progress)
 
         def start(batches: int) -> None:
             """Start this many of the waiting batches, each on the replica with the fewest queued videos."""
@@ -174,7 +193,7 @@ class Extractor:
                     if batch.running:
                         queued_videos[batch.replica] += batch.videos
                 idlest = queued_videos.index(min(queued_videos))
-                listeners = {key: partial(progress.update, key, number) for key in groups}
+                listeners = {key: partial(slowest.update, key, number) for key in groups}
                 started.append(self._start(part, parameters, settings, listeners, idlest, threads))
 
         try:

@@ -15,7 +15,6 @@ import av
 from av.video.reformatter import ColorRange
 
 from cocon.datasets.manifest import Video
-from cocon.datasets.progress import progress_of
 from cocon.errors import ConfigError, DatasetError
 from cocon.files import atomic_path
 from cocon.inference.in_memory import IN_MEMORY
@@ -26,6 +25,7 @@ from cocon.inference.outputs.labelled_video.sound import Sound
 from cocon.inference.outputs.result import Result
 from cocon.installation import how_to_install, is_installed
 from cocon.shards.format import FileState
+from cocon.text.progress import WRITING, progress_of
 from cocon.text.terminal import printable
 from cocon.text.words import joined_clauses
 from cocon.video import Footage, Span, VideoError
@@ -176,8 +176,7 @@ def _shown_frames(source: Frames, captions: Captions) -> Iterator[tuple[Any, Spa
 
     frames = deinterlaced(source)
     if source.expected > _MANY_FRAMES:
-        words = ("writing", "wrote", "frames")
-        frames = progress_of(frames, source.expected, source.expected, words, _MANY_FRAMES)
+        frames = progress_of(frames, source.expected, WRITING, min_step=_MANY_FRAMES)
     previous = next(frames, None)
     if previous is None:
         raise VideoError("no frame can be decoded")
