@@ -4,7 +4,7 @@ Files, frames in memory, persons and streams all go through a :class:`Predictor`
 """
 
 import math
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Self
@@ -197,32 +197,34 @@ class Predictor:
     def labelled(self, video: Video, windows: Windows, p_C: np.ndarray) -> Result:
         """Return the result of a whole video, given what the scorer's ``predict`` has yielded for it."""
         scores = dict(zip(self.classes, p_C.tolist(), strict=windows.usable))
-        result = self._result(video, clauses_of(windows.reason))
+        result = self._result(video, windows.reason)
         return replace(result, scores=scores, label_thresholds=self.label_thresholds).decoded()
 
     def of_person(self, result: Result, person: Person, is_overlapped: bool, reason: str = "") -> Result:
         """Give the result of some crops to their person. ``reason`` is what is wrong with the whole video."""
-        remarks = clauses_of(reason)
+        remarks = [reason]
         if is_overlapped:
             remarks.append(OVERLAPPED)
-        return replace(result, reason=self._reason([*remarks, *result.remarks]), person=person)
+        return replace(result, reason=self._reason(*remarks, result.reason), person=person)
 
     def of_nobody(self, video: Video, reason: str = "") -> Result:
         """Return the result of a readable video without persons."""
-        return self._result(video, [*clauses_of(reason), NO_PERSON])
+        return self._result(video, reason, NO_PERSON)
 
     def _with_timeline(self, video: Video, scores: Scores | None, reason: str) -> Result:
-        remarks = clauses_of(reason)
+        remarks = [reason]
         if scores and not self.is_of_recordings and self.labeller.novelty_remark in scores.warnings:
             remarks.append(self.labeller.novelty_remark)
-        return replace(self._result(video, remarks), over_time=scores)
+        return replace(self._result(video, *remarks), over_time=scores)
 
-    def _result(self, video: Video, remarks: Iterable[str]) -> Result:
-        return replace(Result.of(video, self._reason(remarks)), model_fingerprint=self.fingerprint)
+    def _result(self, video: Video, *remarks: str) -> Result:
+        return replace(Result.of(video, self._reason(*remarks)), model_fingerprint=self.fingerprint)
 
-    def _reason(self, remarks: Iterable[str]) -> str:
+    def _reason(self, *remarks: str) -> str:
+        """Join the remarks that are not dropped. Shards and kept chunks store several in one text."""
+        clauses = clauses_of(joined_clauses(*remarks))
         # Only the ends are compared, since in a long video a remark begins with its time.
-        return joined_clauses(*(remark for remark in remarks if not remark.endswith(self.dropped_remarks)))
+        return joined_clauses(*(clause for clause in clauses if not clause.endswith(self.dropped_remarks)))
 
     def _results_of_persons(self, videos: Sequence[Video]) -> Iterator[list[Result]]:
         """Yield each video's results: one per person, or a single one that says why there is none."""
@@ -234,7 +236,7 @@ class Predictor:
                 if scene.persons:
                     yield [next(results) for _ in scene.persons]
                 elif scene.region is None:  # it cannot be read
-                    yield [self._result(scene.video, clauses_of(scene.reason))]
+                    yield [self._result(scene.video, scene.reason)]
                 else:
                     yield [self.of_nobody(scene.video, scene.reason)]
 

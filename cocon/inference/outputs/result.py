@@ -103,7 +103,7 @@ class Result:
     @property
     def usable(self) -> bool:
         """Whether the video could be read."""
-        return bool(self.scores) or self.over_time is not None or NO_PERSON in self.reason
+        return bool(self.scores) or self.over_time is not None or NO_PERSON in self.remarks
 
     @property
     def warnings(self) -> tuple[str, ...]:
@@ -132,4 +132,4 @@ class Result:
 
 def are_per_person(results: Iterable[Result]) -> bool:
     """Return whether results come from a prediction per person, so that their tables name the person."""
-    return any(result.person or NO_PERSON in result.reason for result in results)
+    return any(result.person or NO_PERSON in result.remarks for result in results)
