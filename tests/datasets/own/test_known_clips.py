@@ -1,0 +1,27 @@
+"""The hidden file beside a table that follows its folders."""
+
+from pathlib import Path
+
+import pytest
+
+from cocon.datasets.own.known_clips import KnownClips, known_clips_file, read_known_clips, write_known_clips
+from cocon.datasets.own.levels import FolderLevels
+from cocon.files import read_json
+
+
+@pytest.mark.parametrize("new_table", [None, b"video,label\n"])
+def test_the_levels_keep_their_released_keys(tmp_path: Path, new_table: bytes | None) -> None:
+    table = tmp_path / "videos.csv"
+    table.touch()
+    known = KnownClips(FolderLevels(strict_splits=True), ())
+    write_known_clips(table, known, new_table)
+    assert read_json(known_clips_file(table))["levels"] == {
+        "outermost": [],
+        "split_level": None,
+        "only_held_out": False,
+        "above_classes": [],
+        "has_classes": False,
+        "above_groups": [],
+        "legacy": True,
+    }
+    assert read_known_clips(table) == known
