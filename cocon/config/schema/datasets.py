@@ -185,6 +185,21 @@ class _Dataset(Section):
         return {name: view.files for name, view in self.observed.items() if view.files and view.is_video}
 
     @property
+    def pairs_by_words(self) -> bool:
+        """Whether files find their videos by the rules of :mod:`cocon.datasets.partners.compat.pairing`."""
+        return self.legacy_pairing
+
+    @property
+    def always_stretches(self) -> bool:
+        """Whether a clip's other files are stretched over it, whatever their times and offsets."""
+        return self.legacy_pairing
+
+    @property
+    def corrects_skeletons(self) -> bool:
+        """Whether NTU's furniture is left out, and MediaPipe's hands are moved to the depth of the wrists."""
+        return not self.legacy_skeletons
+
+    @property
     def published_views(self) -> dict[str, str]:
         """The source of each pretrained model by its view: the ``published_models``, and any pinned one
         that only ``model_views`` names.
@@ -569,6 +584,26 @@ class FolderDataset(OwnDataset):
     def is_multi_label(self) -> bool:
         """Whether ``multi_label`` is set, or ``columns`` names a separator or several columns of labels."""
         return not self.untrimmed and (self.multi_label or self.columns.imply_several_labels)
+
+    @property
+    def literal_signals(self) -> bool:
+        """Whether tracks and sensors are taken as they stand; see :mod:`cocon.signals.options`."""
+        return self.legacy_signals
+
+    @property
+    def strict_splits(self) -> bool:
+        """Whether folders of splits need exact names; see :mod:`cocon.datasets.own.levels`."""
+        return self.legacy_folders
+
+    @property
+    def infers_form_of_labels(self) -> bool:
+        """Whether the cells of a table may show what form it has; see :mod:`cocon.datasets.labels.reader`."""
+        return not self.legacy_labels
+
+    @property
+    def splits_by_label_sets(self) -> bool:
+        """Whether all labels of a clip decide its role, and not only the rarest one."""
+        return not self.legacy_labels
 
     @property
     def idle(self) -> dict[str, str]:

@@ -30,7 +30,7 @@ from cocon.datasets.own.following import FollowedTable, follow_folders, is_follo
 from cocon.datasets.own.ranges import with_ranges
 from cocon.datasets.own.unlabelled import with_unlabelled
 from cocon.datasets.partners.cameras import without_other_media
-from cocon.datasets.partners.compat import pair_by_words
+from cocon.datasets.partners.compat.pairing import pair_by_words
 from cocon.datasets.partners.pairing import pair_files
 from cocon.datasets.published import Source
 from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
@@ -87,7 +87,7 @@ def list_videos(settings: FolderDataset) -> list[Video]:
         return videos
     if not settings.is_multi_label:
         return with_dealt_roles(settings, videos, "group" in columns)
-    if not (settings.folds or settings.legacy_labels):
+    if settings.splits_by_label_sets and not settings.folds:
         return with_kept_split_of_sets(settings, videos, "group" in columns)
     strata = rarest_labels([video.label for video in videos])
     stand_ins = [replace(video, label=label) for video, label in zip(videos, strata, strict=True)]
@@ -118,17 +118,17 @@ def _naming_files(settings: FolderDataset, rows: list[Row]) -> list[Row]:
     """
     folder = settings.videos
     view = settings.in_place_of_videos
-    if not (view or settings.legacy_pairing):
+    if not (view or settings.pairs_by_words):
         rows = _with_completed_names(settings, rows)
     cells = [row["video"] for _, row in rows]
     places = {cell: place_of(folder, cell)[1] for cell in cells if view or not os.path.splitext(cell)[1]}
     exists = os.path.isfile if view else os.path.lexists
     takes = [path for cell, path in places.items() if cell and not (exists(path) or signal_at(path))]
-    if not takes or (settings.legacy_pairing and not view):
+    if not takes or (settings.pairs_by_words and not view):
         return rows
     present = signals_below(folder) if view else without_other_media(list(videos_below(folder)))
     unnamed = sorted(set(present) - {place_of(folder, cell)[1] for cell in cells})
-    if settings.legacy_pairing:
+    if settings.pairs_by_words:
         paths = {os.path.relpath(path, folder): path for path in takes}
         files = {paths[name]: file for name, file in pair_by_words(paths, unnamed, folder, view).items()}
     else:
@@ -235,7 +235,7 @@ def select_columns(settings: FolderDataset, table: Table) -> RangeColumns | None
 def _rows_from_folders(settings: FolderDataset) -> tuple[list[str], list[Row], None]:
     """Derive a table from the folder structure, and return it like :func:`in_table`."""
     table = table_from_folder(
-        settings.videos, all_formats=settings.all_formats, legacy=settings.legacy_folders
+        settings.videos, all_formats=settings.all_formats, strict_splits=settings.strict_splits
     )
     if settings.folds and table.split_by_folders:
         raise DatasetError(
