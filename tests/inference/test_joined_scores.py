@@ -63,7 +63,8 @@ def with_other_classes(result: Result) -> Result:
     [
         (timeline("b", 4, model_fingerprint="second"), "1.npz and 2.npz have the scores of different models"),
         (with_other_classes(timeline("b", 4)), "1.npz and 2.npz have the scores of different models"),
-        (timeline("a", 4), "the video 'a' is in 1.npz and in 2.npz"),
+        (timeline("./a", 4), "the video './a' is in 1.npz and in 2.npz"),
+        (timeline("a", 4, path=Path("monday/a")), "both have a video 'a', of different folders"),
         (Result("b", Path("b"), scores={"walk": 1.0}), "2.npz has the scores of whole videos"),
     ],
 )

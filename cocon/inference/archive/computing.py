@@ -25,6 +25,8 @@ log = logging.getLogger(__name__)
 
 #: Yields the result of each video that it is given, in order.
 Compute = Callable[[Sequence[Video]], Iterable[Entry]]
+#: From so many videos on, it is worth saying that another output has their results.
+_MANY_VIDEOS = 20
 
 
 class Computing:
@@ -67,7 +69,10 @@ class Computing:
 
 
 def log_finished(kept: KeptResults) -> None:
-    """Say how many videos need no computing, if there are any."""
+    """Say how many videos need no computing, or how the results of another output could serve."""
     if kept.names:
         done = f"{len(kept.names):,} of {len(kept.videos):,}"
         log.info("%s videos are done; %s keeps their results", done, printable(kept.root))
+    elif len(kept.videos) >= _MANY_VIDEOS and not kept.root.exists() and (other := kept.other_root()):
+        folders = printable(other), printable(kept.root)
+        log.info("%s has results of this model; to use them, stop and rename it to %s", *folders)

@@ -63,14 +63,14 @@ class KeptResults:
         by_id: whether a result holds the name of its video, and so cannot serve it under another one.
 
     Attributes:
-        folder: the subfolder of ``root`` for this ``job``.
+        folder: the absolute path of the subfolder of ``root`` for this ``job``.
         names: by the id of a video, the name of its file in there, once it has one.
     """
 
     def __init__(self, videos: Sequence[Video], root: Path, job: Any, *, by_id: bool = False) -> None:
         self.videos = videos
         self.root = root
-        self.folder = root / fingerprint(job)
+        self.folder = root.absolute() / fingerprint(job)
         self.names: dict[str, str] = {}
         self._by_id = by_id
         self._signatures = {video.id: self._signature(video) for video in videos}
@@ -85,6 +85,13 @@ class KeptResults:
         """Return the names of all finished files in the folder, of whichever video."""
         names = os.listdir(self.folder) if self.folder.is_dir() else []
         return [name for name in names if name.endswith(".npz") and not name.startswith(".")]
+
+    def other_root(self) -> Path | None:
+        """Return the folder of another output in the same place that has results of this job, if any has."""
+        roots = sorted(self.root.parent.glob(".*.kept"))
+        return next(
+            (root for root in roots if root != self.root and (root / self.folder.name).is_dir()), None
+        )
 
     def find_earlier(self) -> None:
         """Take the results that earlier runs have kept of the same videos."""

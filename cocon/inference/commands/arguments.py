@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import argparse
+import os
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -11,6 +13,7 @@ from cocon.commands.arguments import positive_number
 from cocon.errors import CoConError
 
 if TYPE_CHECKING:
+    from cocon.datasets.manifest import Video
     from cocon.inference.views.extraction import Machine
 
 
@@ -47,3 +50,9 @@ def machine_beside_jobs(args: argparse.Namespace) -> Machine:
     """Return :func:`machine_of` for a command with :func:`add_jobs`, which leaves the GPUs to its jobs."""
     machine = machine_of(args)
     return replace(machine, device="cpu") if wants_jobs(args) else machine
+
+
+def without_outputs(recordings: Sequence[Video], outputs: Iterable[Path]) -> list[Video]:
+    """Leave out a command's own files, which would pass for tracks or channels in the folder of these."""
+    written = set(map(os.path.abspath, outputs))
+    return [recording for recording in recordings if os.path.abspath(recording.path) not in written]

@@ -81,8 +81,9 @@ class Delivery:
         """Raise IncompleteError if some of the delivered videos cannot be read."""
         if not self._failures:
             return
-        are_listed = self._args.output or self._lists_rows
-        named = self._failures[:_NAMED_FAILURES] if are_listed else self._failures
+        named = list(self._failures)
+        if len(named) > _NAMED_FAILURES and (self._args.output or self._lists_rows):
+            named[_NAMED_FAILURES:] = ["the others have a row with their reason too"]
         what = "recordings" if self._has_signals else "videos"
         heading = f"{len(self._failures)} of {self._count} {what} cannot be read:"
         raise IncompleteError("\n    ".join([heading, *named]))

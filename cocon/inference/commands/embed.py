@@ -25,7 +25,7 @@ from cocon.commands.arguments import (
 )
 from cocon.errors import ConfigError, DatasetError
 from cocon.files import output_file
-from cocon.inference.commands.arguments import IncompleteError, add_jobs, machine_beside_jobs
+from cocon.inference.commands.arguments import IncompleteError, add_jobs, machine_beside_jobs, without_outputs
 
 if TYPE_CHECKING:
     from cocon.inference.embedding import EmbeddingSpace
@@ -78,6 +78,8 @@ def run(args: argparse.Namespace) -> None:
     space = None if args.published_models else _space(args)
     reads_signals = bool(space and space.reads_signals)
     videos = read_manifest(args.manifest) if args.manifest else videos_of(args, reads_signals)
+    if reads_signals:
+        videos = without_outputs(videos, [args.output]) or videos
     if len({video.id for video in videos}) < len(videos):
         raise DatasetError(f"{args.manifest} has an id twice")
     space = space or _space(args)

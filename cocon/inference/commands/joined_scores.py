@@ -2,6 +2,7 @@
 
 import argparse
 import logging
+import os
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -62,20 +63,18 @@ def _outlines(files: Sequence[Path], timeline: bool) -> list[Result]:
     """Check that the files belong together, and return their results without the scores over time."""
     outlines = []
     first_files: dict[_Origin, Path] = {}
-    files_by_video: dict[str, Path] = {}
+    first_places: dict[str, tuple[Path, Path]] = {}
     for file in files:
         results, has_timelines = read_scores(file)
         if has_timelines and not timeline:
             raise ConfigError(f"{file} has the scores of timelines", "add --timeline")
         if timeline and not has_timelines:
             raise ConfigError(f"{file} has the scores of whole videos", "leave out --timeline")
-        for video in dict.fromkeys(result.video for result in results):
-            if video in files_by_video:
-                raise DatasetError(
-                    f"the video '{video}' is in {files_by_video[video]} and in {file}",
-                    "leave out one of them",
-                )
-            files_by_video[video] = file
+        by_name = {os.path.normpath(result.video): result for result in results}
+        for name, result in by_name.items():
+            if name in first_places:
+                raise _given_twice(result, file, *first_places[name])
+            first_places[name] = file, result.path
         for result in results:
             if classes := result.over_time.classes if result.over_time else tuple(result.scores):
                 origin = _Origin(classes, result.person is not None, result.model_fingerprint)
@@ -84,6 +83,18 @@ def _outlines(files: Sequence[Path], timeline: bool) -> list[Result]:
     if len(files) > 1:
         _check_one_model(first_files)
     return outlines
+
+
+def _given_twice(result: Result, file: Path, first_file: Path, first_path: Path) -> DatasetError:
+    """Return the error for a name that an earlier file of scores has given to the video at ``first_path``."""
+    if os.path.normpath(result.path) == os.path.normpath(first_path):
+        return DatasetError(
+            f"the video '{result.video}' is in {first_file} and in {file}", "leave out one of them"
+        )
+    return DatasetError(
+        f"{first_file} and {file} both have a video '{result.video}', of different folders",
+        "predict all videos from one working folder, so that their paths tell them apart",
+    )
 
 
 def _check_one_model(first_files: dict[_Origin, Path]) -> None:

@@ -33,7 +33,7 @@ from cocon.commands.arguments import (
 from cocon.errors import ConfigError
 from cocon.files import output_file, write_csv
 from cocon.files.videos import is_camera, is_stream
-from cocon.inference.commands.arguments import add_jobs, machine_beside_jobs, wants_jobs
+from cocon.inference.commands.arguments import add_jobs, machine_beside_jobs, wants_jobs, without_outputs
 from cocon.inference.views.worker import head_start
 from cocon.text.terminal import say
 
@@ -258,6 +258,8 @@ def _listed_videos(args: argparse.Namespace, model: Model | None) -> list[Video]
     else:
         labels = _label_reader(args, model) if args.evaluate and not args.timeline else None
         videos = videos_of(args, reads_signals, labels)
+    if reads_signals:
+        videos = without_outputs(videos, args.output) or videos
     if args.labels:
         unread = "--batch-size --view --rate --read-as"
         warn_if_given(args, unread, "it does not apply to the pretrained model of --labels")

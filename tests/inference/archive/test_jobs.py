@@ -1,6 +1,7 @@
 """``--cores``: Snakemake runs the parts of a command on this machine."""
 
 import os
+import queue
 import shutil
 import subprocess
 from pathlib import Path
@@ -79,6 +80,27 @@ def test_the_networks_are_fetched_before_any_job(monkeypatch: pytest.MonkeyPatch
     monkeypatch.setenv("PATH", os.environ["PATH"])
     assert cocon(*TIMELINES.split(), "--cores", 2, "--device", "cpu") == 130
     assert fetched == ["movenet"]
+
+
+def test_the_progress_counts_the_new_videos(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert cocon(*TIMELINES.split()) == 0
+    write_video(Path("archive/day9.mp4"), [1] * 20)
+    (folder,) = Path(".out.csv.kept").absolute().iterdir()
+    shown: queue.Queue[float] = queue.Queue()
+
+    def finish_one(*arguments: object) -> None:
+        assert shown.get(timeout=60) == 0
+        (folder / "new.npz").touch()
+        while not (done := shown.get(timeout=60)):
+            pass
+        assert done == 1
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("cocon.inference.archive.jobs._SECONDS_BETWEEN_LOOKS", 0.01)
+    monkeypatch.setattr("cocon.inference.archive.jobs.Progress.show", lambda _, done: shown.put(done))
+    monkeypatch.setattr("cocon.inference.archive.jobs.run_snakemake", finish_one)
+    monkeypatch.setenv("PATH", os.environ["PATH"])
+    assert cocon(*TIMELINES.split(), "--cores", 2, "--device", "cpu") == 130
 
 
 def test_a_job_refuses_another_model_than_that_of_its_command(capfd: pytest.CaptureFixture[str]) -> None:

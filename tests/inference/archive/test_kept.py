@@ -12,6 +12,7 @@ from cocon.inference.archive import kept
 from cocon.inference.archive.kept import Entry, KeptResults
 from cocon.inference.outputs.results import Results
 from tests.inference.project import Project, cocon, write_video
+from tests.releases.archives import unpacked
 from tests.tables import read_csv
 
 pytestmark = pytest.mark.usefixtures("lab")
@@ -123,6 +124,29 @@ def test_embeddings_in_one_array_list_the_videos_without_a_row() -> None:
     assert arrays["rgb"][:, 0].tolist() == pytest.approx(
         [float(r["rgb_0"]) for r in read_csv(Path("out.csv"))]
     )
+
+
+def test_an_output_of_a_new_name_is_told_of_the_former_results(
+    computed: list[str], monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr("cocon.inference.archive.computing._MANY_VIDEOS", 4)
+    assert cocon(*LABELS.split()) == cocon(*LABELS.replace("out.csv", "monday.csv").split()) == 0
+    advice = ".out.csv.kept has results of this model; to use them, stop and rename it to .monday.csv.kept"
+    assert advice in capfd.readouterr().err
+    computed.clear()
+    Path(".out.csv.kept").rename(".tuesday.csv.kept")
+    assert cocon(*LABELS.replace("out.csv", "tuesday.csv").split()) == 0
+    assert computed == []
+
+
+def test_an_output_among_tracks_is_no_recording(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.chdir(unpacked("0.12.0", tmp_path))
+    count = len(os.listdir("tracks"))
+    words = "predict tracks --model results/tracks/model --timeline --output tracks/all.npz"
+    assert cocon(*words.split()) == cocon(*words.split()) == 0
+    assert f"{count} of {count} videos are done" in capfd.readouterr().err
 
 
 def store_of(*names: str) -> KeptResults:
