@@ -20,6 +20,23 @@ from cocon.student.runtime import Network
 log = logging.getLogger(__name__)
 
 
+class _Means:
+    """Collects the mean features of videos in one buffer, since stacking a list would hold them twice."""
+
+    def __init__(self) -> None:
+        self._buffer = bytearray()
+        self._videos = 0
+
+    def add(self, x_WD: np.ndarray) -> None:
+        """Add a video, given the features of its W windows."""
+        self._buffer += x_WD.mean(0, np.float64).astype(np.float32).tobytes()
+        self._videos += 1
+
+    def array(self) -> np.ndarray:
+        """Return a row for each video, float32 (N, D)."""
+        return np.frombuffer(self._buffer, np.float32).reshape(self._videos, -1)
+
+
 def frozen_windows(view: str, shards: ShardSet, video_id: str, clip: Clip, mirror: bool) -> np.ndarray:
     """Return the features of every window of a video, float32 (W, D).
 
@@ -80,13 +97,13 @@ def frozen_features(
         DatasetError: No video is left.
     """
     ids = videos_to_encode(shards, video_ids)
-    means = []
+    means = _Means()
     counts = []
     for video in ids:
         x_WD = frozen_windows(view, shards, video, clip, mirror)
-        means.append(x_WD.mean(0, np.float64))
+        means.add(x_WD)
         counts.append(len(x_WD))
-    features = Features.of_vectors(ids, np.array(means, np.float32), view, pretraining)
+    features = Features.of_vectors(ids, means.array(), view, pretraining)
     settings = {"clip": clip.model_dump(mode="json"), "mirror": mirror}
     return replace(features, windows=np.array(counts), settings=settings)
 
@@ -112,22 +129,22 @@ def student_features(
     ids = videos_to_encode(shards, video_ids)
     log.info("running MobileNet on %d videos for %s", len(ids), ", ".join(views))
     has_both_kinds = MOVEMENT in views and mirror and unmirrored
-    means: dict[str, list[np.ndarray]] = {view: [] for view in views}
-    unmirrored_means = []
+    means = {view: _Means() for view in views}
+    unmirrored_means = _Means()
     counts = []
     for video in ids:
         video_features = VideoFeatures.of(network, Pictures.of(shards, video), views, clip)
         counts.append(len(video_features.windows))
         for view in views:
-            means[view].append(video_features.features(view, mirror).mean(0, np.float64))
+            means[view].add(video_features.features(view, mirror))
         if has_both_kinds:
-            unmirrored_means.append(video_features.features(MOVEMENT, mirror=False).mean(0, np.float64))
+            unmirrored_means.add(video_features.features(MOVEMENT, mirror=False))
 
     settings = {"clip": clip.model_dump(mode="json"), "mirror": mirror}
     tables = {}
     for view in views:
-        features = Features.of_vectors(ids, np.array(means[view], np.float32), view, pretraining)
+        features = Features.of_vectors(ids, means[view].array(), view, pretraining)
         tables[view] = replace(features, windows=np.array(counts), settings=settings)
     if has_both_kinds:
-        tables[MOVEMENT] = replace(tables[MOVEMENT], unmirrored=np.array(unmirrored_means, np.float32))
+        tables[MOVEMENT] = replace(tables[MOVEMENT], unmirrored=unmirrored_means.array())
     return tables

@@ -8,6 +8,7 @@ from typing import Any
 import numpy as np
 
 from cocon.errors import DatasetError
+from cocon.features.clips.rows import Rows, rows_from
 from cocon.features.clips.table import Features, read_features, write_features
 
 
@@ -26,9 +27,9 @@ def with_reused(
     new_ids = [video for video, key in keys.items() if key not in cached_keys]
     if new_ids:
         tables.append(replace(compute(new_ids), ids=[keys[video] for video in new_ids]))
-    features = _gather(tables, list(keys.values()))
-    write_features(path, features)
-    return replace(features, ids=list(keys))
+    write_features(path, gathered(tables, list(keys.values())))
+    # The gathered rows may lie in the former cache, which is gone now.
+    return replace(read_features(path), ids=list(keys))
 
 
 def add_to_cache(path: Path, keys: Mapping[str, str], features: Features) -> None:
@@ -39,7 +40,7 @@ def add_to_cache(path: Path, keys: Mapping[str, str], features: Features) -> Non
     tables = _cached_tables(path)
     tables.append(replace(features, ids=[keys[video] for video in features.ids]))
     known_keys = [key for key in keys.values() if any(key in table.rows for table in tables)]
-    write_features(path, _gather(tables, known_keys))
+    write_features(path, gathered(tables, known_keys))
 
 
 def _cached_tables(path: Path) -> list[Features]:
@@ -50,12 +51,24 @@ def _cached_tables(path: Path) -> list[Features]:
         return []
 
 
-def _gather(tables: Sequence[Features], keys: list[str]) -> Features:
-    """Return the row of each key from the last table that has it."""
-    table_of = {key: table for table in tables for key in table.ids}
-    rows = [(table_of[key], table_of[key].rows[key]) for key in keys]
-    arrays: dict[str, Any] = {
-        name: np.array([getattr(table, name)[row] for table, row in rows])
-        for name in (*tables[-1].stored_arrays, "windows")
-    }
-    return replace(tables[-1], ids=keys, **arrays)
+def gathered(tables: Sequence[Features], ids: list[str]) -> Features:
+    """Return the row of each id from the last table that has it. Large arrays are not copied."""
+    table_numbers = {video: number for number, table in enumerate(tables) for video in table.ids}
+    sources_N = np.array([table_numbers[video] for video in ids], int)
+    places_N = np.array([tables[table_numbers[video]].rows[video] for video in ids], int)
+
+    def array(name: str) -> Rows:
+        width = getattr(tables[-1], name).shape[1]
+
+        def read(rows_R: np.ndarray) -> np.ndarray:
+            x_RD = np.empty((len(rows_R), width), np.float32)
+            for source in np.unique(sources_N[rows_R]):
+                is_from_source_R = sources_N[rows_R] == source
+                x_RD[is_from_source_R] = getattr(tables[source], name)[places_N[rows_R[is_from_source_R]]]
+            return x_RD
+
+        return rows_from(read, (len(ids), width))
+
+    arrays: dict[str, Any] = {name: array(name) for name in tables[-1].stored_arrays}
+    windows = [tables[source].windows[place] for source, place in zip(sources_N, places_N, strict=True)]
+    return replace(tables[-1], ids=ids, windows=np.array(windows), **arrays)

@@ -14,6 +14,8 @@ import numpy as np
 from cocon.datasets.labelled_split import Split, labelled_split
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import DatasetError
+from cocon.features.clips.hdf5 import new_file, stored_rows, write_rows
+from cocon.features.clips.rows import Rows, blocks_of, columns_of, rows_from
 from cocon.files import atomic_path
 from cocon.files.checked import check_finite, reading
 from cocon.registry.views import view_named
@@ -30,6 +32,7 @@ class Features:
     """The features of n videos in one view, as float32, averaged over the windows of each video.
 
     The skeleton and pretrained models fill only ``encoder``; the next two arrays are then (n, 0).
+    Large arrays of a file stay in it, and are read by rows: see :mod:`cocon.features.clips.rows`.
 
     Attributes:
         ids: the video of each row.
@@ -47,19 +50,19 @@ class Features:
     """
 
     ids: list[str]
-    encoder: np.ndarray
-    encoder_max: np.ndarray
-    context: np.ndarray
+    encoder: Rows
+    encoder_max: Rows
+    context: Rows
     windows: np.ndarray
     view: str
     pretraining: str
     settings: Mapping[str, Any] = field(default_factory=dict)
-    temporal: np.ndarray | None = None
-    unmirrored: np.ndarray | None = None
+    temporal: Rows | None = None
+    unmirrored: Rows | None = None
 
     @classmethod
     def of_vectors(
-        cls, ids: Sequence[str], x_ND: np.ndarray, view: str, pretraining: str, pooling: str = "plain"
+        cls, ids: Sequence[str], x_ND: Rows, view: str, pretraining: str, pooling: str = "plain"
     ) -> Self:
         """Split concatenated features into their arrays, counting one window per video.
 
@@ -77,16 +80,15 @@ class Features:
             size //= len(ARRAYS) + 2
         elif is_encoded:
             size //= len(ARRAYS)
-        mean_ND, max_ND, context_ND, temporal_NE = np.hsplit(x_ND, [size, 2 * size, 3 * size])
         return cls(
             ids=list(ids),
-            encoder=mean_ND,
-            encoder_max=max_ND,
-            context=context_ND,
+            encoder=columns_of(x_ND, slice(size)),
+            encoder_max=columns_of(x_ND, slice(size, 2 * size)),
+            context=columns_of(x_ND, slice(2 * size, 3 * size)),
             windows=np.ones(len(ids), int),
             view=view,
             pretraining=pretraining,
-            temporal=temporal_NE if has_temporal else None,
+            temporal=columns_of(x_ND, slice(3 * size, None)) if has_temporal else None,
         )
 
     @property
@@ -125,36 +127,70 @@ class Features:
             places = [place for place, video in enumerate(ids) if video in self.rows]
             values[places] = self.select(name, [ids[place] for place in places])
             return values
-        values = np.asarray(getattr(self, name)[[self.rows[video] for video in ids]])
-        check_finite(f"the {self.pretraining} features of the view {self.view}", ids, values, _DIVERGED)
+        values = self._unchecked(name, ids)
+        self._check_finite(ids, values)
         return values
 
     def vectors(self, ids: Sequence[str]) -> np.ndarray:
         """Return all features of these videos, concatenated. Raise DatasetError if one is not finite."""
         return np.hstack([self.select(name, ids) for name in self.arrays])
 
+    def lazy_vectors(self, ids: Sequence[str], names: Sequence[str] = ()) -> Rows:
+        """Return the :meth:`vectors` of any number of videos. Those of many are read, and checked, on demand.
+
+        Args:
+            ids: the video of each row.
+            names: the arrays to concatenate; by default all.
+        """
+        names = names or self.arrays
+
+        def read(rows_R: np.ndarray) -> np.ndarray:
+            block_ids = [ids[row] for row in rows_R.tolist()]
+            try:
+                return np.hstack([self.select(name, block_ids) for name in names])
+            except DatasetError:
+                self._check_in_blocks(names, ids)  # its message counts all videos, not those of one block
+                raise
+
+        width = sum(getattr(self, name).shape[1] for name in names)
+        return rows_from(read, (len(ids), width))
+
+    def _unchecked(self, name: str, ids: Sequence[str]) -> np.ndarray:
+        return np.asarray(getattr(self, name)[[self.rows[video] for video in ids]])
+
+    def _check_finite(self, ids: Sequence[str], values: np.ndarray) -> None:
+        check_finite(f"the {self.pretraining} features of the view {self.view}", ids, values, _DIVERGED)
+
+    def _check_in_blocks(self, names: Sequence[str], ids: Sequence[str]) -> None:
+        """Raise DatasetError if one of these videos has a feature that is not finite."""
+        ids = [video for video in ids if video in self.rows]
+        for name in names:
+            largest_N = np.empty(len(ids))
+            for block in blocks_of(len(ids)):
+                largest_N[block] = np.abs(self._unchecked(name, ids[block])).max(1, initial=0)
+            self._check_finite(ids, largest_N)
+
 
 def write_features(path: Path, features: Features) -> None:
     """Write ``features`` as HDF5, atomically.
 
     The file begins with a user block of 512 bytes, which HDF5 skips: a line with the sha256 of everything
-    after it. The HDF5 part is built in memory, so that a full disk raises an error in Python, not within
-    HDF5.
+    after it.
     """
-    with h5py.File(path.name, "w", driver="core", backing_store=False) as file:
-        ids = [video.encode("utf-8", "surrogateescape") for video in features.ids]
-        file["ids"] = np.array(ids, dtype=np.bytes_)
-        for name in features.stored_arrays:
-            file[name] = np.asarray(getattr(features, name), dtype=np.float32)
-        file["windows"] = np.asarray(features.windows, dtype=np.int32)
-        file.attrs["view"] = features.view
-        file.attrs["pretraining"] = features.pretraining
-        file.attrs["settings"] = json.dumps(features.settings)
-        file.flush()
-        image: bytes = file.id.get_file_image()
-    with atomic_path(path) as temporary, temporary.open("wb") as handle:
-        handle.write(_user_block(hashlib.sha256(image).hexdigest()))
-        handle.write(image)
+    with atomic_path(path) as temporary:
+        with new_file(temporary, _BLOCK) as file:
+            ids = [video.encode("utf-8", "surrogateescape") for video in features.ids]
+            file["ids"] = np.array(ids, dtype=np.bytes_)
+            for name in features.stored_arrays:
+                write_rows(file, name, getattr(features, name))
+            file["windows"] = np.asarray(features.windows, dtype=np.int32)
+            file.attrs["view"] = features.view
+            file.attrs["pretraining"] = features.pretraining
+            file.attrs["settings"] = json.dumps(features.settings)
+        with temporary.open("r+b") as handle:
+            user_block = _user_block(handle)
+            handle.seek(0)
+            handle.write(user_block)
 
 
 def read_features(path: Path) -> Features:
@@ -166,16 +202,25 @@ def read_features(path: Path) -> Features:
     hint = "give a file of features; if this is one, delete it and run `cocon features` again"
     with reading(path, "file of features", DatasetError, missing="run `cocon features` first", damaged=hint):
         with Path(path).open("rb") as handle:
-            _check_sum(handle)
+            user_block = _checked_user_block(handle)
         with h5py.File(path, "r", locking=False) as file:  # some network file systems have no locks
+
+            def array(name: str) -> Rows:
+                if user_block:
+                    return stored_rows(Path(path), file[name], user_block)
+                return np.asarray(file[name])  # another program may have written it, in any layout
+
             return Features(
                 ids=[video.decode("utf-8", "surrogateescape") for video in file["ids"][()]],
-                **{name: file[name][()] for name in (*ARRAYS, "windows")},
+                encoder=array("encoder"),
+                encoder_max=array("encoder_max"),
+                context=array("context"),
+                windows=file["windows"][()],
                 view=file.attrs["view"],
                 pretraining=file.attrs["pretraining"],
                 settings=json.loads(file.attrs["settings"]),
-                temporal=file["temporal"][()] if "temporal" in file else None,
-                unmirrored=file["unmirrored"][()] if "unmirrored" in file else None,
+                temporal=array("temporal") if "temporal" in file else None,
+                unmirrored=array("unmirrored") if "unmirrored" in file else None,
             )
 
 
@@ -245,19 +290,23 @@ def split_for(tables: Mapping[Path, Features], manifest: Path, name: str, *, nee
     return labelled_split(videos, name, need_test=need_test)
 
 
-def _user_block(digest: str) -> bytes:
+def _user_block(handle: IO[bytes]) -> bytes:
+    """Return the user block that belongs to the rest of a file."""
+    handle.seek(_BLOCK)
+    digest = hashlib.file_digest(handle, "sha256").hexdigest()  # type: ignore[arg-type]
     return (_MAGIC + digest.encode() + b"\n").ljust(_BLOCK, b"\0")
 
 
-def _check_sum(handle: IO[bytes]) -> None:
-    """Raise ValueError unless the file has the right checksum, or is plain HDF5 without one."""
+def _checked_user_block(handle: IO[bytes]) -> bytes:
+    """Return the user block of a file, or no bytes for plain HDF5. Raise ValueError if it is wrong."""
     block = handle.read(_BLOCK)
-    if block.startswith(_MAGIC):
-        digest = hashlib.file_digest(handle, "sha256").hexdigest()  # type: ignore[arg-type]
-        if block != _user_block(digest):
-            raise ValueError("its checksum is wrong")
-    elif not block.startswith(_HDF5):
+    if block.startswith(_HDF5):
+        return b""
+    if not block.startswith(_MAGIC):
         raise ValueError("it has a different header")
+    if block != _user_block(handle):
+        raise ValueError("its checksum is wrong")
+    return block
 
 
 def in_all(features: Mapping[str, Features], ids: Iterable[str]) -> list[str]:

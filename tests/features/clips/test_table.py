@@ -92,3 +92,39 @@ def test_a_flipped_bit_is_noticed_wherever_it_is(features: Features, path: Path)
 def test_a_file_of_an_earlier_version_has_no_checksum(features: Features, path: Path) -> None:
     path.write_bytes(path.read_bytes()[512:])
     assert same_as(features)(read_features(path))
+
+
+@pytest.fixture
+def nothing_held(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Every array counts as large."""
+    monkeypatch.setattr("cocon.features.clips.rows.MAX_HELD_BYTES", 0)
+
+
+@pytest.mark.usefixtures("nothing_held")
+def test_a_large_file_gives_any_rows_in_both_kinds(tmp_path: Path) -> None:
+    x_ND, unmirrored_ND = np.random.default_rng(0).random((2, 300, 10), np.float32)
+    ids = [str(row) for row in range(300)]
+    features = Features.of_vectors(ids, x_ND, "rgb", "cocon", "temporal")
+    write_features(tmp_path / "f.h5", replace(features, unmirrored=unmirrored_ND))
+    stored = read_features(tmp_path / "f.h5")
+    rows = [299, 0, 7, 7, *range(250, 20, -1)]
+    chosen_ids = [ids[row] for row in rows]
+    np.testing.assert_array_equal(stored.lazy_vectors(chosen_ids)[:], x_ND[rows])
+    np.testing.assert_array_equal(stored.without_mirror().vectors(chosen_ids), unmirrored_ND[rows])
+    assert stored.vectors([]).shape == (0, 10)
+
+
+@pytest.mark.usefixtures("nothing_held")
+def test_a_large_file_that_is_replaced_gives_no_rows_of_its_successor(features: Features, path: Path) -> None:
+    stored = read_features(path)
+    write_features(path, replace(features, encoder=features.encoder[:] + 1))
+    with pytest.raises(DatasetError, match="has changed while it was being read"):
+        stored.vectors(stored.ids)
+
+
+def test_diverged_features_are_counted_in_all_blocks() -> None:
+    x_ND = np.zeros((1000, 3), np.float32)
+    x_ND[[5, 500, 999], 1] = [np.nan, np.inf, -np.inf]
+    features = Features.of_vectors([str(row) for row in range(1000)], x_ND, "xclip", "cocon")
+    with pytest.raises(DatasetError, match="not finite numbers for 3 of 1000 videos, for example '5'"):
+        features.lazy_vectors(features.ids)
