@@ -86,7 +86,7 @@ def fit_similarity(
     scalers = {view: fit_scaler(table, ids, settings) for view, table in features.items()}
     if switches and switches.heads != NO_HEADS:
         videos = [*ids, *in_all(features, sample_of(unlabelled, len(ids)))]
-        x = {view: table.vectors(videos) for view, table in features.items()}
+        x = {view: table.lazy_vectors(videos) for view, table in features.items()}
         scalers = with_heads(scalers, x, switches.heads, switches.heads_seed)
     return Similarity({view: (share, scalers[view]) for view, share in shares.items()})
 
@@ -132,13 +132,12 @@ def fuse_weighted(
         training = TrainingSet.of(split, groups, features, unlabelled, switches, teachers)
         return scores_of(task, split, training), training.shares
     train, test = split.available(set(in_all(features, [*split.train, *split.test])))
-    x_train = {view: table.vectors(train) for view, table in features.items()}
-    x_test = {view: table.vectors(test) for view, table in features.items()}
     similarity = fit_similarity(
         features, train, split.train, groups, "weighted", {}, settings, unlabelled, switches
     )
-    scores = ranked(task, split, test, train, similarity.embed(x_test), similarity.embed(x_train), settings)
-    return scores, similarity.weights
+    query_ND = similarity.embeddings_of(features, test)
+    gallery_MD = similarity.embeddings_of(features, train)
+    return ranked(task, split, test, train, query_ND, gallery_MD, settings), similarity.weights
 
 
 def fuse_cheapest(
@@ -159,7 +158,11 @@ def fuse_cheapest(
         DatasetError: No test video is in all views, or features are not finite.
     """
     chosen = choose_views(training, framing)
-    scores = {name: scores_of(task, split, training, shares) for name, shares in chosen.items()}
+    scores: dict[str, ClassScores] = {}
+    for name, shares in chosen.items():
+        # The default classifier mostly has all views, and is not fitted again then.
+        twin = next((other for other in scores if chosen[other] == shares), None)
+        scores[name] = scores[twin] if twin else scores_of(task, split, training, shares)
     tradeoffs = {name: tradeoff_of(scores[name], shares, framing) for name, shares in chosen.items()}
     return scores[DELIVERED], chosen[DELIVERED], tradeoffs
 
@@ -180,8 +183,7 @@ def scores_of(task: Task, split: Split, training: TrainingSet, shares: Shares | 
     """
     classifier = training.classifier(len(split.classes), shares)
     test = in_all(training.features, split.test)
-    x = {view: training.features[view].vectors(test) for view in classifier.weights}
-    return ClassScores.of(task, split, test, classifier.probabilities(x))
+    return ClassScores.of(task, split, test, classifier.probabilities_of(training.features, test))
 
 
 def _fixed_shares(

@@ -115,7 +115,7 @@ def held_out_probabilities(
         cast(Linear, settings.of("linear")),
         settings,
     )
-    tested_NC = classifier.probabilities({view: features[view].vectors(test) for view in classifier.weights})
+    tested_NC = classifier.probabilities_of(features, test)
     known = set(split.train.values())  # a class without training videos is never predicted
     tested = {video: row for video, row in zip(test, tested_NC, strict=True) if split.test[video] in known}
     return {**classifier.held_out, **tested}, classifier

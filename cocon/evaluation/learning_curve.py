@@ -64,7 +64,7 @@ def learning_curve(
         return Curve([], None)
     kernel_NN = np.ones((len(ids), len(ids)), np.float32)  # the 1 is the bias
     for view, probe in classifier.probes.items():
-        x_ND = probe.scaler.unit(features[view].vectors(ids)) * probe.share**0.5
+        x_ND = probe.scaler.lazy_unit(features[view].lazy_vectors(ids))[:] * probe.share**0.5
         kernel_NN += x_ND @ x_ND.T
 
     folds = held_out_rows(labels_N.tolist(), names)

@@ -10,6 +10,7 @@ from cocon.config.schema import Linear
 from cocon.datasets.labelled_split import Split
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import ClassScores
+from cocon.features.clips.rows import Rows, blocks_of
 from cocon.features.clips.table import Features
 
 
@@ -29,9 +30,10 @@ def evaluate(task: Task, split: Split, features: Features, settings: Linear) -> 
         DatasetError: Too few videos or classes (see `Split.available`), or features that are not finite.
     """
     train, test = split.available(features.rows)
-    x_train_ND = features.vectors(train)
-    x_test_ND = features.vectors(test)
-    return ClassScores.of(task, split, test, _probabilities(split, train, x_train_ND, x_test_ND, settings))
+    x_train_ND = features.lazy_vectors(train)
+    x_test_ND = features.lazy_vectors(test)
+    probabilities_NC = _probabilities(split, train, x_train_ND, x_test_ND, settings)
+    return ClassScores.of(task, split, test, probabilities_NC.astype(np.float32))
 
 
 @dataclass(frozen=True)
@@ -75,9 +77,10 @@ def classes_by_size(split: Split, sizes: Mapping[str, tuple[int, int]]) -> Frame
 
 
 def _probabilities(
-    split: Split, train: list[str], x_train_ND: np.ndarray, x_test_ND: np.ndarray, settings: Linear
+    split: Split, train: list[str], x_train_ND: Rows, x_test_ND: Rows, settings: Linear
 ) -> np.ndarray:
     """Fit on the videos ``train``, and return the class probabilities of the test rows."""
     labels = [split.train[video] for video in train]
     scaler, weight_DC, bias_C = fit_logistic(x_train_ND, labels, len(split.classes), settings)
-    return softmax(scaler.standard(x_test_ND) @ weight_DC + bias_C).astype(x_test_ND.dtype)
+    logits = [scaler.standard(x_test_ND[block]) @ weight_DC + bias_C for block in blocks_of(len(x_test_ND))]
+    return softmax(np.concatenate(logits))

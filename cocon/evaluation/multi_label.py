@@ -55,7 +55,7 @@ class LabelScores:
         ids = in_all(features, list(split.test))
         if not ids:
             raise DatasetError(f"split {split.name}: no test video can be read", "see `cocon shards info`")
-        scores_NC = classifier.probabilities({view: table.vectors(ids) for view, table in features.items()})
+        scores_NC = classifier.probabilities_of(features, ids)
         thresholds = dict(zip(classes, classifier.thresholds_C.tolist(), strict=True))
         return cls(task, classifier.weights, thresholds, ids, scores_NC)
 

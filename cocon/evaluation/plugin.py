@@ -27,7 +27,9 @@ def evaluate(part: Part, task: Task, split: Split, features: Features, settings:
     train, test = split.available(features.rows)
     # A class without training videos gets no number, just as scikit-learn gives it no column.
     classes_C, labels_N = np.unique([split.train[video] for video in train], return_inverse=True)
-    p_MC = np.asarray(part.code(features.vectors(train), labels_N, features.vectors(test), **dict(settings)))
+    x_train_ND = features.lazy_vectors(train)[:]
+    x_test_MD = features.lazy_vectors(test)[:]
+    p_MC = np.asarray(part.code(x_train_ND, labels_N, x_test_MD, **dict(settings)))
     expected = (len(test), len(classes_C))
     if p_MC.shape != expected:
         raise ConfigError(

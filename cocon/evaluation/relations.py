@@ -19,6 +19,7 @@ import numpy as np
 from cocon.config.schema import Relations
 from cocon.datasets.labelled_split import Split
 from cocon.errors import DatasetError
+from cocon.features.clips.rows import Rows, blocks_of
 from cocon.features.clips.table import Features
 from cocon.training.class_similarity import NEAREST, Pairs, mean_products, nearest_share, unit_rows
 
@@ -91,7 +92,7 @@ def relate(split: Split, features: Mapping[str, Features], settings: Relations) 
     cosines = {}
     nearest = {}
     for view, table in features.items():
-        cosines[view] = _class_cosines(table.select("encoder", ids), labels_N)
+        cosines[view] = _class_cosines(table.lazy_vectors(ids, ["encoder"]), labels_N)
         others_CC = np.where(np.eye(len(present), dtype=bool), -np.inf, cosines[view])
         nearest[view] = np.argsort(-others_CC, axis=1, kind="stable")[:, : settings.neighbours]
     collapsed = tuple(view for view, cosines_CC in cosines.items() if cosines_CC.min() > 1 - _SAME)
@@ -115,10 +116,14 @@ def relate(split: Split, features: Mapping[str, Features], settings: Relations) 
     )
 
 
-def _class_cosines(x_ND: np.ndarray, labels_N: np.ndarray) -> np.ndarray:
+def _class_cosines(x_ND: Rows, labels_N: np.ndarray) -> np.ndarray:
     """Return the cosines (C, C) between the classes that occur, in the order of their labels."""
-    unit_ND = unit_rows(x_ND.astype(np.float64))
-    means_CD = unit_rows(np.stack([unit_ND[labels_N == label].mean(0) for label in np.unique(labels_N)]))
+    classes_C, numbers_N = np.unique(labels_N, return_inverse=True)
+    sums_CD = np.zeros((len(classes_C), x_ND.shape[1]))
+    for block in blocks_of(len(x_ND)):
+        for number, unit_D in zip(numbers_N[block], unit_rows(x_ND[block].astype(np.float64)), strict=True):
+            sums_CD[number] += unit_D
+    means_CD = unit_rows(sums_CD / np.bincount(numbers_N)[:, None])
     cosines_CC: np.ndarray = means_CD @ means_CD.T
     return cosines_CC
 
@@ -130,29 +135,26 @@ def agreement_on_classes(tables: Iterable[Features], labels: Mapping[str, str]) 
     an agreement that is slight.
 
     Args:
-        tables: the features of each view. They are read one after the other.
+        tables: the features of each view.
         labels: the class of each video to compare. Only those that all views have count.
 
     Returns:
         None for a single view, for fewer than four classes, and if a view makes all classes equal.
     """
-    vectors = []
-    for table in tables:
-        ids = [video for video in labels if video in table.rows]
-        vectors.append(dict(zip(ids, table.select("encoder", ids), strict=True)))
-    ids = [video for video in labels if all(video in of_view for of_view in vectors)]
+    tables = list(tables)
+    ids = [video for video in labels if all(video in table.rows for table in tables)]
     labels_N = np.array([labels[video] for video in ids])
     classes = len(set(labels_N))
-    if len(vectors) < 2 or classes < _FEWEST_CLASSES:
+    if len(tables) < 2 or classes < _FEWEST_CLASSES:
         return None
     pairs_of_classes = np.triu_indices(classes, 1)
     cosines = []
-    for of_view in vectors:
-        x_ND = np.stack([of_view[video] for video in ids])
+    for table in tables:
+        x_ND = table.lazy_vectors(ids, ["encoder"])
         cosines.append(_class_cosines(x_ND, labels_N)[pairs_of_classes])
     if min(map(np.ptp, cosines)) < _SAME:
         return None
-    pairs_of_views = np.triu_indices(len(vectors), 1)
+    pairs_of_views = np.triu_indices(len(tables), 1)
     return float(np.corrcoef(cosines)[pairs_of_views].mean())
 
 

@@ -4,11 +4,12 @@ from collections.abc import Mapping
 
 import numpy as np
 
-from cocon.classifiers.clips.scaling import Scaler
+from cocon.classifiers.clips.scaling import Scaler, lazy_weighted
 from cocon.config.schema import Retrieval
 from cocon.datasets.labelled_split import Split
 from cocon.evaluation.metrics import Task
 from cocon.evaluation.scores import NeighbourScores
+from cocon.features.clips.rows import Rows, blocks_of
 from cocon.features.clips.table import Features, in_all
 
 KEPT_NEIGHBOURS = 10
@@ -50,11 +51,18 @@ def evaluate_views(
         DatasetError: Too few videos or classes are in all views, or features are not finite.
     """
     gallery, queries = split.available(set(in_all(features, [*split.train, *split.test])))
-    pairs = {name: _vectors(view, queries, gallery, settings) for name, view in features.items()}
+    query_z = {}
+    gallery_z = {}
+    for view, table in features.items():
+        # Plain cosines spread differently in each view, and the view with the widest spread decides for all.
+        scaler = fit_scaler(table, gallery, settings)
+        query_z[view] = scaler.lazy_unit(table.lazy_vectors(queries))
+        gallery_z[view] = scaler.lazy_unit(table.lazy_vectors(gallery))
     total = sum(weights.values())
+    shares = {view: weights[view] / total for view in features}
     # Side by side, the dot product of two rows is the weighted mean of the cosines.
-    query_ND = np.hstack([query for query, _ in pairs.values()])
-    gallery_MD = np.hstack([rows * (weights[name] / total) for name, (_, rows) in pairs.items()])
+    query_ND = lazy_weighted(query_z, shares)
+    gallery_MD = lazy_weighted(gallery_z, shares)
     return ranked(task, split, queries, gallery, query_ND, gallery_MD, settings)
 
 
@@ -63,8 +71,8 @@ def ranked(
     split: Split,
     queries: list[str],
     gallery: list[str],
-    query_ND: np.ndarray,
-    gallery_MD: np.ndarray,
+    query_ND: Rows,
+    gallery_MD: Rows,
     settings: Retrieval,
 ) -> NeighbourScores:
     """Return the nearest training videos of each test video, by the dot products of their vectors.
@@ -94,17 +102,6 @@ def ranked(
     )
 
 
-def _vectors(
-    features: Features, queries: list[str], gallery: list[str], settings: Retrieval
-) -> tuple[np.ndarray, np.ndarray]:
-    """Return one view's scaled vectors of the queries (N, D) and the gallery (M, D), of length 1 or 0.
-
-    Plain cosines spread differently in each view, and the view with the widest spread decides for all.
-    """
-    scaler = fit_scaler(features, gallery, settings)
-    return scaler.unit(features.vectors(queries)), scaler.unit(features.vectors(gallery))
-
-
 def fit_scaler(features: Features, gallery: list[str], settings: Retrieval) -> Scaler:
     """Return the scaler that selects and standardises the features that retrieval compares.
 
@@ -116,22 +113,23 @@ def fit_scaler(features: Features, gallery: list[str], settings: Retrieval) -> S
     if not settings.standardise:
         return Scaler.identity(features.encoder.shape[1])
     names = ("encoder", "encoder_max") if features.temporal is None else features.arrays
-    return Scaler.fit(np.hstack([features.select(name, gallery) for name in names]))
+    return Scaler.fit(features.lazy_vectors(gallery, names))
 
 
-def nearest(query_ND: np.ndarray, gallery_MD: np.ndarray, k: int) -> tuple[np.ndarray, np.ndarray]:
+def nearest(query_ND: Rows, gallery_MD: Rows, k: int) -> tuple[np.ndarray, np.ndarray]:
     """Find the k gallery rows with the largest dot product for each query, best first, ties by index.
 
-    A gallery of fewer than k rows is returned whole.
+    A gallery of fewer than k rows is returned whole. The gallery is held in memory, and the queries are not.
 
     Returns:
         Indices (N, k) int64 and dot products (N, k) float32.
     """
     k = min(k, len(gallery_MD))
+    gallery_MD = gallery_MD[:]
     indices = []
     values = []
-    for start in range(0, len(query_ND), _QUERIES_AT_ONCE):
-        similarity_QM = query_ND[start : start + _QUERIES_AT_ONCE] @ gallery_MD.T
+    for block in blocks_of(len(query_ND), _QUERIES_AT_ONCE):
+        similarity_QM = query_ND[block] @ gallery_MD.T
         candidates_QK = np.sort(np.argpartition(-similarity_QM, k - 1, axis=1)[:, :k], axis=1)
         kept_QK = np.take_along_axis(similarity_QM, candidates_QK, axis=1)
         order_QK = np.argsort(-kept_QK, axis=1, kind="stable")

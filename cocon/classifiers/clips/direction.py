@@ -44,8 +44,9 @@ def direction_matters(features: Mapping[str, Features], videos: Sequence[Video],
     groups_N = usable_groups(labels_N, groups_N)
 
     def hits(tables: Mapping[str, Features]) -> np.ndarray:
-        vectors = {view: table.vectors(ids) for view, table in tables.items()}
-        held_out = HeldOut({view: Scaler.fit(x).unit(x) for view, x in vectors.items()}, labels_N, groups_N)
+        vectors = {view: table.lazy_vectors(ids) for view, table in tables.items()}
+        z = {view: Scaler.fit(x_ND).lazy_unit(x_ND) for view, x_ND in vectors.items()}
+        held_out = HeldOut(z, labels_N, groups_N)
         return held_out.hits(held_out.shares(tables))
 
     with_mirror_N = hits(features)

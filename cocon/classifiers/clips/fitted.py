@@ -3,7 +3,7 @@
 Axes: N videos, D features of a view, C classes.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple, Self
 
@@ -11,7 +11,9 @@ import numpy as np
 
 from cocon.classifiers.clips.calibration import sharpened
 from cocon.classifiers.clips.logistic import softmax
-from cocon.classifiers.clips.scaling import Scaler, lacks_view
+from cocon.classifiers.clips.scaling import Scaler, lacks_view, lazy_weighted
+from cocon.features.clips.rows import Rows, blocks_of
+from cocon.features.clips.table import Features
 
 ByView = Mapping[str, np.ndarray]
 
@@ -61,6 +63,19 @@ class LinearEnsemble:
         if self.separate and is_incomplete_N.any():
             separate_NC, _ = self._apply(self.separate, x)
             p_NC[is_incomplete_N] = separate_NC[is_incomplete_N]
+        return p_NC
+
+    def probabilities_of(self, features: Mapping[str, Features], ids: Sequence[str]) -> np.ndarray:
+        """Return the :meth:`probabilities` of any number of videos, given the features of each view.
+
+        Raises:
+            DatasetError: features are not finite.
+        """
+        x = {view: features[view].lazy_vectors(ids) for view in self.probes}
+        class_count = len(next(iter(self.probes.values())).bias_C)
+        p_NC = np.empty((len(ids), class_count), np.float32)
+        for block in blocks_of(len(ids)):
+            p_NC[block] = self.probabilities({view: x_ND[block] for view, x_ND in x.items()})
         return p_NC
 
     def contributions(self, x: ByView) -> dict[str, np.ndarray]:
@@ -157,6 +172,13 @@ class Similarity:
         """Return embeddings, float32 (N, E), whose dot products are the similarities of the videos."""
         parts = [scaler.unit(x[view]) * share**0.5 for view, (share, scaler) in sorted(self.views.items())]
         return np.hstack(parts).astype(np.float32)
+
+    def embeddings_of(self, features: Mapping[str, Features], ids: Sequence[str]) -> Rows:
+        """Return :meth:`embed` of any number of videos. That of many is computed on demand."""
+        z = {}
+        for view, (_, scaler) in self.views.items():
+            z[view] = scaler.lazy_unit(features[view].lazy_vectors(ids))
+        return lazy_weighted(z, dict(sorted(self.weights.items())))
 
     def arrays(self) -> dict[str, np.ndarray]:
         """Return the named arrays that :meth:`from_arrays` restores the similarity from."""

@@ -24,6 +24,7 @@ from cocon.classifiers.clips.constants import (
     HEAD_WHITENING,
 )
 from cocon.config.schema import Loss
+from cocon.features.clips.rows import Rows
 from cocon.losses.cocon import CoConLoss
 
 #: The heads learn from a sample of this many videos, which their few steps see about four times.
@@ -33,7 +34,7 @@ _VARIANCE_FLOOR = 0.003
 _INITIAL_DEVIATION = 0.01
 
 
-def train_heads(z: Mapping[str, np.ndarray], pretraining: str, seed: int) -> dict[str, np.ndarray]:
+def train_heads(z: Mapping[str, Rows], pretraining: str, seed: int) -> dict[str, np.ndarray]:
     """Train a head for each view on the CPU, and return their weights, (D, E).
 
     Args:
@@ -45,7 +46,8 @@ def train_heads(z: Mapping[str, np.ndarray], pretraining: str, seed: int) -> dic
     generator = torch.Generator().manual_seed(seed)
     videos = len(next(iter(z.values())))
     sample = torch.randperm(videos, generator=generator)[:_MAX_VIDEOS].numpy()
-    features = {view: torch.from_numpy(z[view][sample]) for view in sorted(z) if z[view][sample].any()}
+    sampled = {view: z[view][sample] for view in sorted(z)}
+    features = {view: torch.from_numpy(z_ND) for view, z_ND in sampled.items() if z_ND.any()}
     if len(features) < 2:
         return {}
     bases = {view: _whitening_basis(z_ND) for view, z_ND in features.items()}

@@ -8,6 +8,7 @@ import numpy as np
 
 from cocon.classifiers.clips.scaling import Scaler
 from cocon.config.schema import Linear
+from cocon.features.clips.rows import Rows
 
 log = logging.getLogger(__name__)
 #: The logit of a class without a training video.
@@ -15,7 +16,7 @@ IMPOSSIBLE = -1e9
 
 
 def fit_logistic(
-    x_ND: np.ndarray, labels: Sequence[int], classes: int, settings: Linear, *, balanced: bool = False
+    x_ND: Rows, labels: Sequence[int], classes: int, settings: Linear, *, balanced: bool = False
 ) -> tuple[Scaler, np.ndarray, np.ndarray]:
     """Standardise the features and fit a logistic regression.
 
@@ -41,7 +42,7 @@ def fit_logistic(
     )
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always", ConvergenceWarning)
-        classifier.fit(scaler.standard(x_ND), labels)
+        classifier.fit(scaler.lazy_standard(x_ND)[:], labels)
     if any(issubclass(warning.category, ConvergenceWarning) for warning in caught):
         log.warning("logistic regression did not converge in %d iterations", settings.max_iterations)
     weight_DC = np.zeros((x_ND.shape[1], classes))

@@ -17,11 +17,12 @@ from cocon.classifiers.clips.constants import ACCURACY_SMOOTHING, WEIGHT_POWER
 from cocon.classifiers.clips.fitted import ByView, LinearEnsemble, Probe
 from cocon.classifiers.clips.pruning import without_negligible
 from cocon.classifiers.clips.ridge import Ridge, fit_ridge
-from cocon.classifiers.clips.scaling import Scaler, concatenate_weighted
+from cocon.classifiers.clips.scaling import Scaler, lazy_weighted
 from cocon.classifiers.clips.weighting import MAX_VIDEOS, Shares, joined_by_place, usable_groups
 from cocon.datasets.labels.sets import indicators, rarest_labels
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
+from cocon.features.clips.rows import Rows
 from cocon.features.clips.table import Features, in_all
 
 #: A sigmoid always rises, even if the few held-out clips of a label suggest otherwise.
@@ -75,11 +76,12 @@ def fit_multi_label(
     strata_N = np.unique(rarest_labels(cells), return_inverse=True)[1]
     groups_N = np.unique([by_id[video].group or video for video in ids], return_inverse=True)[1]
     groups_N = usable_groups(strata_N, groups_N, balanced=True)
-    scalers = {view: Scaler.fit(table.vectors(ids)) for view, table in features.items()}
-    z = {view: scalers[view].unit(table.vectors(ids)) for view, table in features.items()}
+    x = {view: table.lazy_vectors(ids) for view, table in features.items()}
+    scalers = {view: Scaler.fit(x_ND) for view, x_ND in x.items()}
+    z = {view: scalers[view].lazy_unit(x_ND) for view, x_ND in x.items()}
 
     shares = _shares(z, y_NC, strata_N, groups_N)
-    ridge = _ridge(concatenate_weighted(z, shares), y_NC, groups_N)
+    ridge = _ridge(lazy_weighted(z, shares), y_NC, groups_N)
     slopes_C, offsets_C = np.transpose(list(map(_fit_sigmoid, ridge.held_out_NC.T, y_NC.T)))
     held_out_NC = _sigmoid(slopes_C * ridge.held_out_NC + offsets_C)
     thresholds_C = np.array(list(map(_threshold, held_out_NC.T, y_NC.sum(0))))
@@ -102,22 +104,22 @@ def average_precisions(y_NC: np.ndarray, scores_NC: np.ndarray) -> np.ndarray:
     return np.array([average_precision_score(y_N, s_N) if y_N.any() else np.nan for y_N, s_N in columns])
 
 
-def _shares(z: ByView, y_NC: np.ndarray, strata_N: np.ndarray, groups_N: np.ndarray) -> Shares:
+def _shares(z: Mapping[str, Rows], y_NC: np.ndarray, strata_N: np.ndarray, groups_N: np.ndarray) -> Shares:
     """Weight the views by how far each one's mAP on held-out places lies above chance."""
     rows = balanced_sample(strata_N, MAX_VIDEOS)
-    z = {view: z_ND[rows] for view, z_ND in z.items()}
+    sampled = {view: z_ND[rows] for view, z_ND in z.items()}
     y_NC = y_NC[rows]
-    places_N = joined_by_place(z, strata_N[rows], groups_N[rows])
+    places_N = joined_by_place(sampled, strata_N[rows], groups_N[rows])
     noise = ACCURACY_SMOOTHING / np.sqrt(len(rows))
     weights = {}
-    for view, z_ND in z.items():
+    for view, z_ND in sampled.items():
         precisions_C = average_precisions(y_NC, _ridge(z_ND, y_NC, places_N).held_out_NC)
         above_chance = np.nanmean((precisions_C - y_NC.mean(0)).clip(0))
         weights[view] = float(above_chance + noise) ** WEIGHT_POWER
     return without_negligible({view: weight / sum(weights.values()) for view, weight in weights.items()})
 
 
-def _ridge(x_ND: np.ndarray, y_NC: np.ndarray, groups_N: np.ndarray) -> Ridge:
+def _ridge(x_ND: Rows, y_NC: np.ndarray, groups_N: np.ndarray) -> Ridge:
     """Regress on the indicators themselves."""
     # `fit_ridge` centres each row of its targets. An added label that no video has tells by how much.
     padded_NC = np.pad(y_NC.astype(float), [(0, 0), (0, 1)])

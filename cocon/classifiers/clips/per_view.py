@@ -33,13 +33,13 @@ def fit_per_view(
         probes = {}
         for view, share in shares.items():
             ids = [video for video in train if video in features[view].rows]
-            x_ND = features[view].vectors(ids)
+            x_ND = features[view].lazy_vectors(ids)
             labels_N = [train[video] for video in ids]
             probes[view] = Probe(share, *fit_logistic(x_ND, labels_N, len(split.classes), settings))
         return LinearEnsemble(probes, joint=False)
 
     held_out: dict[str, np.ndarray] = {}
     for fold in folds_of(split, groups, features):
-        x = {view: features[view].vectors(list(fold.test)) for view in shares}
-        held_out |= zip(fold.test, fitted(fold.train).probabilities(x), strict=True)
+        p_NC = fitted(fold.train).probabilities_of(features, list(fold.test))
+        held_out |= zip(fold.test, p_NC, strict=True)
     return LinearEnsemble(fitted(split.train).probes, joint=False, held_out=held_out)

@@ -12,9 +12,10 @@ from typing import NamedTuple
 import numpy as np
 
 from cocon.classifiers.clips.constants import PENALTY
+from cocon.features.clips.rows import Rows, blocks_of
 
+#: Each batch of so many rows reads a whole D x D matrix, so smaller ones are slower.
 _BATCH = 2048
-_HELD_OUT_BATCH = 512
 
 
 class Ridge(NamedTuple):
@@ -28,8 +29,10 @@ class Ridge(NamedTuple):
     held_out_NC: np.ndarray
 
 
-def fit_ridge(x_ND: np.ndarray, labels_N: np.ndarray, classes: int, groups_N: np.ndarray) -> Ridge:
+def fit_ridge(x_ND: Rows, labels_N: np.ndarray, classes: int, groups_N: np.ndarray) -> Ridge:
     """Fit a ridge regression with a bias, and compute its leave-one-group-out scores.
+
+    With more videos than features, it holds about two D x D matrices and one batch of rows.
 
     Args:
         x_ND: the features, as rows of length 1 or less.
@@ -38,8 +41,7 @@ def fit_ridge(x_ND: np.ndarray, labels_N: np.ndarray, classes: int, groups_N: np
         groups_N: the group index of each row.
     """
     y_NC = _targets(labels_N, classes)
-    x_ND = np.hstack([x_ND, np.ones((len(x_ND), 1), x_ND.dtype)])
-    solve = _fit_dual if len(x_ND) < x_ND.shape[1] else _fit_primal
+    solve = _fit_dual if len(x_ND) <= x_ND.shape[1] else _fit_primal
     weight_DC, held_out_NC = solve(x_ND, y_NC, _rows_by_group(groups_N))
     return Ridge(weight_DC[:-1], weight_DC[-1], held_out_NC)
 
@@ -85,9 +87,18 @@ def _rows_by_group(groups_N: np.ndarray) -> list[np.ndarray]:
     return [rows for rows in members if len(rows)]
 
 
-def _fit_dual(x_ND: np.ndarray, y_NC: np.ndarray, groups: list[np.ndarray]) -> tuple[np.ndarray, np.ndarray]:
+def _with_bias(x_ND: Rows, rows_B: np.ndarray) -> np.ndarray:
+    """Return some rows in double precision, with a last feature that is always 1."""
+    x_BD = np.empty((len(rows_B), x_ND.shape[1] + 1))
+    for block in blocks_of(len(rows_B)):
+        x_BD[block, :-1] = x_ND[rows_B[block]]
+    x_BD[:, -1] = 1
+    return x_BD
+
+
+def _fit_dual(x_ND: Rows, y_NC: np.ndarray, groups: list[np.ndarray]) -> tuple[np.ndarray, np.ndarray]:
     """Return the weights and the held-out scores by the dual form, for fewer videos than features."""
-    x_ND = x_ND.astype(float)
+    x_ND = _with_bias(x_ND, np.arange(len(x_ND)))
     dual_NC, held_out_NC = _solve_dual(x_ND @ x_ND.T, y_NC, groups)
     return x_ND.T @ dual_NC, held_out_NC
 
@@ -111,49 +122,82 @@ def _solve_dual(
     return dual_NC, held_out_NC
 
 
-def _fit_primal(
-    x_ND: np.ndarray, y_NC: np.ndarray, groups: list[np.ndarray]
-) -> tuple[np.ndarray, np.ndarray]:
-    """Return the weights and the held-out scores by the primal form, which needs no N x N matrix."""
-    from scipy.linalg import cho_solve, cholesky, solve_triangular  # a model that predicts needs no scipy
+class _NormalEquations:
+    """The equations of the primal form for some videos. They are updated and solved in place.
 
-    feature_count = x_ND.shape[1]
-    gram_DD = PENALTY * np.eye(feature_count)
-    moments_DC = np.zeros((feature_count, y_NC.shape[1]))
-    for first in range(0, len(x_ND), _BATCH):
-        x_BD = x_ND[first : first + _BATCH].astype(float)
-        gram_DD += x_BD.T @ x_BD
-        moments_DC += x_BD.T @ y_NC[first : first + _BATCH]
-    # A Cholesky factor takes an eighth of an inverse's operations, and halves those of the leverages.
-    factor_DD = cholesky(gram_DD, lower=True, check_finite=False)
-    weight_DC = cho_solve((factor_DD, True), moments_DC, check_finite=False)
+    Attributes:
+        gram_DD: the penalised products of the features. Only the lower triangle is filled.
+        moments_DC: the products of the features and the targets.
+    """
+
+    def __init__(self, gram_DD: np.ndarray, moments_DC: np.ndarray) -> None:
+        # LAPACK would copy a matrix in the other order.
+        self.gram_DD = np.asfortranarray(gram_DD)
+        self.moments_DC = moments_DC
+
+    def add(self, x_ND: Rows, y_NC: np.ndarray, rows: np.ndarray, sign: float = 1.0) -> None:
+        """Add these rows, or with the ``sign`` -1 take them out."""
+        from scipy.linalg.blas import dsyrk  # a model that predicts needs no scipy
+
+        for batch in blocks_of(len(rows), _BATCH):
+            x_BD = _with_bias(x_ND, rows[batch])
+            self.gram_DD = dsyrk(sign, x_BD.T, 1.0, self.gram_DD, lower=True, overwrite_c=True)
+            self.moments_DC += sign * (x_BD.T @ y_NC[rows[batch]])
+
+    def solve(self) -> tuple[np.ndarray, np.ndarray]:
+        """Return the weights (D, C) and the lower Cholesky factor (D, D), which overwrites ``gram_DD``."""
+        from scipy.linalg import cho_solve, cholesky
+
+        # A Cholesky factor takes an eighth of an inverse's operations, and halves those of the leverages.
+        factor_DD = cholesky(self.gram_DD, lower=True, overwrite_a=True, check_finite=False)
+        return cho_solve((factor_DD, True), self.moments_DC, check_finite=False), factor_DD
+
+
+def _fit_primal(x_ND: Rows, y_NC: np.ndarray, groups: list[np.ndarray]) -> tuple[np.ndarray, np.ndarray]:
+    """Return the weights and the held-out scores by the primal form, which needs no N x N matrix."""
+    from scipy.linalg import solve_triangular  # a model that predicts needs no scipy
+
+    feature_count = x_ND.shape[1] + 1
+    gram_DD = np.zeros((feature_count, feature_count), order="F")
+    np.fill_diagonal(gram_DD, PENALTY)
+    equations = _NormalEquations(gram_DD, np.zeros((feature_count, y_NC.shape[1])))
+    equations.add(x_ND, y_NC, np.arange(len(x_ND)))
     held_out_NC = np.empty_like(y_NC)
     small_groups = []
     for rows in groups:
-        if len(rows) > feature_count:
-            x_GD = x_ND[rows].astype(float)
-            rest_DC = moments_DC - x_GD.T @ y_NC[rows]
-            held_out_NC[rows] = x_GD @ np.linalg.solve(gram_DD - x_GD.T @ x_GD, rest_DC)
+        if 2 * len(rows) > feature_count:  # from here on, another fit takes less time and memory
+            held_out_NC[rows] = _scores_without(equations, x_ND, y_NC, rows)
         else:
             small_groups.append(rows)
+    weight_DC, factor_DD = equations.solve()
     for batch in _batches_of(small_groups):
         rows_B = np.concatenate(batch)
-        x_BD = x_ND[rows_B].astype(float)
-        whitened_BD = solve_triangular(factor_DD, x_BD.T, lower=True, check_finite=False).T
+        x_BD = _with_bias(x_ND, rows_B)
         residuals_BC = y_NC[rows_B] - x_BD @ weight_DC
+        whitened_BD = solve_triangular(factor_DD, x_BD.T, lower=True, overwrite_b=True, check_finite=False).T
         sizes = [len(rows) for rows in batch]
         held_out_NC[rows_B] = y_NC[rows_B] - _held_out_residuals(whitened_BD, residuals_BC, sizes)
     return weight_DC, held_out_NC
 
 
+def _scores_without(
+    equations: _NormalEquations, x_ND: Rows, y_NC: np.ndarray, rows_G: np.ndarray
+) -> np.ndarray:
+    """Return the scores of one group, (G, C), by a fit on the other videos of the ``equations``."""
+    others = _NormalEquations(equations.gram_DD.copy(order="F"), equations.moments_DC.copy())
+    others.add(x_ND, y_NC, rows_G, sign=-1.0)
+    weight_DC, _ = others.solve()
+    return np.concatenate([_with_bias(x_ND, rows_G[block]) @ weight_DC for block in blocks_of(len(rows_G))])
+
+
 def _batches_of(groups: list[np.ndarray]) -> Iterator[list[np.ndarray]]:
-    """Yield whole groups with a few hundred rows together. One row alone would read all of the factor."""
+    """Yield whole groups with about a batch of rows together."""
     batch = []
     row_count = 0
     for rows in groups:
         batch.append(rows)
         row_count += len(rows)
-        if row_count >= _HELD_OUT_BATCH:
+        if row_count >= _BATCH:
             yield batch
             batch = []
             row_count = 0

@@ -7,6 +7,7 @@ import numpy as np
 
 from cocon.classifiers.clips.constants import MIN_RELATIVE_DEVIATION
 from cocon.config.schema.evaluation import NO_HEADS
+from cocon.features.clips.rows import Rows, blocks_of, rows_from
 from cocon.training.class_similarity import unit_rows
 
 #: A smaller standard deviation is rounding noise, as in a view in which nobody was ever detected.
@@ -30,18 +31,16 @@ class Scaler(NamedTuple):
         return len(self.mean_D) + (0 if self.head_DE is None else self.head_DE.shape[1])
 
     @classmethod
-    def fit(cls, x_ND: np.ndarray) -> Self:
+    def fit(cls, x_ND: Rows) -> Self:
         """Fit a scaler to mean 0 and standard deviation 1.
 
         A constant feature becomes 0. A nearly constant one stays small, since its value in a new video would
         otherwise outweigh all others.
         """
-        if (lacks_N := lacks_view(x_ND)).any():
-            x_ND = np.zeros_like(x_ND) if lacks_N.all() else x_ND[~lacks_N]
-        deviation_D = x_ND.std(0, dtype=float)
+        mean_D, deviation_D = _mean_and_deviation(x_ND)
         floor = MIN_RELATIVE_DEVIATION * deviation_D.mean()
         divisor_D = np.where(deviation_D < _CONSTANT, np.inf, np.maximum(deviation_D, floor))
-        return cls(x_ND.mean(0, dtype=float), 1 / divisor_D)
+        return cls(mean_D, 1 / divisor_D)
 
     @classmethod
     def identity(cls, columns: int) -> Self:
@@ -64,9 +63,40 @@ class Scaler(NamedTuple):
             return z_ND
         return unit_rows(np.hstack([z_ND, unit_rows(z_ND @ self.head_DE)]))
 
+    def lazy_standard(self, x_ND: Rows) -> Rows:
+        """Return :meth:`standard` of any number of videos. That of many is computed on demand."""
+        return rows_from(lambda rows: self.standard(x_ND[rows]), (len(x_ND), len(self.mean_D)))
+
+    def lazy_unit(self, x_ND: Rows) -> Rows:
+        """Return :meth:`unit` of any number of videos. That of many is computed on demand."""
+        return rows_from(lambda rows: self.unit(x_ND[rows]), (len(x_ND), self.width))
+
+
+def _mean_and_deviation(x_ND: Rows) -> tuple[np.ndarray, np.ndarray]:
+    """Return the mean and the standard deviation, (D,), of the videos that have the view; zeros if none has.
+
+    Blocks of B rows are merged as by Chan et al. (1979), which takes one pass and loses no precision.
+    """
+    count = 0
+    mean_D = np.zeros(x_ND.shape[1])
+    squares_D = np.zeros(x_ND.shape[1])
+    for block in blocks_of(len(x_ND)):
+        x_BD = x_ND[block]
+        x_BD = x_BD[~lacks_view(x_BD)].astype(float)
+        if not len(x_BD):
+            continue
+        block_mean_D = x_BD.mean(0)
+        x_BD -= block_mean_D
+        shift_D = block_mean_D - mean_D
+        block_share = len(x_BD) / (count + len(x_BD))
+        squares_D += np.einsum("bd,bd->d", x_BD, x_BD) + count * block_share * shift_D**2
+        mean_D += block_share * shift_D
+        count += len(x_BD)
+    return mean_D, np.sqrt(squares_D / max(count, 1))
+
 
 def with_heads(
-    scalers: Mapping[str, Scaler], x: Mapping[str, np.ndarray], heads: str, seed: int
+    scalers: Mapping[str, Scaler], x: Mapping[str, Rows], heads: str, seed: int
 ) -> dict[str, Scaler]:
     """Return the scalers of some views, with heads that were trained on the videos' features ``x``, (N, D).
 
@@ -76,7 +106,8 @@ def with_heads(
         return dict(scalers)
     from cocon.classifiers.clips.heads import train_heads
 
-    weights = train_heads({view: scaler.unit(x[view]) for view, scaler in scalers.items()}, heads, seed)
+    z = {view: scaler.lazy_unit(x[view]) for view, scaler in scalers.items()}
+    weights = train_heads(z, heads, seed)
     return {view: scaler._replace(head_DE=weights.get(view)) for view, scaler in scalers.items()}
 
 
@@ -88,3 +119,13 @@ def lacks_view(x_ND: np.ndarray) -> np.ndarray:
 def concatenate_weighted(z: Mapping[str, np.ndarray], shares: Mapping[str, float]) -> np.ndarray:
     """Concatenate the views named in ``shares``, scaled so that dot products are weighted sums over views."""
     return np.hstack([z[view] * share**0.5 for view, share in shares.items()])
+
+
+def lazy_weighted(z: Mapping[str, Rows], shares: Mapping[str, float]) -> Rows:
+    """Return :func:`concatenate_weighted` of any number of videos. That of many is computed on demand."""
+
+    def read(rows: np.ndarray) -> np.ndarray:
+        return concatenate_weighted({view: z[view][rows] for view in shares}, shares)
+
+    videos = len(next(iter(z.values())))
+    return rows_from(read, (videos, sum(z[view].shape[1] for view in shares)))

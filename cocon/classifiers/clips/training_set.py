@@ -22,7 +22,7 @@ from cocon.classifiers.clips.fitted import LinearEnsemble, Probe
 from cocon.classifiers.clips.logistic import IMPOSSIBLE, softmax
 from cocon.classifiers.clips.pruning import without_negligible, without_weak
 from cocon.classifiers.clips.ridge import Ridge, fit_ridge, kernel_scores
-from cocon.classifiers.clips.scaling import Scaler, concatenate_weighted, with_heads
+from cocon.classifiers.clips.scaling import Scaler, lazy_weighted, with_heads
 from cocon.classifiers.clips.self_training import (
     SelfTrainedFold,
     pseudo_labels,
@@ -32,6 +32,7 @@ from cocon.classifiers.clips.self_training import (
 from cocon.classifiers.clips.weighting import HeldOut, Shares, spread_of, usable_groups
 from cocon.config.schema.evaluation import ClassifierSwitches
 from cocon.datasets.labelled_split import Split
+from cocon.features.clips.rows import Rows
 from cocon.features.clips.table import Features, in_all
 from cocon.registry.views import by_origin
 
@@ -90,12 +91,12 @@ class TrainingSet:
             self.unlabelled: list[str] = self._teacher.unlabelled
         else:
             self.unlabelled = sample_of(in_all(features, unlabelled), len(self.ids))
-        x = {view: table.vectors([*self.ids, *self.unlabelled]) for view, table in features.items()}
+        x = {view: table.lazy_vectors([*self.ids, *self.unlabelled]) for view, table in features.items()}
         if scalers is None:
             plain = {view: Scaler.fit(x_ND) for view, x_ND in x.items()}
             scalers = with_heads(plain, x, switches.heads, switches.heads_seed)
         self._scalers = scalers
-        self._z = {view: self._scalers[view].unit(x_ND) for view, x_ND in x.items()}
+        self._z = {view: self._scalers[view].lazy_unit(x_ND) for view, x_ND in x.items()}
         self._labels_L = np.array([labels[video] for video in self.ids])
         names = [groups.get(video) or video for video in self.ids]
         groups_L = np.unique(names, return_inverse=True)[1]
@@ -106,13 +107,12 @@ class TrainingSet:
         self._groups_U = np.array(
             [numbers.get(groups.get(video, ""), rest) for video in self.unlabelled], int
         )
-        labelled_z = {view: z_ND[: len(self.ids)] for view, z_ND in self._z.items()}
         has_few_labels = len(self.unlabelled) > len(self.ids)
-        spreads = {view: spread_of(z_ND) for view, z_ND in self._z.items()} if has_few_labels else None
-        self.held_out = HeldOut(labelled_z, self._labels_L, self._groups_L, spreads, balanced=self._balanced)
+        spreads = {view: spread_of(z_ND[:]) for view, z_ND in self._z.items()} if has_few_labels else None
+        self.held_out = HeldOut(self._z, self._labels_L, self._groups_L, spreads, balanced=self._balanced)
         # Few labels cannot show that a view is useless; nor can suggested ones, which are no random sample.
         self.prunes = not (has_few_labels or switches.keep_views)
-        self.shares = self.shares_of(list(labelled_z))
+        self.shares = self.shares_of(list(features))
 
     @classmethod
     def of(
@@ -141,7 +141,7 @@ class TrainingSet:
     def _teaching_kernel(self) -> np.ndarray:
         """The dot products of all videos in all views, those of the teachers included, (N, N)."""
         teacher = self._teacher or self
-        known_MD = concatenate_weighted(teacher._z, teacher.shares)
+        known_MD = lazy_weighted(teacher._z, teacher.shares)[:]
         is_known_N = np.r_[np.isin(self.ids, teacher.ids), np.ones(len(self.unlabelled), bool)]
         x_ND = np.zeros((len(is_known_N), known_MD.shape[1]), known_MD.dtype)
         x_ND[is_known_N] = known_MD
@@ -195,7 +195,7 @@ class TrainingSet:
             targets_NC[labelled_count:, np.unique(labels_L)] = self._pseudo_labels
         if self._balanced:
             targets_NC = balanced_targets(targets_NC)
-        x_ND = concatenate_weighted(self._z, shares)
+        x_ND = lazy_weighted(self._z, shares)
         ridge = self._ridge(x_ND, targets_NC)
 
         absent_C = np.where(np.bincount(labels_L, minlength=classes), 0, IMPOSSIBLE)
@@ -218,7 +218,7 @@ class TrainingSet:
         }
         return probes, softmax(logits_LC).astype(np.float32)
 
-    def _ridge(self, x_ND: np.ndarray, targets_NC: np.ndarray) -> Ridge:
+    def _ridge(self, x_ND: Rows, targets_NC: np.ndarray) -> Ridge:
         """Fit the regression, with held-out scores of the labelled videos alone."""
         classes = targets_NC.shape[1]
         labelled_count = len(self.ids)
@@ -230,6 +230,7 @@ class TrainingSet:
         ridge = fit_ridge(x_ND, np.pad(targets_NC, [(0, 0), (0, 1)]), classes + 1, groups_N)
         scores_LC = ridge.held_out_NC[:labelled_count, :-1] - ridge.held_out_NC[:labelled_count, -1:]
         if self._self_trained_folds:
+            x_ND = x_ND[:]  # self-training is limited to a few thousand videos
             kernel_NN = x_ND @ x_ND.T
             for held_out, fitted, targets_RK in self._self_trained_folds:
                 scores_NK = kernel_scores(kernel_NN, fitted, targets_RK, targets_RK.shape[1])

@@ -15,6 +15,7 @@ from cocon.classifiers.clips.constants import (
     WEIGHT_POWER,
 )
 from cocon.classifiers.clips.ridge import held_out_scores
+from cocon.features.clips.rows import Rows
 from cocon.registry.views import PHOTOGRAPH, SKELETON, view_named
 
 Shares = dict[str, float]
@@ -43,7 +44,7 @@ class HeldOut:
     """Cross-validates ridge regression on any of the views, leaving out one place at a time.
 
     Args:
-        z: each view's standardised features of N videos, as rows of length 1.
+        z: each view's standardised features of N videos, as rows of length 1. Further rows are ignored.
         labels_N: the class indices, of at least two classes.
         groups_N: the group indices, see :func:`usable_groups`.
         spreads: each view's :func:`spread_of`, if most videos have no label. A few labels make accuracies
@@ -56,7 +57,7 @@ class HeldOut:
 
     def __init__(
         self,
-        z: Mapping[str, np.ndarray],
+        z: Mapping[str, Rows],
         labels_N: np.ndarray,
         groups_N: np.ndarray,
         spreads: Mapping[str, float] | None = None,
@@ -68,11 +69,11 @@ class HeldOut:
             rows = balanced_sample(labels_N, MAX_VIDEOS)
         else:
             rows = np.sort(np.random.RandomState(0).permutation(len(labels_N))[:MAX_VIDEOS])
-        z = {view: z_ND[rows] for view, z_ND in z.items()}
+        sampled = {view: z_ND[rows] for view, z_ND in z.items()}
         self._labels_N = np.unique(labels_N[rows], return_inverse=True)[1]
-        self._places_N = joined_by_place(z, self._labels_N, groups_N[rows])
+        self._places_N = joined_by_place(sampled, self._labels_N, groups_N[rows])
         self._sizes_C = np.bincount(self._labels_N)
-        self._kernels = {view: z_ND.astype(float) @ z_ND.T for view, z_ND in z.items()}
+        self._kernels = {view: _kernel_of(z_ND) for view, z_ND in sampled.items()}
         self.noise = ACCURACY_SMOOTHING / np.sqrt(len(rows))
         self._hits: dict[tuple[tuple[str, float], ...], np.ndarray] = {}
 
@@ -127,6 +128,12 @@ class HeldOut:
             standard_error = (2 / has_partner_N.sum()) ** 0.5
             separation = max(within - between, 0) / spread + standard_error
         return separation**SEPARATION_POWER / spread * _prior_weight(view)
+
+
+def _kernel_of(z_ND: np.ndarray) -> np.ndarray:
+    """Return the dot products of the rows in double precision, (N, N)."""
+    z_ND = z_ND.astype(float)  # NumPy computes only half of the product of one array with itself
+    return np.asarray(z_ND @ z_ND.T)
 
 
 def spread_of(z_ND: np.ndarray) -> float:

@@ -13,6 +13,7 @@ from cocon.config.schema import Clip
 from cocon.data.signal_clips import open_view
 from cocon.errors import CheckpointError, DatasetError
 from cocon.export.parameters import settings_of
+from cocon.features.clips.reuse import gathered
 from cocon.features.clips.selection import stored_views
 from cocon.features.clips.table import Features, check_view, read_features, with_needed_views, write_features
 from cocon.files import fingerprint, sha256_of
@@ -125,7 +126,7 @@ class Ingredients:
 
     def features(self, view: str, ids: Sequence[str], file: Path | None = None) -> Features:
         """Return the features of ``ids``: from the file as far as it has them, else from the shards."""
-        rows: dict[str, np.ndarray] = {}
+        tables = []
         if file:
             table = read_features(file) if self._mirror else read_features(file).without_mirror()
             check_view(view, table.view)
@@ -133,13 +134,17 @@ class Ingredients:
                 raise DatasetError(
                     f"{file} has features of '{table.pretraining}', not of '{self.pretraining}'"
                 )
-            rows = dict(zip(table.ids, table.vectors(table.ids), strict=True))
-        lacking = [video for video in ids if video not in rows]
+            tables.append(table)
+        lacking = [video for video in ids if not any(video in table.rows for table in tables)]
+        rows: dict[str, np.ndarray] = {}
         for video in self._extractor.of_shards(self._shards, lacking, [view], self._shard_count):
             if video.usable:
                 rows[video.id] = video.mean()[view][0]
+        if tables and not rows:
+            return tables[0]
         x_ND = np.array(list(rows.values()))
-        return Features.of_vectors(list(rows), x_ND, view, self.pretraining, self.clip.pooling)
+        tables.append(Features.of_vectors(list(rows), x_ND, view, self.pretraining, self.clip.pooling))
+        return gathered(tables, [video for table in tables for video in table.ids])
 
     def kept_features(self, view: str, ids: Sequence[str], path: Path) -> Features:
         """Return the features of ``ids``, cached in ``path`` until their frames or settings change."""

@@ -5,12 +5,12 @@ from cocon.classifiers.clips.constants import PENALTY
 from cocon.classifiers.clips.ridge import fit_ridge
 
 
-@pytest.mark.parametrize("size", [4, 50])
+@pytest.mark.parametrize("size", [4, 14, 50])
 @pytest.mark.parametrize("groups", [2, 5, 9, 27])
 def test_held_out_scores_are_those_of_a_fit_without_the_group(
     size: int, groups: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("cocon.classifiers.clips.ridge._HELD_OUT_BATCH", 7)
+    monkeypatch.setattr("cocon.classifiers.clips.ridge._BATCH", 7)
     x_ND = np.random.default_rng(0).normal(size=(27, size)) / size**0.5
     labels_N, groups_N = np.arange(27) % 3, np.arange(27) * groups // 27
     found = fit_ridge(x_ND, labels_N, 3, groups_N)
