@@ -6,6 +6,7 @@ import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from operator import attrgetter
+from pathlib import Path
 from types import ModuleType
 from typing import Any
 
@@ -13,6 +14,7 @@ import pytest
 import torch
 
 from benchmarks import one_pass, published, threads, unchanged
+from cocon.features.clips.table import read_features
 from tests import warm
 from tests.conftest import REPOSITORY
 
@@ -147,3 +149,14 @@ def test_scaling_finds_no_rule_that_takes_more_memory_than_it_asks_for() -> None
     costs = smoke("scaling", "--clips", "24", "48", "--classes", "2", "--width", "300")["costs"]["48"]
     for rule in ("extract_in_one_pass", "pretrain_stage2", "features", "ensemble", "audit", "model", "page"):
         assert 0 < costs[rule]["peak_mb"] < costs[rule]["asked_mb"], rule
+
+
+@pytest.mark.thorough
+def test_scaling_repeats_the_jobs_on_more_clips_than_it_extracts(tmp_path: Path) -> None:
+    options = ["--stored", "90", "--classes", "3", "--width", "300", "--keep", str(tmp_path)]
+    costs = smoke("scaling", *options)["costs"]["90"]
+    assert {"model", "audit", "evaluation/linear_cmc_sync_ensemble_split1", "report"} <= costs.keys()
+    results = tmp_path / "90/results/videos"
+    assert len(list((tmp_path / "90/videos").rglob("*.mp4"))) == 15
+    assert json.loads((results / "model/model.json").read_text())["labelled_videos"] == 90
+    assert len(read_features(results / "features/cmc_sync/rgb.h5").ids) == 90
