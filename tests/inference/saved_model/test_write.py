@@ -8,9 +8,12 @@ import pytest
 
 from cocon import load
 from cocon.classifiers.clips.fitted import LinearEnsemble
+from cocon.config.schema import Clip
 from cocon.datasets.manifest import write_manifest
+from cocon.features.clips.table import Features, read_features, write_features
 from cocon.files import read_json
 from cocon.inference.saved_model.config import CLASSIFIER, FAST_CLASSIFIER, read_config
+from cocon.inference.saved_model.ingredients import Ingredients
 from tests.inference.project import Project, cocon
 
 
@@ -55,3 +58,20 @@ def test_the_model_has_the_views_and_the_costs_that_were_reported(
     with load(model) as classifier:
         classifier.predict(clips)
     assert "its own guesses for 1 of the 3 videos" in caplog.text
+
+
+def test_a_large_file_of_features_is_completed_from_the_shards(
+    project: Project, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("cocon.features.clips.rows.MAX_HELD_BYTES", 0)
+    features = read_features(project.folder / "tiny.h5")
+    stored_ids = features.ids[::2]
+    expected_ND = features.vectors(features.ids)
+    expected_ND[::2] += 1  # what the file has must not be computed again
+    stored = Features.of_vectors(stored_ids, expected_ND[::2], "tiny", features.pretraining)
+    write_features(tmp_path / "half.h5", stored)
+    clip = Clip.model_validate(features.settings["clip"])
+    shards = project.folder / "shards"
+    ingredients = Ingredients([], ["tiny"], shards, None, clip, True, None, features.pretraining)
+    completed = ingredients.features("tiny", features.ids, tmp_path / "half.h5")
+    np.testing.assert_allclose(completed.vectors(features.ids), expected_ND, atol=1e-4)
