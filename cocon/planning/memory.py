@@ -38,12 +38,16 @@ _HEAD_BYTES = 200
 #: The numbers that describe a clip in the views without an encoder.
 _WIDTHS = {SKELETON: 2072, MOBILENET: 5904, PARTS: 5568, MOVEMENT: 360, "xclip": 512, "dinov2": 768}
 _OTHER_WIDTH = 2048
-#: A classifier holds the features as stored, mirrored, standardised, joined and in double precision.
-_COPIES_OF_FEATURES = 7
-#: It also holds targets, scores and probabilities of all videos.
+#: The features of up to so many videos, or of a sample, are held this many times: as stored, mirrored,
+#: standardised and joined. All others are read in blocks.
+_HELD_VIDEOS = 2000
+_COPIES_OF_HELD = 5
+#: A classifier holds targets, scores and probabilities of all videos.
 _COPIES_OF_SCORES = 8
-#: A job of features holds them with and without mirroring: as computed, for its cache, and as a file.
-_COPIES_WHEN_WRITTEN = 9
+#: A job of features holds those that it computes with and without mirroring.
+_KINDS_OF_FEATURES = 2
+#: A logistic regression holds its view standardised, and older scikit-learn also in double precision.
+_COPIES_IN_PROBE = 3
 #: The features of the time steps of a stored chunk, in all views.
 CHUNK_MB = 3
 
@@ -121,8 +125,8 @@ def of_features(config: Config, dataset: str, view: str, videos: int, loaders: i
     """Return the memory for computing the features of a view; see :func:`of_pretraining`."""
     recipe = _with_evaluated_network(config, dataset)
     views = [MOBILENET, PARTS, MOVEMENT] if view == MOVEMENT else [view]  # one pass gives all three
-    features = videos * width_of(config, dataset, views) * _FLOAT_BYTES / _MB
-    total = of_tables(videos) + _COPIES_WHEN_WRITTEN * features
+    width = width_of(config, dataset, views)
+    total = of_tables(videos) + _held(videos, width) + _KINDS_OF_FEATURES * _features(videos, width)
     if not view_named(view).is_encoded:
         return total
     batch_size = config.jobs.features.batch_size
@@ -132,11 +136,21 @@ def of_features(config: Config, dataset: str, view: str, videos: int, loaders: i
 
 
 def of_classifier(videos: int, width: int, classes: int) -> float:
-    """Return the memory of a job that fits classifiers to features of this width, or searches among them."""
-    features = _COPIES_OF_FEATURES * videos * width * _FLOAT_BYTES
-    scores = _COPIES_OF_SCORES * videos * classes * _DOUBLE_BYTES
-    gram_and_factor = 2 * min(videos, width) ** 2 * _DOUBLE_BYTES
-    return of_tables(videos) + (features + scores + gram_and_factor) / _MB
+    """Return the memory of a job that fits ridge regressions to features of this width."""
+    rank = min(videos, width)
+    # The rows or their Gram matrix, and two squares with which a large group is held out.
+    regression = rank * (width + 2 * rank) * _DOUBLE_BYTES / _MB
+    return _with_scores(videos, width, classes) + regression
+
+
+def of_search(videos: int, width: int, classes: int) -> float:
+    """Return the memory of a retrieval, which holds the features of its gallery once."""
+    return _with_scores(videos, width, classes) + _features(videos, width)
+
+
+def of_probe(videos: int, width: int, classes: int) -> float:
+    """Return the memory of a logistic regression on one view of this width."""
+    return _with_scores(videos, width, classes) + _COPIES_IN_PROBE * _features(videos, width)
 
 
 def of_time_steps(chunks: int) -> float:
@@ -160,6 +174,22 @@ def activations(recipe: Recipe, view: str) -> float:
     if "layers" in network.entry.reads:  # half of them are the stem's
         per_pixel *= (1 + mean(network.layers) / 2) / 2
     return _pixels(recipe, view) * (view_named(view).channels + per_pixel) * _FLOAT_BYTES / _MB
+
+
+def _features(videos: int, width: int) -> float:
+    """Return the MB of one copy of the features."""
+    return videos * width * _FLOAT_BYTES / _MB
+
+
+def _held(videos: int, width: int) -> float:
+    """Return the MB of the features that a job holds although it reads in blocks."""
+    return _COPIES_OF_HELD * _features(min(videos, _HELD_VIDEOS), width)
+
+
+def _with_scores(videos: int, width: int, classes: int) -> float:
+    """Return the MB that every job needs which reads features in blocks and scores the videos."""
+    scores = _COPIES_OF_SCORES * videos * classes * _DOUBLE_BYTES / _MB
+    return of_tables(videos) + _held(videos, width) + scores
 
 
 def _with_evaluated_network(config: Config, dataset: str) -> Recipe:

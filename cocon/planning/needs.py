@@ -55,7 +55,7 @@ class Needs:
     def summary_mb(self, dataset: str) -> int:
         """Return the memory of a summary, which reads features only where it compares pretrainings."""
         if self._config.compares_pretrainings(dataset):
-            return max(self.scores_mb(dataset), self.classifier_mb(dataset))
+            return self._declared(self._with_features(dataset), _OTHERS_MB)
         return self.scores_mb(dataset)
 
     def networks_mb(self, dataset: str) -> int:
@@ -114,8 +114,13 @@ class Needs:
         return self._unless_set(job, self._gpus.of_job(), estimate)
 
     def classifier_mb(self, dataset: str, view: str = "") -> int:
-        """Return the memory of a job that holds all features of a view; by default, of all views."""
-        return self._declared(self._with_features(dataset, view), _OTHERS_MB)
+        """Return the memory of any protocol on the features of a view; by default, of all views."""
+        estimate = self._with_features(dataset, view)
+        if self._config.datasets[dataset].form == CLIPS:
+            width = self._width(dataset, view)
+            search = memory.of_search(self._videos(dataset), width, self._classes(dataset))
+            estimate = max(estimate, search, self._with_probe(dataset, view))
+        return self._declared(estimate, _OTHERS_MB)
 
     def report_mb(self, dataset: str) -> int:
         """Return the memory of a job that looks at the features and the frames of all videos."""
@@ -149,10 +154,20 @@ class Needs:
         return job.memory_mb or self._declared(estimate, job.memory_with(gpus))
 
     def _with_features(self, dataset: str, view: str = "") -> float:
+        """Return the memory for fitting the classifier that the recipe asks for."""
         videos = self._videos(dataset)
         if self._config.datasets[dataset].form != CLIPS:
             return memory.of_time_steps(videos)
-        return memory.of_classifier(videos, self._width(dataset, view), self._classes(dataset))
+        estimate = memory.of_classifier(videos, self._width(dataset, view), self._classes(dataset))
+        if self._config.recipe_of(dataset).evaluation.ensemble_views == "weighted":
+            return estimate
+        return max(estimate, self._with_probe(dataset, view))
+
+    def _with_probe(self, dataset: str, view: str) -> float:
+        """Return the memory of a view's logistic regression; by default, of the widest view's."""
+        views = [view] if view else self._config.classified_views_of(dataset, in_training=True)
+        width = max((self._width(dataset, name) for name in views), default=0)
+        return memory.of_probe(self._videos(dataset), width, self._classes(dataset))
 
     def _width(self, dataset: str, view: str) -> int:
         views = [view] if view else self._config.classified_views_of(dataset, in_training=True)

@@ -9,6 +9,7 @@ from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video
 from cocon.planning import memory
 from cocon.planning.needs import Needs
+from cocon.registry.views import MOVEMENT
 from cocon.training.memory import footprint_of
 from cocon.workflow.project import Project
 from cocon.workflow.stages.resources import Gpus
@@ -65,18 +66,28 @@ def test_a_cluster_gets_generous_requests_unless_the_user_sets_them() -> None:
 def test_the_classifier_of_many_clips_gets_more() -> None:
     few = needs_of(1000)
     many = needs_of(100_000)
-    assert many.model_mb("mine") > 49_034, "as the benchmark extrapolates it"
+    assert few.model_mb("mine") < 2000
+    assert many.model_mb("mine") > 2 * 17_000**2 * 8 / 1e6, "two Gram matrices"
+    assert many.classifier_mb("mine") > 100_000 * 17_000 * 4 / 1e6, "the gallery of a search"
     assert many.classifier_mb("mine", "xclip") < 4000
     assert few.classifier_minutes("mine") == 60
     assert many.classifier_minutes("mine") > 240
 
 
-@pytest.mark.parametrize(("clips", "model", "features"), [(1000, 1111, 710), (10_000, 5468, 2342)])
-def test_requests_lie_above_the_peaks_of_the_benchmark(clips: int, model: int, features: int) -> None:
-    """The peaks are those of `benchmarks.scaling`, whose views are each about as wide as mobilenet."""
-    needs = needs_of(clips)
-    assert model < needs.model_mb("mine") < 2 * model
-    assert features < needs.features_mb("mine", "mobilenet") < 2 * features
+def test_no_job_on_100_000_clips_asks_for_more_than_16_gb() -> None:
+    needs = needs_of(100_000)
+    of_all_views = [needs.model_mb, needs.classifier_mb, needs.report_mb, needs.summary_mb]
+    requests = [request("mine") for request in of_all_views]
+    for view in ("rgb", "skeleton", "mobilenet", MOVEMENT):
+        requests += [needs.features_mb("mine", view), needs.classifier_mb("mine", view)]
+    assert max(requests) <= 16_000
+
+
+def test_requests_lie_above_the_peaks_of_the_benchmark() -> None:
+    """The peaks are those of `benchmarks.scaling --stored`: of the model, and of the audit."""
+    assert 1579 < needs_of(3000).model_mb("mine") < 2 * 1579
+    assert needs_of(3000).report_mb("mine") > 1149
+    assert needs_of(100_000).report_mb("mine") > 1894
 
 
 def test_a_long_job_gets_its_time_unless_the_user_limits_it() -> None:
