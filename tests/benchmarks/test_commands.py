@@ -160,3 +160,10 @@ def test_scaling_repeats_the_jobs_on_more_clips_than_it_extracts(tmp_path: Path)
     assert len(list((tmp_path / "90/videos").rglob("*.mp4"))) == 15
     assert json.loads((results / "model/model.json").read_text())["labelled_videos"] == 90
     assert len(read_features(results / "features/cmc_sync/rgb.h5").ids) == 90
+
+
+@pytest.mark.thorough
+def test_an_archive_is_compared_with_a_larger_one_and_with_its_jobs() -> None:
+    ratios = smoke("archive", "--recordings", "2", "4", "--seconds", "3")["ratio"]
+    assert ratios.keys() == {"one_more", "jobs", "larger_time", "larger_memory"}
+    assert ratios["larger_memory"] == pytest.approx(1, abs=0.5)
