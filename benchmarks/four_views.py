@@ -31,7 +31,14 @@ VIDEOS = "videos"
 DATASETS = ("hmdb51", "ucf101")
 VIEWS = ("rgb", "flow", "mask", "pose", "ensemble")
 #: Each pretraining that is compared, with its reference.
-PAIRS = (("cpc", "random"), ("cocon", "cpc"), ("cmc_sync", "cocon"), ("cmc_sync", "cmc"), ("cmc_sync_crops", "cmc_crops"), ("cmc_sync", "cmc_sync_crops"))
+PAIRS = (
+    ("cpc", "random"),
+    ("cocon", "cpc"),
+    ("cmc_sync", "cocon"),
+    ("cmc_sync", "cmc"),
+    ("cmc_sync_crops", "cmc_crops"),
+    ("cmc_sync", "cmc_sync_crops"),
+)
 
 
 class Key(NamedTuple):

@@ -15,8 +15,10 @@ from cocon.inference.archive import part_files
 from cocon.inference.archive.kept import Entry, KeptResults
 from cocon.inference.archive.parts import Workload
 from cocon.inference.commands.arguments import wants_jobs
+from cocon.inference.views.features import FeatureExtractor
 from cocon.installation import how_to_install, is_installed
 from cocon.text.terminal import printable
+from cocon.training.source_code import extraction_code
 
 if TYPE_CHECKING:
     from cocon.inference.archive.jobs import Jobs
@@ -47,11 +49,19 @@ class Computing:
 
             self._jobs = jobs.Jobs(args)
 
-    def kept_results(self, videos: Sequence[Video], root: Path, job: Any) -> KeptResults:
-        """Return the :class:`KeptResults` of all videos or, in a job, of its part."""
+    def kept_results(
+        self, videos: Sequence[Video], root: Path, job: Any, features: FeatureExtractor
+    ) -> KeptResults:
+        """Return the :class:`KeptResults` of all videos or, in a job, of its part.
+
+        They also depend on the code of the plugins with which ``features`` reads files and extracts views.
+        """
         if self._part:
             videos = part_files.videos_of_part(self._part, videos)
-        kept = KeptResults(videos, root, job)
+        code = extraction_code(features.extraction, readers=True)
+        # An upgrade computes nothing again, and neither do files that have only moved.
+        digests = sorted(digest for name, digest in code.items() if name != "release")
+        kept = KeptResults(videos, root, [job, digests])
         if self._part:
             part_files.check_model(self._part, kept)
         kept.find_earlier()

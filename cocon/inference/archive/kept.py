@@ -145,7 +145,7 @@ class KeptResults:
         return zipfile.is_zipfile(self.folder / name)
 
     def _signature(self, video: Video) -> _Signature:
-        states = [*map(FileState.of, video.files), *video.states_of_pictures]
+        states = [*map(_state_of, video.files), *video.states_of_pictures]
         sizes = fingerprint([self._description(video), [state.size for state in states]])
         paths = [*video.files, *filter(None, video.precomputed.values())]
         places = [system.relative_path(path, self.root) for path in paths]
@@ -183,13 +183,29 @@ class KeptResults:
         path = Footage.of(path).uncropped
         # Reading hours of footage would take longer than labelling some seconds of it.
         is_sampled = is_range and path.suffix.lower() in VIDEO_SUFFIXES
-        key = path, FileState.of(path), is_sampled
+        key = path, _state_of(path), is_sampled
         if key not in self._hashes:
             self._hashes[key] = sampled_hash(str(path)) if is_sampled else _hash_of_footage(path)
         return self._hashes[key]
 
 
+def _files_of(path: Path) -> list[Path]:
+    """Return a recording's file, its several files, or those in its folder: pictures, or landmarks."""
+    if files := list(files_of_video(path)):
+        return files
+    return sorted(filter(Path.is_file, path.iterdir())) if os.path.isdir(path) else []
+
+
+def _state_of(path: Path) -> FileState:
+    """Return the total size and the latest time of a recording. Those of a folder itself tell nothing."""
+    if not (os.path.isdir(path) and os.access(path, os.R_OK)):
+        return FileState.of(path)
+    states = list(map(FileState.of, _files_of(path)))
+    latest = max((state.modified for state in states), default=0)
+    return FileState(sum(state.size for state in states), latest)
+
+
 def _hash_of_footage(path: Path) -> str:
-    files = list(files_of_video(path))
+    files = _files_of(path)
     names = [file.name for file in files] if len(files) > 1 else []  # those of pictures may be their times
     return fingerprint([whole_hash(files), names])

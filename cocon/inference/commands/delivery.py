@@ -82,7 +82,7 @@ class Delivery:
         if not self._failures:
             return
         named = list(self._failures)
-        if len(named) > _NAMED_FAILURES and (self._args.output or self._lists_rows):
+        if len(named) > _NAMED_FAILURES and (self._tables or self._lists_rows):
             named[_NAMED_FAILURES:] = ["the others have a row with their reason too"]
         what = "recordings" if self._has_signals else "videos"
         heading = f"{len(self._failures)} of {self._count} {what} cannot be read:"

@@ -26,7 +26,7 @@ def kept_results(
 ) -> Iterator[Result]:
     """Score the pending videos now, and return all results, which are read one video at a time."""
     outputs = list(filter(None, [*args.output, args.summary]))
-    kept = computing.kept_results(videos, folder_beside(outputs), predictor.fingerprint)
+    kept = computing.kept_results(videos, folder_beside(outputs), predictor.fingerprint, predictor.features)
     if not args.part:
         adopt_journal(outputs[0], args, model, kept)
     readings = [reading.parameters() for reading in videos[0].readings.values()]
@@ -36,10 +36,9 @@ def kept_results(
         results_by_video = predictor.resuming_from(chunks).results_by_video(pending)
         return map(entry_of, chunks.dropping(pending, results_by_video))
 
+    workload = Workload(predictor.features, predictor.scorer.views, args.per_person)
     with own_files(videos):
-        computing.complete(
-            kept, compute, Workload(predictor.features, predictor.scorer.views, args.per_person)
-        )
+        computing.complete(kept, compute, workload)
     if not args.part:
         shutil.rmtree(chunks.folder, ignore_errors=True)
     return (result for video in finished_in(kept) for result in video.results)

@@ -41,7 +41,7 @@ def embed_pending(
         for windows in space.features.of_videos(pending, space.widths, at_once=at_once):
             yield _entry_of(space.gather([windows], per_window))
 
-    kept = computing.kept_results(videos, folder_beside([output]), [space.source, per_window])
+    kept = computing.kept_results(videos, folder_beside([output]), [space.source, per_window], space.features)
     with own_files(videos):
         computing.complete(kept, compute, Workload(space.features, space.widths))
     return kept

@@ -156,7 +156,7 @@ def store_of(*names: str) -> KeptResults:
 
 
 def write_at_one_time(name: str, content: bytes) -> None:
-    Path(name).parent.mkdir(exist_ok=True)
+    Path(name).parent.mkdir(parents=True, exist_ok=True)
     Path(name).write_bytes(content)
     os.utime(name, (1e9, 1e9))
 
@@ -170,6 +170,29 @@ def test_files_of_one_name_size_and_time_are_told_apart() -> None:
     assert [video.id for video in store_of("left/video.avi", "right/video.avi").pending] == [
         "right/video.avi"
     ]
+
+
+def test_folders_of_landmarks_are_known_by_their_files() -> None:
+    for name, content in {
+        "wave/0/0.npy": b"a",
+        "wave/0/1.npy": b"a",
+        "sit/0/0.npy": b"b",
+        "sit/0/1.npy": b"b",
+    }.items():
+        write_at_one_time(name, content)
+    store = store_of("wave/0")
+    store.keep(store.videos[0], Entry({"x": np.ones(1)}, is_readable=True))
+    assert [video.id for video in store_of("wave/0", "sit/0").pending] == ["sit/0"]
+    Path("wave/0/1.npy").write_bytes(b"c")
+    assert store_of("wave/0").pending
+
+
+def test_an_edited_plugin_computes_all_again(computed: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    for digest in ("first", "first", "edited"):
+        code = {"mine.py": digest}
+        monkeypatch.setattr("cocon.training.source_code.plugin_code", lambda *_, code=code: dict(code))
+        assert cocon(*LABELS.split()) == 0
+    assert len(computed) == 2 * 4
 
 
 def test_a_file_that_is_filled_during_its_prediction_is_computed_again() -> None:
