@@ -30,7 +30,7 @@ TABLE = Path(__file__).with_suffix(".csv")
 VIDEOS = "videos"
 DATASETS = ("hmdb51", "ucf101")
 VIEWS = ("rgb", "flow", "mask", "pose", "ensemble")
-#: Each pretraining that is compared, with its reference.
+#: Each pretraining that is compared, with its reference. `_crops` marks another augmentation of rgb.
 PAIRS = (
     ("cpc", "random"),
     ("cocon", "cpc"),
