@@ -86,7 +86,8 @@ class PluginTerm(PluginModule):
     def of_view(self, inputs: LossInputs, view: str) -> Tensor:
         """Return the unweighted value of a term between the predictions, or between the clips, of a view."""
         if TERMS[self.part.name].of == PREDICTIONS:
-            a_MD, b_MD = inputs.all_predictions[view], inputs.targets[view]
+            a_MD = inputs.all_predictions[view]
+            b_MD = inputs.targets[view]
         else:
             a_MD, b_MD = clips_in_pairs(inputs.clips.everyone[view], inputs.clips.videos_C)
         return self.of_rows(a_MD, b_MD, (view, view))

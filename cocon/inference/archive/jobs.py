@@ -17,6 +17,7 @@ from tqdm.contrib import DummyTqdmFile
 from cocon.commands import run_progress
 from cocon.commands.snakemake_call import parse_options, run_snakemake
 from cocon.config import PROGRAM
+from cocon.config.schema.jobs import Job
 from cocon.errors import CoConError, ConfigError
 from cocon.files import write_json
 from cocon.files.locks import hold
@@ -40,8 +41,6 @@ log = logging.getLogger(__name__)
 _RULES = Path(__file__).with_name("parts.smk")
 #: The most threads of a job without a GPU, and those of each job on a cluster.
 _THREADS = 4
-#: The time limit of a job, as that of most others. One that reaches it is tried again, and resumes.
-_RUNTIME_MINUTES = 240
 #: How often a failed job is tried again, unless the profile says.
 _RETRIES = 2
 _SECONDS_BETWEEN_LOOKS = 2.0
@@ -121,11 +120,13 @@ class Jobs:
             at_once = self._options.jobs or 1
             return Resources(args.threads or _THREADS, int(may_use_gpu), memory, at_once)
         cores = args.cores or available_cores()
-        if gpus := self._gpus_here() if may_use_gpu else 0:
+        gpus = self._gpus_here() if may_use_gpu else 0
+        if gpus:
             at_once = min(gpus, cores)
             memory = workload.memory_mb + CUDA_MB
         else:
-            at_once = cores // (args.threads or max(1, min(_THREADS, cores // 2)))
+            threads = args.threads or max(1, min(_THREADS, cores // 2))
+            at_once = cores // threads
             memory = workload.memory_mb
         at_once = max(1, min(at_once, memory_mb() // memory, most_jobs))
         return Resources(args.threads or cores // at_once, min(gpus, 1), memory, at_once)
@@ -149,7 +150,7 @@ class Jobs:
             "command": shlex.join(typed[typed.index(self._args.command) + 1 :]),
             "working_folder": str(Path.cwd()),
             "parts": {name: _about_videos([part]) for name, part in by_name.items()},
-            "runtime_minutes": _RUNTIME_MINUTES,
+            "runtime_minutes": Job().runtime_minutes,  # a job that reaches it is tried again, and resumes
             **resources._asdict(),
         }
         write_json(folder / "plan.json", plan)
