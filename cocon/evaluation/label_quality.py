@@ -72,7 +72,7 @@ def check_labels(
     learned = len(train) + len(known_ids.intersection(unlabelled))
     if len(classifier.held_out) < _NEARLY_ALL * learned:
         return audit
-    balanced = not settings.legacy_classifier
+    balanced = settings.is_balanced
     answers = {
         video: answer_of(probabilities[video], split.train[video], split.classes)
         for video in _fairly_held_out(split, groups, balanced=balanced)

@@ -18,7 +18,7 @@ from cocon.classifiers.clips.logistic import softmax
 _MAX_VIDEOS = 5000
 #: The candidates. Scores lie between about 0 and 1, and among hundreds of classes close together.
 _INVERSE_TEMPERATURES = np.geomspace(0.1, 2000, 200)
-_LEGACY_INVERSE_TEMPERATURES = np.geomspace(0.5, 60, 97)
+_UNBALANCED_INVERSE_TEMPERATURES = np.geomspace(0.5, 60, 97)
 #: The candidates for a label's factor on top of the common one.
 _FACTORS = np.geomspace(0.1, 100, 91)
 #: The candidates for the power of a class's rarity that its factor is expected to grow with.
@@ -111,12 +111,12 @@ def _losses_by_label(logits_NC: np.ndarray, labels_N: np.ndarray, weights_N: np.
     return np.asarray(-right_C1 * np.log(means_CT) - wrong_C1 * np.log(1 - means_CT))
 
 
-def legacy_inverse_temperature(scores_NC: np.ndarray, labels_N: np.ndarray) -> float:
-    """Return the factor of release 0.14.0, which is calibrated for the frequencies of the labels."""
+def unbalanced_inverse_temperature(scores_NC: np.ndarray, labels_N: np.ndarray) -> float:
+    """Return the factor of a classifier in which every clip weighs the same, and not every class."""
     step = math.ceil(len(labels_N) / _MAX_VIDEOS)
     labels_N = labels_N[::step]
     return _least_cross_entropy(
-        scores_NC[::step], labels_N, np.ones(len(labels_N)), _LEGACY_INVERSE_TEMPERATURES
+        scores_NC[::step], labels_N, np.ones(len(labels_N)), _UNBALANCED_INVERSE_TEMPERATURES
     )
 
 

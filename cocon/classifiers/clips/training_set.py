@@ -15,8 +15,8 @@ from cocon.classifiers.clips.balance import at_full_size, balanced_targets
 from cocon.classifiers.clips.calibration import (
     inverse_temperature,
     label_factors,
-    legacy_inverse_temperature,
     sharpened,
+    unbalanced_inverse_temperature,
 )
 from cocon.classifiers.clips.fitted import LinearEnsemble, Probe
 from cocon.classifiers.clips.logistic import IMPOSSIBLE, softmax
@@ -75,7 +75,7 @@ class TrainingSet:
         switches = switches or ClassifierSwitches()
         self.features = features
         self.ids = in_all(features, list(labels))
-        self._balanced = not switches.legacy_classifier
+        self._balanced = switches.is_balanced
         self._teacher = None
         all_features = {**features, **(teachers or {})}
         taught_classes = {labels[video] for video in in_all(all_features, self.ids)}
@@ -200,7 +200,7 @@ class TrainingSet:
 
         absent_C = np.where(np.bincount(labels_L, minlength=classes), 0, IMPOSSIBLE)
         scores_LC = ridge.held_out_NC + absent_C
-        calibrate = inverse_temperature if self._balanced else legacy_inverse_temperature
+        calibrate = inverse_temperature if self._balanced else unbalanced_inverse_temperature
         scale = calibrate(scores_LC, labels_L)
         logits_LC = scale * scores_LC
         factors_C = None
@@ -249,6 +249,6 @@ def training_weights(
     """
     if len({labels[video] for video in in_all(features, list(labels))}) < 2:
         return dict.fromkeys(features, 1 / len(features))
-    # These weights serve retrieval, which is the same in projects of all releases.
-    switches = ClassifierSwitches(legacy_classifier=True)
+    # These weights serve retrieval, in which every clip counts the same.
+    switches = ClassifierSwitches.with_balance(False)
     return TrainingSet(features, labels, groups, switches=switches).shares
