@@ -2,17 +2,15 @@
 
 import json
 import logging
-import sys
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any, TypeVar
 
 import torch
-from tqdm import tqdm
 
 from cocon import system
 from cocon.files import write_text
-from cocon.text.messages import has_bars
+from cocon.text.progress import Bar
 from cocon.training.news import as_news
 
 log = logging.getLogger(__name__)
@@ -57,7 +55,7 @@ class Reporter:
     def __init__(self, name: str, *, silent: bool = False) -> None:
         self.name = name
         self._silent = silent
-        self._bar: tqdm[Any] | None = None
+        self._bar = Bar(hidden=True)
         self._warned: set[str] = set()
 
     def say(self, text: str) -> None:
@@ -76,14 +74,15 @@ class Reporter:
     ) -> Iterator[ItemT]:
         """Yield the batches of an epoch (counted from 0, of ``epochs``) and advance the bar."""
         title = f"{self.name} epoch {epoch + 1}/{epochs}"
-        hidden = self._silent or not has_bars()
-        self._bar = tqdm(items, title, total, initial=done, leave=False, disable=hidden, file=sys.stderr)
-        yield from self._bar
+        self._bar = Bar(title, total, "steps", done=done, hidden=self._silent)
+        with self._bar:
+            for number, item in enumerate(items, start=done + 1):
+                yield item
+                self._bar.show(number)
 
     def step(self, loss: float) -> None:
         """Show the loss at the end of the bar."""
-        if self._bar is not None:
-            self._bar.set_postfix(loss=f"{loss:.3f}", refresh=False)
+        self._bar.note(f"loss {loss:.3f}")
 
     def epoch(self, row: Row, epochs: int) -> None:
         """Print the line of a finished epoch, or of the measurements before the first."""

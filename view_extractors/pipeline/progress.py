@@ -7,12 +7,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from threading import Lock
-from typing import Any
-
-from tqdm import tqdm
 
 from cocon.shards import nobody
-from cocon.text.messages import has_bars
+from cocon.text.progress import Bar
 from cocon.text.terminal import duration, printable
 
 STAGES = ("decode", "inference", "write")
@@ -115,7 +112,7 @@ class ConsoleProgress(Progress):
     """A bar on standard error, or messages; skipped videos are warnings."""
 
     def __init__(self) -> None:
-        self._bar: tqdm[Any] | None = None
+        self._bar = Bar(hidden=True)
         self._began = self._last_line_time = time.monotonic()
         self._videos = self._done = 0
         self._frames = self._finished_frames = self._expected = 0
@@ -126,16 +123,16 @@ class ConsoleProgress(Progress):
         self._videos = videos
         self._done = self._frames = self._finished_frames = 0
         self._began = self._last_line_time = time.monotonic()
-        if videos and has_bars():
-            self._bar = tqdm(desc=f"0 of {videos} videos", unit=" frames", dynamic_ncols=True)
+        self._bar = Bar(f"0 of {videos} videos", unit="frames", hidden=not videos)
 
     def frames(self, count: int, expected: int) -> None:
         """Add a number of finished frames; the video's file declares ``expected`` frames, 0: no number."""
         self._frames += count
         self._expected = expected
-        if self._bar is not None:
-            self._bar.total = self.total_frames
-            self._bar.update(count)
+        if self._bar.is_shown:
+            self._bar.expect(self.total_frames)
+            self._bar.note(f"{self._frames_per_second:.1f} frames/s")
+            self._bar.show(self._frames)
         elif time.monotonic() - self._last_line_time > _PATIENCE:
             self._line(f"[{self._done + 1}/{self._videos}] in progress")
 
@@ -151,13 +148,13 @@ class ConsoleProgress(Progress):
             status = f"repaired ({reason})"
         else:
             status = f"SKIPPED ({reason})"
-        if self._bar is None:
+        if not self._bar.is_shown:
             self._line(f"[{self._done}/{self._videos}] {video_id}: {frames} frames, {status}", level)
         else:
             if reason:
                 self._log(f"{video_id}: {frames} frames, {status}", level)
-            self._bar.total = self.total_frames
-            self._bar.set_description(f"{self._done} of {self._videos} videos")
+            self._bar.expect(self.total_frames)
+            self._bar.rename(f"{self._done} of {self._videos} videos")
 
     def batches_halved(self, size: int) -> None:
         """Log the smaller batch size."""
@@ -189,9 +186,7 @@ class ConsoleProgress(Progress):
 
     def close(self) -> None:
         """Remove the bar from the terminal."""
-        if self._bar is not None:
-            self._bar.close()
-            self._bar = None
+        self._bar.close()
 
     @property
     def total_frames(self) -> int | None:
@@ -204,14 +199,18 @@ class ConsoleProgress(Progress):
         left = max(0, self._videos - self._done - (current > 0))
         return round(self._finished_frames + current + left * mean)
 
+    @property
+    def _frames_per_second(self) -> float:
+        return self._frames / max(time.monotonic() - self._began, 1e-3)
+
     def _line(self, text: str, level: int = logging.INFO) -> None:
         """Log a line of progress, with the speed and the remaining time."""
         self._last_line_time = time.monotonic()
-        seconds = max(self._last_line_time - self._began, 1e-3)
+        speed = self._frames_per_second
         total = self.total_frames
-        left = (total - self._frames) * seconds / self._frames if total and self._frames else 0
+        left = (total - self._frames) / speed if total and speed else 0
         end = f", {duration(left)} left" if left >= 1 else ""
-        self._log(f"{text}; {self._frames / seconds:.1f} frames/s{end}", level)
+        self._log(f"{text}; {speed:.1f} frames/s{end}", level)
 
     @staticmethod
     def _log(text: str, level: int = logging.INFO) -> None:
