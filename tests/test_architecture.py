@@ -17,6 +17,7 @@ ALLOWED_BY_EXTRACTORS = {
     "cocon.config.load",
     "cocon.config.merged",
     "cocon.config.schema",
+    "cocon.datasets.known.original_times",
     "cocon.datasets.manifest",
     "cocon.datasets.registry",
     "cocon.datasets.published",
@@ -83,10 +84,6 @@ SAYS_LEGACY = {
     "cocon/workflow/stages/extraction.py",  # passes a flag of the extractors
     "view_extractors/cli.py",  # that flag
     "view_extractors/pipeline/run.py",  # a public argument, and its key in shards
-    # These read a user's key, and have no switch of their own yet.
-    "cocon/classifiers/clips/calibration.py",
-    "cocon/classifiers/clips/training_set.py",
-    "cocon/evaluation/label_quality.py",
 }
 
 

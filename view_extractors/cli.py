@@ -18,10 +18,10 @@ from pydantic import BaseModel
 from cocon import system
 from cocon.config.schema import Extraction
 from cocon.config.schema.extraction import DECODING
+from cocon.datasets.known.original_times import use_original_states
 from cocon.datasets.manifest import PICTURES_PREFIX, Video
 from cocon.errors import CoConError
 from cocon.files import output_file, write_json
-from cocon.files.video_notes import use_original_states
 from cocon.files.written import set_aside
 from cocon.machine.exit_status import run
 from cocon.machine.host import available_cores

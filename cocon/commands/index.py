@@ -8,6 +8,7 @@ from cocon.config.schema import AnyDataset, Dataset
 from cocon.datasets.elsewhere import stand_in_for_absent_videos
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.identity import as_text, members_of, states_of, table_of, tracked
+from cocon.datasets.known.original_times import results_around, use_original_states
 from cocon.datasets.manifest import Video, glance, write_manifest
 from cocon.datasets.own.equal_files import with_copies_marked
 from cocon.datasets.precomputed import with_precomputed
@@ -16,7 +17,6 @@ from cocon.datasets.shard_lists import read_shard_list, second_videos_to_extract
 from cocon.datasets.splits import limited_to
 from cocon.errors import DatasetError
 from cocon.files import output_file
-from cocon.files.video_notes import results_around, use_original_states
 from cocon.registry.forms import CLIPS
 
 log = logging.getLogger(__name__)

@@ -4,14 +4,13 @@ from pathlib import Path
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.known.comparison import Comparison
-from cocon.datasets.known.compat import from_results
+from cocon.datasets.known.ledger import files_in_results, knows_its_files, read_known_files
+from cocon.datasets.known.recognition import SeenFile
 from cocon.datasets.known.refusals import refuse_former_names
-from cocon.datasets.known.store import knows_its_files, read_known_files
 from cocon.datasets.listing import Listing
 from cocon.datasets.own.followed_table import differences_from_folders, restore_rows, start_following
 from cocon.datasets.own.following import is_followed
 from cocon.datasets.own.known_clips import known_clips_file
-from cocon.datasets.recognition import SeenFile
 from cocon.errors import ConfigError
 from cocon.text.terminal import printable, say
 from cocon.text.words import counted
@@ -78,7 +77,7 @@ def disagreement(section: FolderDataset, name: str) -> str:
 
 def _files_of_last_run(section: FolderDataset, results: Path) -> dict[str, SeenFile]:
     """Return what the results know about the files, by their paths. Some may have moved since."""
-    known = read_known_files(section) if knows_its_files(section) else from_results(section, results)
+    known = read_known_files(section) if knows_its_files(section) else files_in_results(section, results)
     files = (former.file for former in known.last)
     return {
         file.video: file for file in files if file.fingerprint or not (section.videos / file.video).exists()

@@ -30,6 +30,7 @@ from cocon.config.compat.releases import release_of
 from cocon.config.problems import SectionT, validated
 from cocon.config.reading import parse, read_file
 from cocon.config.schema import AnyDataset, Config, FolderDataset, Section, ViewExtraction
+from cocon.config.schema.datasets import KNOWN_FILES
 from cocon.config.typed import as_meant, expanded
 from cocon.config.under_snakemake import as_snakemake_reads, different
 from cocon.errors import CoConError, ConfigError
@@ -120,7 +121,7 @@ def with_known_files(section: FolderDataset, results: Path) -> FolderDataset:
     """Fill in ``known_files``, given the data set's results. Its jobs get no other part of the settings."""
     if section.known_files or not (section.use_unlabelled or section.untrimmed):
         return section
-    return section.model_copy(update={"known_files": results / "known_files.json"})
+    return section.model_copy(update={"known_files": results / KNOWN_FILES})
 
 
 def _refuse_foreign(path: Path) -> None:

@@ -8,9 +8,8 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from cocon.config.schema import Dataset, FolderDataset
-from cocon.datasets.known.store import read_known_files
+from cocon.datasets.known.ledger import has_ledger, read_known_files, read_notes
 from cocon.files import absent_videos
-from cocon.files.video_notes import FILE, VideoNotes
 from cocon.files.videos import videos_below
 from cocon.video import Footage
 
@@ -32,10 +31,10 @@ def stand_in_for_absent_videos(settings: Dataset, results: Path) -> None:
     folders = [settings.videos, *settings.second_cameras.values()]
     for folder in folders:
         absent_videos.files_by_folder[os.path.abspath(folder)] = ()
-    if not (results / FILE).is_file() or _has_videos(settings.videos):
+    if not has_ledger(results) or _has_videos(settings.videos):
         return
 
-    notes = VideoNotes.read(results)
+    notes = read_notes(results)
     moves = dict(zip(notes.place, place_of_videos(settings), strict=False))
     files: set[str] = set()
     for note in notes.videos.values():

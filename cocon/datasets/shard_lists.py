@@ -10,12 +10,15 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from cocon.config.schema import Dataset, FolderDataset
+from cocon.config.schema.datasets import KNOWN_FILES
 from cocon.datasets.frame_folders import reading_of
+from cocon.datasets.known.ledger import Ledger, read_notes, write_ledger
+from cocon.datasets.known.notes import VideoNote, VideoNotes
+from cocon.datasets.known.original_times import OF_SHARDS, folder_of_shard
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video, read_manifest, write_manifest
 from cocon.datasets.precomputed import with_precomputed
 from cocon.files.absent_videos import is_absent
-from cocon.files.video_notes import OF_SHARDS, VideoNote, VideoNotes, folder_of_shard
 from cocon.registry.forms import CLIPS
 
 
@@ -49,7 +52,7 @@ def write_shard_lists(results: Path, settings: Dataset, listing: Listing, shards
     for video in with_precomputed(listing.stored, settings.precomputed):
         videos_by_shard[video.shard(settings.shards)].append(video)
     notes_by_id: dict[str, dict[str, VideoNote]] = defaultdict(dict)
-    for key, note in VideoNotes.read(results).videos.items():
+    for key, note in read_notes(results).videos.items():
         notes_by_id[key.partition(":")[2]][key] = note
 
     for shard in shards:
@@ -61,7 +64,7 @@ def write_shard_lists(results: Path, settings: Dataset, listing: Listing, shards
                 _table(folder, camera), second_videos_to_extract(settings, listing, camera, videos)
             )
         notes = {key: note for video in videos for key, note in notes_by_id[video.id].items()}
-        VideoNotes(videos=notes).write(folder)
+        write_ledger(folder / KNOWN_FILES, Ledger(VideoNotes(videos=notes)))
 
 
 def read_shard_list(results: Path, shard: int, camera: str = "") -> list[Video] | None:

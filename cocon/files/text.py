@@ -12,6 +12,8 @@ from cocon.files.atomic import atomic_text
 from cocon.files.spreadsheets import add_byte_order_mark, spreadsheet_cell
 
 RowWriter = Callable[[Mapping[str, Any]], object]
+#: What reading a JSON file raises if it is missing, damaged, or not of the expected shape.
+UNREADABLE_JSON = (OSError, ValueError, TypeError, KeyError, AttributeError)
 
 
 def write_text(path: Path, text: str) -> None:

@@ -20,7 +20,6 @@ import numpy as np
 
 from cocon import system
 from cocon.errors import ShardError
-from cocon.files.video_notes import original_states
 
 FORMAT = "cocon-shard"
 VERSION = 3
@@ -69,6 +68,11 @@ def how_to_rebuild(shard: Path) -> str:
 def name_in_size(path: Path) -> int:
     """Return what :class:`FileState` adds to the size of a region, or of several files, for its name."""
     return zlib.crc32(os.fsencode(path.name)) % 2**20
+
+
+#: In a job: the size and the original time of videos, by their absolute path, size and time on the disk.
+#: :mod:`cocon.datasets.known.original_times` fills it.
+original_states: dict[tuple[str, int, int], tuple[int, int]] = {}
 
 
 class FileState(NamedTuple):

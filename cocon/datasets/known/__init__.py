@@ -1,5 +1,8 @@
 """What a project remembers about its files, whether its folders or a user's table list them.
 
-Each run notes its ``files``. The next one lists what they have ``kept`` in spite of new names, and ends with
-a ``comparison`` of both, from which the ``refusals`` follow.
+A data set has one ``ledger``. It holds the ``notes``, which tell whether a video still has its content, and
+the ``files`` of the last run with what each was used for. ``recognition`` finds these again after a move.
+
+A run lists what the files have ``kept`` in spite of new names, and ends with a ``comparison`` of both runs,
+from which the ``refusals`` follow. Its jobs take only the ``original_times`` from the ledger.
 """

@@ -10,10 +10,10 @@ from typing import Self
 from cocon.config.schema import FolderDataset
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.known.files import KnownFile, KnownFiles, Use, path_from, training_digest, whole_id
-from cocon.datasets.known.store import read_known_files
+from cocon.datasets.known.ledger import read_known_files
+from cocon.datasets.known.recognition import SeenFile, look_at
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video
-from cocon.datasets.recognition import SeenFile, look_at
 from cocon.files.absent_videos import stands_in
 from cocon.video import Footage
 

@@ -1,21 +1,55 @@
-"""Recovers the known files from the results of releases up to 0.14.0, which did not note them."""
+"""Reads what earlier releases have in the place of the ledger.
+
+From 0.13.0 to 0.18.0, the notes on the videos were in ``fingerprints.json``. From 0.15.0 to 0.18.0,
+``known_files.json`` held only the files. Before that, the files can only be recovered from the results.
+"""
 
 from collections import Counter, defaultdict
 from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.known.files import KnownFile, KnownFiles, Use, path_from, training_digest, whole_id
+from cocon.datasets.known.notes import VideoNotes
+from cocon.datasets.known.recognition import SeenFile
 from cocon.datasets.manifest import Video, read_manifest
-from cocon.datasets.recognition import SeenFile
 from cocon.errors import CoConError
-from cocon.files.video_notes import VideoNotes
+from cocon.files.text import UNREADABLE_JSON, read_json
 from cocon.shards import ShardSet
 from cocon.shards.ranges import range_of
 from cocon.video import Footage
 
+_NOTES = "fingerprints.json"
 
-def from_results(settings: FolderDataset, results: Path) -> KnownFiles:
+
+def has_notes(results: Path) -> bool:
+    """Return whether the folder of a data set's results has the separate file of notes."""
+    return (results / _NOTES).is_file()
+
+
+def read_notes(results: Path) -> VideoNotes:
+    """Read that file. The notes are empty if it is missing or damaged."""
+    with suppress(*UNREADABLE_JSON):
+        return VideoNotes.from_json(read_json(results / _NOTES))
+    return VideoNotes()
+
+
+def remove_notes(results: Path) -> None:
+    """Delete that file, once the ledger holds its notes."""
+    (results / _NOTES).unlink(missing_ok=True)
+
+
+def read_files(path: Path) -> KnownFiles | None:
+    """Read a ``known_files.json`` that holds only the files; None if it is missing, damaged or a ledger."""
+    with suppress(*UNREADABLE_JSON):
+        stored = read_json(path)
+        if "last" in stored:
+            return KnownFiles.from_json(stored)
+    return None
+
+
+def from_results(settings: FolderDataset, results: Path, notes: VideoNotes) -> KnownFiles:
     """Return the files of the run that has made a data set's results.
 
     Of a recording's use, they only tell whether it was pretrained on.
@@ -24,7 +58,7 @@ def from_results(settings: FolderDataset, results: Path) -> KnownFiles:
         videos = read_manifest(results / ("pretraining.csv" if settings.untrimmed else "manifest.csv"))
     except CoConError:
         return KnownFiles()
-    fingerprints = _fingerprints(results)
+    fingerprints = _fingerprints(notes)
     partners = {
         name: _partners(results / "shards" / settings.stored_view(name)) for name in settings.observed
     }
@@ -55,10 +89,9 @@ def _file(folder: Path, path: Path, row: Video, fingerprints: Mapping[tuple[str,
     return SeenFile(name, size, modified, fingerprints.get((whole_id(row), size), ""))
 
 
-def _fingerprints(results: Path) -> dict[tuple[str, int], str]:
+def _fingerprints(notes: VideoNotes) -> dict[tuple[str, int], str]:
     """Return the fingerprints that releases from 0.13.0 on have noted, by the id and the size of a video."""
     fingerprints = {}
-    notes = VideoNotes.read(results)
     for key, note in {**notes.former, **notes.videos}.items():
         if key.startswith(":"):  # the others are of second cameras
             fingerprints[range_of(key[1:])[0], note.size] = note.fingerprint

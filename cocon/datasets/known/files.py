@@ -1,14 +1,16 @@
-"""The files that the last run has used, and what for: the content of ``known_files.json``."""
+"""The files that the last run has used, and what for."""
 
 import os
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import NamedTuple, Self
+from typing import Any, NamedTuple, Self
+
+from pydantic import TypeAdapter
 
 from cocon.datasets.identity import digest_of
+from cocon.datasets.known.recognition import SeenFile, look_at, recognise
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, Video
-from cocon.datasets.recognition import SeenFile, look_at, recognise
 from cocon.shards.ranges import range_of
 
 
@@ -89,6 +91,15 @@ class KnownFiles:
     inherited: str = ""
     missing: Mapping[str, Use] = field(default_factory=dict)
 
+    @staticmethod
+    def from_json(stored: Mapping[str, Any]) -> "KnownFiles":
+        """Return the files that :meth:`as_json` has described; raises ValueError for anything else."""
+        return _FORMAT.validate_python(stored)
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the files as a JSON object."""
+        return dict(_FORMAT.dump_python(self))
+
     def look_at(self, folder: Path, paths: Iterable[str]) -> list[SeenFile]:
         """Return the files at some paths from the folder of the videos."""
         return look_at(folder, paths, (known.file for known in self.last))
@@ -112,6 +123,9 @@ class KnownFiles:
         return list(
             dict.fromkeys(known.last_partners[view] for known in every if view in known.last_partners)
         )
+
+
+_FORMAT = TypeAdapter(KnownFiles)
 
 
 def path_from(folder: Path, path: Path) -> str:

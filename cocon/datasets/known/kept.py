@@ -7,12 +7,12 @@ from pathlib import Path
 
 from cocon.config.schema import Dataset, FolderDataset
 from cocon.datasets.known.files import path_from
-from cocon.datasets.known.store import knows_its_files, read_known_files
+from cocon.datasets.known.ledger import knows_its_files, read_known_files
+from cocon.datasets.known.recognition import SeenFile, look_at, recognise
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
 from cocon.datasets.own.folder_table import deal_label_sets
 from cocon.datasets.own.levels import Place
 from cocon.datasets.own.new_clips import SplitClip, groups_to_test
-from cocon.datasets.recognition import SeenFile, look_at, recognise
 
 
 def known_pairs(

@@ -12,7 +12,7 @@ from pathlib import PurePosixPath
 from cocon.config.schema import Dataset, FolderDataset
 from cocon.datasets.known.comparison import Comparison
 from cocon.datasets.known.files import KnownFile, KnownFiles, path_from
-from cocon.datasets.known.store import knows_its_files, read_known_files
+from cocon.datasets.known.ledger import knows_its_files, read_known_files
 from cocon.datasets.manifest import TRAIN
 from cocon.datasets.own.folder_table import clips_below
 from cocon.datasets.own.following import is_followed

@@ -17,7 +17,7 @@ from pathlib import Path, PurePosixPath
 from cocon.config.schema import FolderDataset
 from cocon.datasets.columns import COLUMNS, Row, read_rows, split_number
 from cocon.datasets.known.kept import with_kept_split, with_kept_split_of_sets
-from cocon.datasets.known.store import knows_its_files
+from cocon.datasets.known.ledger import knows_its_files
 from cocon.datasets.labels.files import completed_names, has_file
 from cocon.datasets.labels.observers import observer_column
 from cocon.datasets.labels.reader import LabelReader

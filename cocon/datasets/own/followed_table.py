@@ -8,6 +8,7 @@ from pathlib import PurePosixPath
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.columns import Row
+from cocon.datasets.known.recognition import SeenFile, look_at
 from cocon.datasets.manifest import TEST
 from cocon.datasets.own.folder import in_table, open_labels, path_below, table_after_following
 from cocon.datasets.own.folder_table import clips_below
@@ -20,7 +21,6 @@ from cocon.datasets.own.known_clips import (
 )
 from cocon.datasets.own.levels import FolderLevels
 from cocon.datasets.own.observed import with_own_files
-from cocon.datasets.recognition import SeenFile, look_at
 from cocon.files import spreadsheet_cell
 from cocon.text.rewriting import SavedTable
 

@@ -22,6 +22,7 @@ from pathlib import PurePosixPath
 
 from cocon.config.schema import Columns, Dataset, FolderDataset
 from cocon.datasets.columns import EMPTY, Row, split_number
+from cocon.datasets.known.recognition import SeenFile, look_at
 from cocon.datasets.labels.cells import manifest_cells
 from cocon.datasets.labels.sets import cell_of, labels_in
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, role_of
@@ -36,7 +37,6 @@ from cocon.datasets.own.known_clips import (
 )
 from cocon.datasets.own.levels import FolderLevels, Place, role_in_name
 from cocon.datasets.own.new_clips import SplitClip, groups_of_names, named_group, place_new_clips
-from cocon.datasets.recognition import SeenFile, look_at
 from cocon.errors import DatasetError
 from cocon.files.videos import video_id
 from cocon.text.words import from_windows_1252

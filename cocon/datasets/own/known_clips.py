@@ -1,8 +1,8 @@
-"""Remembers the clips of a table that follows its folders.
+"""Tells the user's edits in a table that follows its folders.
 
-The hidden file ``.NAME.csv.json`` beside the table has the fingerprint of each clip, and what the folders had
-said about it. A cell that differs from that is an edit of the user's. The file lies beside the table and not
-among the results, since the edits must outlast these.
+The hidden file ``.NAME.csv.json`` beside the table has what the folders had said about each clip. A cell that
+differs from that is an edit of the user's. Edits must outlast the results with their :mod:`ledger
+<cocon.datasets.known.ledger>`, so the file is no part of it, and names each clip by its path and its content.
 """
 
 import shutil
@@ -13,8 +13,8 @@ from typing import Literal, NamedTuple, Self
 
 from pydantic import TypeAdapter
 
+from cocon.datasets.known.recognition import SeenFile, recognise
 from cocon.datasets.own.levels import FolderLevels, Place
-from cocon.datasets.recognition import SeenFile, recognise
 from cocon.errors import DatasetError, OutputError
 from cocon.files import atomic_path, check_output, read_json, write_json
 from cocon.system import ignore_unsupported

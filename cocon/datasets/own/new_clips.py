@@ -7,10 +7,10 @@ from dataclasses import dataclass, replace
 from functools import lru_cache
 from pathlib import Path, PurePosixPath
 
+from cocon.datasets.known.recognition import SeenFile
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED
 from cocon.datasets.own.folder_table import MAX_COMPARED, TEST_ONE_IN, natural_key
 from cocon.datasets.own.levels import Place
-from cocon.datasets.recognition import SeenFile
 from cocon.files.videos import video_id
 from cocon.signals.recordings import signal_at
 

@@ -13,7 +13,7 @@ from cocon.config.schema import Columns, FolderDataset
 from cocon.config.schema.datasets import Dataset
 from cocon.datasets.chunks import chunks_of, range_id, stretches_of
 from cocon.datasets.frame_folders import reading_of
-from cocon.datasets.known.store import read_known_files
+from cocon.datasets.known.ledger import read_known_files
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, splits_of
 from cocon.datasets.own.folder import with_dealt_roles

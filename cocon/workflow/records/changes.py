@@ -6,9 +6,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from cocon.datasets.findings import named
 from cocon.datasets.known.comparison import Comparison, Pair
 from cocon.datasets.known.files import KnownFile
+from cocon.datasets.known.recognition import SeenFile
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION
 from cocon.datasets.own.class_names import renamed_classes
-from cocon.datasets.recognition import SeenFile
 from cocon.text.words import counted
 
 _PURPOSES = {TRAIN: "to train", VALIDATION: "to validate", TEST: "to test", UNUSED: "unused"}

@@ -3,9 +3,10 @@
 from pathlib import Path
 
 from cocon.datasets.identity import digest_of_video, fingerprint_of
+from cocon.datasets.known.ledger import read_notes
+from cocon.datasets.known.notes import VideoNote
 from cocon.datasets.manifest import Video
 from cocon.files import absent_videos
-from cocon.files.video_notes import VideoNote, VideoNotes
 from cocon.shards.format import FileState, name_in_size
 from cocon.video import Footage
 from cocon.workflow.records.fingerprints import (
@@ -25,7 +26,7 @@ class Contents:
     """
 
     def __init__(self, folder: Path) -> None:
-        notes = VideoNotes.read(folder)
+        notes = read_notes(folder)
         self._notes = {**notes.former, **notes.videos}
         # The stretches of a recording have no notes of their own.
         self._notes_by_file = notes_by_file([notes.videos, notes.former])
@@ -97,6 +98,6 @@ def noted_fingerprints(folder: Path) -> dict[str, str]:
 
     They include videos that have left the data set since.
     """
-    notes = VideoNotes.read(folder)
+    notes = read_notes(folder)
     every = {**notes.former, **notes.videos}
     return {key[1:]: note.fingerprint for key, note in every.items() if key[0] == ":" and note.fingerprint}

@@ -1,7 +1,7 @@
 """Recognises videos by their content after a copy has given them new times.
 
 Size and time only tell when a file has to be read again. If its content is one that the :mod:`notes
-<cocon.files.video_notes>` have, it counts with the original time of that content.
+<cocon.datasets.known.notes>` have, it counts with the original time of that content.
 """
 
 import logging
@@ -9,7 +9,6 @@ import os
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from contextlib import suppress
 from functools import cache, cached_property
 from pathlib import Path
 
@@ -17,11 +16,11 @@ from cocon.config.schema import Dataset
 from cocon.datasets.elsewhere import place_of_videos
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.identity import digest_of_video, fingerprint_of
+from cocon.datasets.known.ledger import read_notes
+from cocon.datasets.known.notes import VideoNote, VideoNotes
 from cocon.datasets.manifest import Video
-from cocon.errors import CoConError
 from cocon.files import absent_videos
 from cocon.files.sampled_hash import is_sampled_whole, whole_hash
-from cocon.files.video_notes import VideoNote, VideoNotes
 from cocon.shards.format import UNKNOWN, FileState
 from cocon.text.messages import report
 from cocon.video.precomputed import pictures_of
@@ -61,7 +60,7 @@ class Fingerprints:
     @cached_property
     def stored(self) -> VideoNotes:
         """The notes of the last run."""
-        notes = VideoNotes.read(self._folder)
+        notes = read_notes(self._folder)
         return notes if notes.videos else notes_from_results(self._folder)
 
     def knows(self, video: Video) -> bool:
@@ -152,7 +151,7 @@ class Fingerprints:
         of_results = [self.stored.videos, self.stored.former]
         if self._folder_of_shards == self._folder:
             return of_results
-        of_shards = VideoNotes.read(self._folder_of_shards)
+        of_shards = read_notes(self._folder_of_shards)
         return [of_shards.videos, of_shards.former, *of_results]
 
     @cached_property
@@ -173,8 +172,8 @@ class Fingerprints:
             return self._digest_of_pictures(origin.removeprefix(PICTURES), path)
         return digest_of_video(Path(path))
 
-    def save(self, folder: Path) -> None:
-        """Store today's notes among a data set's results. New files are read; read-only results are left."""
+    def notes_of_today(self) -> VideoNotes:
+        """Return the notes that the next run needs. New files are read for them."""
         videos = {key: note for key, note in self.stored.videos.items() if _origin(key) not in self._today}
         unread = (note for notes in self._today.values() for note in set(notes.values()) if not note.digest)
         _say_if_long(note.size for note in unread if not note.is_gone)
@@ -188,10 +187,7 @@ class Fingerprints:
         for key, note in self.stored.videos.items():
             if key not in videos or state_in_results(videos[key]) != state_in_results(note):
                 former[key] = note
-        today = VideoNotes(place_of_videos(self._settings), videos, former, self._measured())
-        if today != (self.stored if folder == self._folder else VideoNotes.read(folder)):
-            with suppress(CoConError, OSError):
-                today.write(folder)
+        return VideoNotes(place_of_videos(self._settings), videos, former, self._measured())
 
     def _completed(self, origin: str, path: str, note: VideoNote) -> VideoNote:
         """Return a note with today's path, and with the hashes that it lacks."""

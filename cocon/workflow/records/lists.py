@@ -1,7 +1,7 @@
 """Lists the videos of the data sets, and gives each job the identity of those that it reads.
 
 A shard depends on the ids of its videos and on the size and the :mod:`original time
-<cocon.files.video_notes>` of each file; labels, splits and groups belong to the tables that training and
+<cocon.datasets.known.notes>` of each file; labels, splits and groups belong to the tables that training and
 evaluation read.
 """
 
@@ -33,8 +33,8 @@ from cocon.datasets.identity import (
     training_of,
 )
 from cocon.datasets.known.comparison import Comparison
+from cocon.datasets.known.ledger import knows_its_files, read_known_files, update_ledger
 from cocon.datasets.known.refusals import refuse_former_names
-from cocon.datasets.known.store import knows_its_files, read_known_files
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
 from cocon.datasets.precomputed import review_precomputed, with_precomputed
@@ -59,7 +59,7 @@ from cocon.text.terminal import printable
 from cocon.text.words import counted
 from cocon.video.reading import READING, Reading
 from cocon.workflow.records.fingerprints import PICTURES, Fingerprints
-from cocon.workflow.records.known import note_known_files
+from cocon.workflow.records.moved_folder import follow_moved_folder
 from cocon.workflow.records.rounds import as_pretrained
 from cocon.workflow.records.times import ResultTimes
 
@@ -260,12 +260,16 @@ class VideoLists:
         original = self.config.original_of(dataset)
         settings = self.config.datasets[original]
         listing = self.listing(original)
+        results = self.config.results / dataset
+        files = None
         if dataset == original and knows_its_files(settings):
             comparison = self.comparisons.get(dataset) or Comparison.of(settings, listing)
-            note_known_files(self.config.results / dataset, comparison, listing, times)
+            files = comparison.today
+            if files.folder != comparison.former.folder:
+                follow_moved_folder(results, listing, times)
         for origin in ("", *listing.second_videos):
             self._states_by_path(original, origin)
-        self._fingerprints(original).save(self.config.results / dataset)
+        update_ledger(settings, results, self._fingerprints(original).notes_of_today(), files)
 
     def changed_files(self, dataset: str, table: str = "") -> str:
         """Name the videos that have other content than in the manifest; "" if there are none.

@@ -7,10 +7,10 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
+from cocon.datasets.known.notes import VideoNote, VideoNotes
 from cocon.datasets.manifest import read_manifest
 from cocon.errors import CoConError
 from cocon.files import read_json
-from cocon.files.video_notes import VideoNote, VideoNotes
 from cocon.registry.views import SECOND_VIDEO
 from cocon.shards import ShardSet
 from cocon.shards.format import FileState

@@ -10,7 +10,7 @@ from cocon.config.keys_read import Document
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.identity import identity_of_training, tracked
 from cocon.datasets.known.files import whole_id
-from cocon.datasets.known.store import is_inherited
+from cocon.datasets.known.ledger import is_inherited
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
 from cocon.datasets.own.unlabelled import is_untrimmed, takes_any_table
 from cocon.datasets.splits import role_in

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from cocon.datasets.known.original_times import use_original_states
 from cocon.datasets.manifest import Video
-from cocon.files import video_notes
 from cocon.shards.format import FileState
 from cocon.workflow.project import Project
 from cocon.workflow.records.copies import Contents
@@ -38,10 +38,11 @@ def edit(video: Path, byte: bytes = b"!") -> None:
 
 def forget_whole_hashes() -> None:
     """Leave the notes that 0.15.0 has written."""
-    file = Path("results/mine/fingerprints.json")
-    notes = json.loads(file.read_text())
+    ledger = Path("results/mine/known_files.json")
+    notes = json.loads(ledger.read_text())["notes"]
     videos = {key: row[:5] for key, row in notes["videos"].items()}
-    file.write_text(json.dumps({"place": notes["place"], "videos": videos}))
+    ledger.with_name("fingerprints.json").write_text(json.dumps({"place": notes["place"], "videos": videos}))
+    ledger.unlink()
 
 
 @pytest.fixture(autouse=True)
@@ -62,9 +63,9 @@ def test_of_a_copy_only_an_edited_video_has_changed(monkeypatch: pytest.MonkeyPa
     times = [video.stat().st_mtime_ns for video in VIDEOS]
     assert unchanged(save=save) == "ac"
     assert [video.stat().st_mtime_ns for video in VIDEOS] == times
-    video_notes.use_original_states(Path("results/mine/manifest.csv"))
+    use_original_states(Path("results/mine/manifest.csv"))
     of_job = "".join(video.stem for video in VIDEOS if FileState.of(video).modified == LONG_AGO)
-    video_notes.use_original_states(None)
+    use_original_states(None)
     assert of_job == ("ac" if save else "")
 
 
@@ -132,9 +133,9 @@ def test_precomputed_pictures_are_known_by_their_content() -> None:
         project = Project(config_with(mine={"precomputed": {"mask": "masks"}}), look=False)
         states = project.lists.states_of_pictures("mine", "mask", project.lists.videos("mine"))
         project.lists.note_files("mine", project.times)
-        video_notes.use_original_states(Path("results/mine/manifest.csv"))
+        use_original_states(Path("results/mine/manifest.csv"))
         of_job = FileState.of_pictures("mask", pictures[0].parent)
-        video_notes.use_original_states(None)
+        use_original_states(None)
         assert of_job == states["a"]
         return of_job
 

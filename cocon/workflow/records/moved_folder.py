@@ -1,4 +1,4 @@
-"""Notes the files of a run for the next one, and lets the results follow a folder that has moved."""
+"""Lets the manifests among the results follow a folder of videos that has moved."""
 
 import csv
 import os
@@ -6,9 +6,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from cocon.datasets.known.comparison import Comparison
 from cocon.datasets.known.files import whole_id
-from cocon.datasets.known.store import write_known_files
 from cocon.datasets.listing import Listing
 from cocon.errors import CoConError
 from cocon.files import atomic_text, from_spreadsheet_cell, spreadsheet_cell
@@ -16,15 +14,12 @@ from cocon.shards.ranges import range_of
 from cocon.workflow.records.times import ResultTimes
 
 
-def note_known_files(results: Path, comparison: Comparison, listing: Listing, times: ResultTimes) -> None:
-    """Store today's files, given the folder of a data set's results. Read-only results are no error."""
-    if comparison.today.folder != comparison.former.folder:
-        paths = {whole_id(video): str(video.path) for video in listing.videos}
-        for table in (*results.glob("manifest*.csv"), *results.glob("pretraining*.csv")):
-            with suppress(CoConError, OSError, ValueError), times.kept(table):
-                _correct_paths(table, paths)
-    if comparison.today != comparison.former and comparison.settings.known_files:
-        write_known_files(comparison.settings.known_files, comparison.today)
+def follow_moved_folder(results: Path, listing: Listing, times: ResultTimes) -> None:
+    """Correct the manifests in the folder of a data set's results. Read-only results are no error."""
+    paths = {whole_id(video): str(video.path) for video in listing.videos}
+    for table in (*results.glob("manifest*.csv"), *results.glob("pretraining*.csv")):
+        with suppress(CoConError, OSError, ValueError), times.kept(table):
+            _correct_paths(table, paths)
 
 
 def _correct_paths(manifest: Path, paths: Mapping[str, str]) -> None:

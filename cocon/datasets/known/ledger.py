@@ -1,0 +1,118 @@
+"""Reads and writes all that runs know about a data set's files: ``<results>/<data set>/known_files.json``."""
+
+import json
+from collections.abc import Iterable
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from functools import lru_cache
+from pathlib import Path
+from typing import TypeGuard
+
+from cocon.config.schema import Dataset, FolderDataset
+from cocon.config.schema.datasets import KNOWN_FILES
+from cocon.datasets.known import compat
+from cocon.datasets.known.files import KnownFiles, training_digest
+from cocon.datasets.known.notes import VideoNotes
+from cocon.datasets.manifest import Video
+from cocon.errors import CoConError
+from cocon.files import write_text
+from cocon.files.text import UNREADABLE_JSON
+
+_VERSION = 2
+
+
+@dataclass(frozen=True)
+class Ledger:
+    """The content of the file. Readers share it, so nobody changes it in place.
+
+    Attributes:
+        notes: the content of each video, by its id.
+        files: what each file was used for; None unless the data set :func:`knows_its_files`.
+    """
+
+    notes: VideoNotes = field(default_factory=VideoNotes)
+    files: KnownFiles | None = None
+
+
+def has_ledger(results: Path) -> bool:
+    """Return whether a run has noted its videos in this folder of a data set's results."""
+    return (results / KNOWN_FILES).is_file() or compat.has_notes(results)
+
+
+def read_ledger(path: Path) -> Ledger:
+    """Read a ledger, or the files that an earlier release has in its place. A damaged one counts as empty."""
+    with suppress(*UNREADABLE_JSON):
+        if ledger := _parsed(path.read_bytes()):
+            return ledger
+    return Ledger(compat.read_notes(path.parent), compat.read_files(path))
+
+
+@lru_cache(maxsize=1)  # a run lists its videos several times
+def _parsed(content: bytes) -> Ledger | None:
+    stored = json.loads(content)
+    if stored.get("version") != _VERSION:
+        return None
+    files = KnownFiles.from_json(stored["files"]) if stored["files"] else None
+    return Ledger(VideoNotes.from_json(stored["notes"]), files)
+
+
+def write_ledger(path: Path, ledger: Ledger) -> None:
+    """Write a ledger, in today's format."""
+    files = ledger.files.as_json() if ledger.files else None
+    stored = {"version": _VERSION, "notes": vars(ledger.notes), "files": files}
+    write_text(path, json.dumps(stored) + "\n")  # indenting takes several times as long
+
+
+def update_ledger(settings: Dataset, results: Path, notes: VideoNotes, files: KnownFiles | None) -> None:
+    """Store what a run has seen, unless that is known already, or the results are read-only.
+
+    Args:
+        settings: the data set.
+        results: the folder of its results.
+        notes: today's notes.
+        files: today's files; with None, the stored ones stay.
+    """
+    path = results / KNOWN_FILES
+    path_of_files = getattr(settings, "known_files", None) or path
+    with suppress(CoConError, OSError):
+        if files and path_of_files.resolve() != path.resolve():  # the user keeps them apart from the results
+            _write_if_changed(path_of_files, replace(read_ledger(path_of_files), files=files))
+            files = None
+    with suppress(CoConError, OSError):
+        if _write_if_changed(path, Ledger(notes, files or read_ledger(path).files)):
+            compat.remove_notes(results)
+
+
+def _write_if_changed(path: Path, ledger: Ledger) -> bool:
+    has_changed = ledger != read_ledger(path)
+    if has_changed:
+        write_ledger(path, ledger)
+    return has_changed
+
+
+def read_notes(results: Path) -> VideoNotes:
+    """Return the notes in this folder of a data set's results; none before the first run."""
+    return read_ledger(results / KNOWN_FILES).notes
+
+
+def knows_its_files(settings: Dataset) -> TypeGuard[FolderDataset]:
+    """Return whether runs note what the files of a data set are used for."""
+    return isinstance(settings, FolderDataset) and bool(settings.known_files) and settings.track_videos
+
+
+def read_known_files(settings: Dataset) -> KnownFiles:
+    """Return the files of the last run; none before the first. If none are noted, the results tell them."""
+    if not knows_its_files(settings) or not settings.known_files:
+        return KnownFiles()
+    return read_ledger(settings.known_files).files or files_in_results(settings, settings.known_files.parent)
+
+
+def files_in_results(settings: FolderDataset, results: Path) -> KnownFiles:
+    """Return the files of the run that has made a data set's results, as far as these tell them."""
+    return compat.from_results(settings, results, read_notes(results))
+
+
+def is_inherited(settings: Dataset, videos: Iterable[Video]) -> bool:
+    """Return whether the training videos of a data set are still those that an earlier release has left."""
+    inherited = read_known_files(settings).inherited
+    return bool(inherited) and inherited == training_digest(videos)
