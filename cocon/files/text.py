@@ -8,7 +8,7 @@ from numbers import Number
 from pathlib import Path
 from typing import Any
 
-from cocon.files.atomic import atomic_text
+from cocon.files.atomic import atomic_path, atomic_text
 from cocon.files.spreadsheets import add_byte_order_mark, spreadsheet_cell
 
 RowWriter = Callable[[Mapping[str, Any]], object]
@@ -51,12 +51,13 @@ def write_csv(
 @contextlib.contextmanager
 def csv_writer(path: Path, columns: Sequence[str], *, byte_order_mark: bool = True) -> Iterator[RowWriter]:
     """Provide a function that adds a row to a file of :func:`write_csv`, which is there after the block."""
-    with atomic_text(path) as handle:
-        writer = csv.writer(handle)
-        writer.writerow(map(_cell, columns))
-        yield lambda row: writer.writerow(_cell(row.get(column)) for column in columns)
-    if byte_order_mark:
-        add_byte_order_mark(path)
+    with atomic_path(path) as temporary:
+        with temporary.open("w", newline="", encoding="utf-8", errors="surrogateescape") as handle:
+            writer = csv.writer(handle)
+            writer.writerow(map(_cell, columns))
+            yield lambda row: writer.writerow(_cell(row.get(column)) for column in columns)
+        if byte_order_mark:
+            add_byte_order_mark(temporary)
 
 
 def _cell(value: Any) -> Any:
