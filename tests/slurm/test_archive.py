@@ -1,9 +1,11 @@
-"""An archive of 200 recordings goes through the cluster: a job is killed, and ten recordings are added."""
+"""An archive goes through the cluster to the table of one machine, although its jobs end early."""
 
 import shutil
 import subprocess
 import sys
+from collections.abc import Mapping
 from pathlib import Path
+from typing import Any
 
 import pytest
 import yaml
@@ -14,6 +16,26 @@ from tests.slurm.cluster import Cluster, wait_until
 pytestmark = [pytest.mark.slurm, pytest.mark.timeout(3000)]
 
 PREDICT = "predict archive/ --model model --timeline --device cpu --threads 1 --summary"
+ON_THE_CLUSTER = ("bouts.csv", "--workflow-profile", "slurm")
+#: A plugin with which the first job gets no further than its third video.
+SLOW_NODE = """
+import time
+from pathlib import Path
+
+from cocon.inference.archive.kept import KeptResults
+
+keep = KeptResults.keep
+
+
+def keep_slowly(self, video, entry):
+    keep(self, video, entry)
+    if len(self.names) == 3 and not Path("was_slow").exists():
+        Path("was_slow").touch()
+        time.sleep(3600)
+
+
+KeptResults.keep = keep_slowly
+"""
 
 
 def write_recordings(folder: Path, days: range) -> None:
@@ -22,54 +44,86 @@ def write_recordings(folder: Path, days: range) -> None:
         write_video(folder / f"archive/day{day:03}.mp4", colours, seed=day)
 
 
-def write_profile(repository: Path, folder: Path) -> None:
+def write_profile(repository: Path, folder: Path, further_keys: Mapping[str, Any]) -> None:
     """The shipped profile, with a patience that suits tests, and its file of partitions."""
     shutil.copytree(repository / "profiles/slurm", folder / "profiles/slurm")
     file = folder / "profiles/slurm/config.yaml"
     changes = {
         "slurm-init-seconds-before-status-checks": 1,
         "slurm-partition-config": "profiles/slurm/partitions.yaml",
+        **further_keys,
     }
     file.write_text(yaml.safe_dump(yaml.safe_load(file.read_text()) | changes, sort_keys=False))
 
 
-def test_the_table_is_that_of_one_machine(repository: Path, cluster: Cluster, tmp_path: Path) -> None:
-    Project.made_in(tmp_path / "colours", published=False).model(tmp_path / "model", ["rgb"])
-    write_recordings(tmp_path, range(200))
-    write_profile(repository, tmp_path)
-    kept = tmp_path / ".bouts.csv.kept"
+class Lab:
+    """A working folder with a model, whose commands may send jobs to the cluster."""
 
-    def start(*arguments: str) -> subprocess.Popen[str]:
+    def __init__(self, folder: Path, cluster: Cluster) -> None:
+        self.folder = folder
+        self.cluster = cluster
+        self.kept = folder / ".bouts.csv.kept"
+        Project.made_in(folder / "colours", published=False).model(folder / "model", ["rgb"])
+
+    def start(self, *arguments: str) -> subprocess.Popen[str]:
         command = [sys.executable, "-m", "cocon", *PREDICT.split(), *arguments]
         streams = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}
-        return subprocess.Popen(command, cwd=tmp_path, env=cluster.environment, **streams)
+        return subprocess.Popen(command, cwd=self.folder, env=self.cluster.environment, **streams)
 
-    def finish(process: subprocess.Popen[str]) -> str:
-        output, _ = process.communicate(timeout=1200)
-        assert process.returncode == 0, output
-        return output
+    def sent(self, state: str = "all") -> list[str]:
+        rows = (line.split() for line in self.cluster.jobs("%i %Z", state))
+        return [number for number, folder in rows if folder == str(self.kept / "jobs")]
 
-    def sent(state: str = "all") -> list[str]:
-        rows = (line.split() for line in cluster.jobs("%i %Z", state))
-        return [number for number, folder in rows if folder == str(kept / "jobs")]
+    def files_with_times(self) -> set[tuple[Path, int]]:
+        return {(path, path.stat().st_mtime_ns) for path in self.kept.glob("*/[0-9a-f]*.npz")}
 
-    def files_with_times() -> set[tuple[Path, int]]:
-        return {(path, path.stat().st_mtime_ns) for path in kept.glob("*/[0-9a-f]*.npz")}
+    def has_the_table_of_one_machine(self) -> bool:
+        finish(self.start("here.csv"))
+        return (self.folder / "bouts.csv").read_bytes() == (self.folder / "here.csv").read_bytes()
 
-    process = start("bouts.csv", "--workflow-profile", "slurm")
-    wait_until(lambda: len(files_with_times()) > 48 or process.poll(), "some results of each job", 600)
-    before_the_kill = files_with_times()
-    cluster.ask("scancel", "--signal=KILL", "--full", sent("running")[0])
+
+def finish(process: subprocess.Popen[str]) -> str:
+    output, _ = process.communicate(timeout=1200)
+    assert process.returncode == 0, output
+    return output
+
+
+def test_a_job_is_killed_and_recordings_are_added(repository: Path, cluster: Cluster, tmp_path: Path) -> None:
+    lab = Lab(tmp_path, cluster)
+    write_recordings(tmp_path, range(200))
+    write_profile(repository, tmp_path, {})
+
+    process = lab.start(*ON_THE_CLUSTER)
+    wait_until(lambda: len(lab.files_with_times()) > 48 or process.poll(), "some results of each job", 600)
+    before_the_kill = lab.files_with_times()
+    cluster.ask("scancel", "--signal=KILL", "--full", lab.sent("running")[0])
     output = finish(process)
     assert "200 videos, 4 min 40 s: 3 jobs with 1 thread" in output
     assert len(output.splitlines()) < 50
-    assert len(sent()) == 3 + 1
-    first_run = files_with_times()
+    assert len(lab.sent()) == 3 + 1
+    first_run = lab.files_with_times()
     assert len(first_run) == 200
     assert before_the_kill < first_run
 
     write_recordings(tmp_path, range(200, 210))
-    assert "10 videos, 14 s: 1 job" in finish(start("bouts.csv", "--workflow-profile", "slurm"))
-    assert first_run < files_with_times()
-    finish(start("here.csv"))
-    assert (tmp_path / "bouts.csv").read_bytes() == (tmp_path / "here.csv").read_bytes()
+    assert "10 videos, 14 s: 1 job" in finish(lab.start(*ON_THE_CLUSTER))
+    assert first_run < lab.files_with_times()
+    assert lab.has_the_table_of_one_machine()
+
+
+def test_a_job_that_reaches_its_time_limit_resumes(
+    repository: Path, cluster: Cluster, tmp_path: Path
+) -> None:
+    lab = Lab(tmp_path, cluster)
+    write_recordings(tmp_path, range(6))
+    write_profile(repository, tmp_path, {"set-resources": {"predict": {"runtime": 1}}})
+    (tmp_path / "slow_node.py").write_text(SLOW_NODE)
+
+    process = lab.start(*ON_THE_CLUSTER, "--plugin", "slow_node.py")
+    wait_until(lambda: (tmp_path / "was_slow").exists() or process.poll(), "the first results", 600)
+    before_the_limit = lab.files_with_times()
+    finish(process)
+    assert len(lab.sent("timeout")) == len(lab.sent("completed")) == 1
+    assert len(before_the_limit) == 3
+    assert before_the_limit < lab.files_with_times()
+    assert lab.has_the_table_of_one_machine()

@@ -4,9 +4,12 @@ import os
 import queue
 import shutil
 import subprocess
+import sysconfig
 from pathlib import Path
 
+import numpy as np
 import pytest
+import torch
 
 from cocon.files.locks import file_lock
 from cocon.inference.archive.kept import KeptResults
@@ -47,6 +50,20 @@ def test_jobs_give_the_table_of_one_command(command: str, computed: list[str]) -
     shutil.rmtree(".out.csv.kept")
     assert cocon(*command.split()) == 3
     assert Path("out.csv").read_bytes() == table
+
+
+@pytest.mark.gpu
+@pytest.mark.skipif(not torch.cuda.is_available(), reason="needs a GPU")
+def test_a_job_on_a_gpu_gives_the_embeddings_of_the_cpu() -> None:
+    embed = "embed archive --model model --output"
+    program = Path(sysconfig.get_path("scripts"), "cocon")  # the fork server has no simulated GPU
+    command = [program, *embed.split(), "gpu.npz", "--cores", "1", "--device", "cuda"]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+    assert "4 videos, 4.6 s: 1 job with 1 thread and a GPU" in done.stderr
+    assert cocon(*embed.split(), "cpu.npz", "--device", "cpu") == 0
+    with np.load("gpu.npz") as on_gpu, np.load("cpu.npz") as on_cpu:
+        np.testing.assert_allclose(on_gpu["rgb"], on_cpu["rgb"], atol=0.02)
 
 
 def test_only_new_videos_get_a_job_and_a_failed_one_writes_no_table() -> None:
