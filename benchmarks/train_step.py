@@ -133,7 +133,7 @@ def plain_steps(trainer: Trainer, clip: Clip, shape: Network) -> Any:
     )
     for view, network in trainer.networks.items():
         plain_step.copy_weights(network, models[view])
-    loss = trainer.pretraining.loss
+    loss = trainer.settings.loss
     optimiser = torch.optim.Adam(models.parameters(), trainer.schedule.learning_rate, weight_decay=1e-5)
 
     def step(batch: Clips) -> float:

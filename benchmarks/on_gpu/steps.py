@@ -242,7 +242,7 @@ def as_a_graph(task: Task, clips: int) -> Row:
 
     def step() -> torch.Tensor:
         optimiser.zero_grad(set_to_none=True)  # a graph has its own memory for gradients
-        loss = trainer.compute_loss(batch, inputs, trainer.encode(inputs), 0)["loss"]
+        loss = trainer.compute_loss(batch, trainer.encode(inputs), 0)["loss"]
         loss.backward()
         optimiser.step()
         return loss.detach()

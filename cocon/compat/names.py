@@ -203,7 +203,7 @@ MODULES = {
     "cocon.training.best": "cocon.training.state",
     "cocon.training.checkpoint": "cocon.training.network_file",
     "cocon.training.context": "cocon.training.loop",
-    "cocon.training.divergence": "cocon.training.step",
+    "cocon.training.divergence": "cocon.training.step_values",
     "cocon.training.pretrain_job": "cocon.training.pretrain",
     "cocon.training.saving": "cocon.training.state",
     "cocon.training.settings": "cocon.training.pretrain",

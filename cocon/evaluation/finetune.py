@@ -144,7 +144,8 @@ class ClassifierTrainer(Loop[LabelledClip]):
     def training_step(self, batch: LabelledClip, number: int) -> dict[str, Tensor]:
         """Return the cross-entropy and the accuracy on a batch of augmented training clips."""
         device = self.world.device
-        generator = self.seeded("classifier", "labelled clips", self.epoch, number)
+        self.seed_globally("classifier", self.epoch, number)  # the dropout
+        generator = self.generator_for("labelled clips", self.epoch, number)
         x_u8_BTCHW = batch.frames.to(device, non_blocking=True)
         x_BNCKHW = augment_clips(
             x_u8_BTCHW,

@@ -36,11 +36,11 @@ from cocon.losses.sim import sim_term
 from cocon.losses.sync import sync_term
 from cocon.machine.host_to_device import constant
 from cocon.models.network import ViewNetwork
-from cocon.registry.pretrainings import BATCH, CLIPS, MEASURES, PAIRS, PREDICTIONS, PRESETS, TERMS
+from cocon.registry.pretrainings import BATCH, CLIPS, INSTANCES, PAIRS, PREDICTIONS, PRESETS, TERMS
 from cocon.registry.views import VIEWS
 
 #: The features of ``LossInputs`` that each kind of term compares.
-_COMPARED = {PREDICTIONS: "targets", CLIPS: "clips", PAIRS: "instances", MEASURES: "instances"}
+_COMPARED = {PREDICTIONS: "targets", CLIPS: "clips", PAIRS: "instances", INSTANCES: "instances"}
 
 
 @dataclass(frozen=True)
@@ -159,17 +159,15 @@ class CoConLoss:
         for pair in combinations(views, 2):
             for name in self._names_of(PAIRS):
                 yield _Summand(name, "-".join(pair), self._between_views(name, inputs, pair))
-        # + sum over tracks and sensors of L_measures, which the paper does not have
-        for name in self._names_of(MEASURES):
-            for view, measures_MC in inputs.measures.items():
-                # A clip without the view has the inputs and measures of another one, so none is left out.
-                value = measures_loss(inputs.instances[view], measures_MC, inputs.candidates())
-                yield _Summand(name, view, value)
+        # + sum over views of the terms of their instances alone, which the paper does not have
+        for name in self._names_of(INSTANCES):
+            for view, (value, accuracy) in self._within_views(name, inputs, views).items():
+                yield _Summand(name, view, value, accuracy)
 
     def _within_views(
         self, name: str, inputs: LossInputs, views: Sequence[str]
     ) -> Mapping[str, tuple[Tensor, Tensor | None]]:
-        """Return a term of predictions or of clips for each view, with its top-1 accuracy if it has one."""
+        """Return a term for each view alone, with its top-1 accuracy if it has one."""
         match name:
             case "cpc":
                 return {
@@ -180,6 +178,12 @@ class CoConLoss:
                 return nce_term(inputs.clips, self.loss)
             case "coclr":
                 return coclr_term(inputs.clips, self.loss)
+            case "measures":
+                # A clip without the view has the inputs and measures of another one, so none is left out.
+                return {
+                    view: (measures_loss(inputs.instances[view], measures_MC, inputs.candidates()), None)
+                    for view, measures_MC in inputs.measures.items()
+                }
             case _:
                 return {view: (self._plugin(name).of_view(inputs, view), None) for view in views}
 
@@ -203,6 +207,7 @@ class CoConLoss:
                 return self._plugin(name).of_rows(ha_MD, hb_MD, pair)
 
     def _weighted_sum(self, summands: Sequence[_Summand]) -> LossTerms:
+        """Add the summands, each times the :func:`_weight` of its term."""
         values_T = torch.stack([summand.value for summand in summands])
         weights = tuple(self._weights[summand.term] for summand in summands)
         weights_T = constant(weights, values_T.device, values_T.dtype)
@@ -227,9 +232,9 @@ class CoConLoss:
         return needed
 
     @property
-    def of_measures(self) -> list[str]:
-        """The names of the terms that need the handcrafted features of tracks or sensors."""
-        return self._names_of(MEASURES)
+    def needs_measures(self) -> bool:
+        """Whether a term needs the handcrafted features of tracks or sensors."""
+        return "measures" in self._names
 
     # ------------------------------------------------------------------------ the terms of plugins
 
@@ -237,6 +242,11 @@ class CoConLoss:
     def of_batch(self) -> list[str]:
         """The names of the terms that encode the clips themselves."""
         return self._names_of(BATCH)
+
+    @property
+    def has_terms_that_encode(self) -> bool:
+        """Whether there are any such terms."""
+        return bool(self.of_batch)
 
     def reads_outputs(self, views: int) -> bool:
         """Return whether a term compares the outputs of so many views; one of the batch computes its own."""

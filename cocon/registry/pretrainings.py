@@ -31,10 +31,11 @@ PREDICTIONS = "predictions"
 CLIPS = "clips"
 #: The instances of two views.
 PAIRS = "pairs"
-#: A view's instances with the measures of tracks or of a sensor at their times; only L_measures does so.
-MEASURES = "measures"
+#: Each view's instances alone. L_measures compares them with the measures of tracks or of a sensor.
+INSTANCES = "instances"
 #: Whatever a plugin's term computes from the clips, which it encodes itself.
 BATCH = "batch"
+KINDS = (PREDICTIONS, CLIPS, PAIRS, INSTANCES, BATCH)
 
 
 @dataclass(frozen=True)
@@ -44,7 +45,7 @@ class Term:
     Attributes:
         title: the title of its training curve.
         note: what the curve shows.
-        of: its kind of input: ``PREDICTIONS``, ``CLIPS``, ``PAIRS``, ``MEASURES`` or ``BATCH``.
+        of: its kind of input, one of ``KINDS``.
         weight: the keys of ``loss`` whose product is the term's weight.
         reads: other keys of ``loss`` that it depends on.
         kinds: the variants of the term, each with the further keys of ``loss`` that it reads. The key with
@@ -52,6 +53,11 @@ class Term:
         between_views: whether it needs two views or more.
         queue: whether it compares with clips of past batches, too.
         part: the code and settings of a plugin's term; see :mod:`cocon.losses.plugin`.
+        contrastive: whether it can only fall if the features tell clips apart. A training warns if all such
+            terms stay near chance.
+
+    Raises:
+        ValueError: there is no such kind, so the loss would leave the term out.
     """
 
     title: str
@@ -63,6 +69,11 @@ class Term:
     between_views: bool = True
     queue: bool = False
     part: Part | None = None
+    contrastive: bool = False
+
+    def __post_init__(self) -> None:
+        if self.of not in KINDS:
+            raise ValueError(f"{self.title} is of '{self.of}', but the kinds are {', '.join(KINDS)}")
 
     @property
     def within_recordings(self) -> bool:
@@ -82,6 +93,7 @@ TERMS: dict[str, Term] = {
         PREDICTIONS,
         reads=("temperature",),
         between_views=False,
+        contrastive=True,
     ),
     "sync": Term(
         "L_sync",
@@ -98,18 +110,20 @@ TERMS: dict[str, Term] = {
         weight=("cooperation", "similarity"),
         reads=("centred",),
         kinds={"hinge": ("margin",), "infonce": ("contrast_temperature",)},
+        contrastive=True,
     ),
     "cmc": Term(
         "L_cmc",
         "cross-entropy of an instance in another view, per pair of views",
         PAIRS,
         reads=("centred", "contrast_temperature", "recordings_per_batch"),
+        contrastive=True,
     ),
     "measures": Term(
         "L_measures",
         "share of the handcrafted features of tracks or of a sensor that the features do not predict, per "
         "view",
-        MEASURES,
+        INSTANCES,
         weight=("measures",),
         between_views=False,
     ),
@@ -119,6 +133,7 @@ TERMS: dict[str, Term] = {
         CLIPS,
         reads=("contrast_temperature",),
         between_views=False,
+        contrastive=True,
     ),
     "coclr": Term(
         "L_coclr",
@@ -126,6 +141,7 @@ TERMS: dict[str, Term] = {
         CLIPS,
         reads=("contrast_temperature", "queue", "nearest"),
         queue=True,
+        contrastive=True,
     ),
 }
 """All loss terms, by name."""

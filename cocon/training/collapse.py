@@ -156,7 +156,8 @@ def terms_at_chance(
         loss(outputs, videos, keep=False, recordings=recording_names(videos)).terms
         for videos in batches or [unrelated]
     ]
-    names = [name for name in results[0] if name.partition("/")[0] in TERMS]
+    contrastive = tuple(f"{name}/" for name, term in TERMS.items() if term.contrastive)
+    names = [name for name in results[0] if name.startswith(contrastive)]
     values = {name: mean(terms[name].item() for terms in results) for name in names}
     return {f"chance/{name}": value for name, value in values.items() if value > 1e-3}
 

@@ -47,10 +47,9 @@ class World:
 
     def vote(self, *flags: bool) -> PendingCopy:
         """Return 1 for each flag that any process has set, and 0 for the others, without waiting for them."""
-        if self.size == 1:
-            return PendingCopy(torch.tensor(flags))
         votes = torch.stack([torch.full((), float(flag), device=self.device) for flag in flags])
-        distributed.all_reduce(votes, distributed.ReduceOp.MAX)
+        if self.size > 1:
+            distributed.all_reduce(votes, distributed.ReduceOp.MAX)
         return PendingCopy(votes)
 
     def share(self, tensors: Iterable[Tensor]) -> None:

@@ -1,12 +1,11 @@
 """The training loop that pretraining and fine-tuning share.
 
-A subclass defines the loss of a batch (:meth:`Loop.training_step`) and its validation
-(:meth:`Loop.evaluate`). Anything else that a training measures or keeps is a :class:`Callback`.
+:meth:`Loop.fit` runs the epochs. A subclass defines the loss of a batch (:meth:`Loop.training_step`) and its
+validation (:meth:`Loop.evaluate`). Whatever else happens after a step or an epoch is a :class:`Callback`.
 """
 
 import contextlib
 import math
-from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
@@ -14,7 +13,6 @@ from signal import Signals
 from time import perf_counter
 from typing import Any, NoReturn
 
-import torch
 from torch import nn
 from torch.utils.data import Dataset
 
@@ -26,18 +24,18 @@ from cocon.errors import CheckpointError
 from cocon.files.checked import reading
 from cocon.machine.debugging import attach_to_terminal
 from cocon.machine.gpu_errors import is_out_of_memory, sized_by
-from cocon.machine.host_to_device import PendingCopy
 from cocon.machine.threads import prefetched
 from cocon.training.devices import World
-from cocon.training.interrupt import TrainingInterruptedError, stop_requests
+from cocon.training.interrupt import Decision, TrainingInterruptedError, Votes, stop_requests
 from cocon.training.log import Reporter, Row, timing_row
 from cocon.training.loggers import Loggers
+from cocon.training.meter import EpochMeter
 from cocon.training.schedule import Schedule
 from cocon.training.state import RunState
-from cocon.training.step import BatchT, Optimisation, StepValues, TrainingDivergedError, in_groups
+from cocon.training.step import BatchT, Optimisation, in_groups
+from cocon.training.step_values import TrainingDivergedError
 from cocon.training.switches import Switches
 
-_LOG_SECONDS = 1.0  # between two rows about single steps
 _STARVED = 0.3  # share of an epoch spent waiting for data that is worth a warning
 #: least seconds between the checkpoints of two epochs: writing one takes as long as an epoch of few videos
 _APART = 60.0
@@ -175,17 +173,20 @@ class Loop(Optimisation[BatchT]):
         batches = _SplitBatches(self.order, batch_size)
         self.loader = Loader(clips, batches, workers=self.workers, pin=self.switches.pinned)
 
-        self.sums: dict[str, float] = defaultdict(float)  # over the steps of this epoch
-        self.seconds = {"data": 0.0, "compute": 0.0}
+        self.meter = EpochMeter(self.reporter, self.loggers)
         self.rows: list[Row] = []
         self._starved = False
-        self._logged_at = self._saved_at = perf_counter()
-        self._unread: tuple[StepValues, Row, Row] | None = None
+        self._saved_at = perf_counter()
 
     @property
     def global_step(self) -> int:
         """The number of finished steps of all epochs."""
         return self.epoch * self.steps + self.step
+
+    @property
+    def learning_rate(self) -> float:
+        """That of the last step."""
+        return float(self.optimiser.param_groups[0]["lr"])
 
     def evaluate(self) -> Row:
         """Return the validation after an epoch; the plateau schedule uses ``validation/loss``."""
@@ -229,7 +230,7 @@ class Loop(Optimisation[BatchT]):
         with (
             self.loggers.opened(self.global_step),
             workers_watched(),
-            stop_requests() as stop,
+            stop_requests() as received_signals,
             self.threads(),
             sized_by(f"{self._batch_key} of the recipe, which is {self.batch_size}"),
             self._saved_if_out_of_memory(),
@@ -239,68 +240,38 @@ class Loop(Optimisation[BatchT]):
             if self.global_step == 0:
                 self._measure_start()
             while self.epoch < self.epochs:
-                self._train_epoch(stop)
+                self._train_epoch(received_signals)
                 self._end_epoch()
                 if self._due_after_epoch():
                     self._save()
         return self.rows
 
-    def _train_epoch(self, stop: list[Signals]) -> None:
+    def _train_epoch(self, received_signals: Sequence[Signals]) -> None:
+        """Take the remaining steps of an epoch. A handler adds to the signals at any time."""
         self.model.train()
-        self.order.epoch = self.epoch
-        self.order.first = self.step * self.accumulate
-        began = perf_counter()
-        previous_vote = PendingCopy(torch.zeros(2))
-        for batches in self.reporter.steps(
-            self._batches_of_steps(), self.epoch, self.epochs, self.step, self.steps
-        ):
-            loaded = perf_counter()
+        votes = Votes(self.world)
+        for batches in self._remaining_steps():
             values = self.optimiser_step(batches)
             self.step += 1
-            rate = self.optimiser.param_groups[0]["lr"]
-            self._read_step()  # the previous one, while a GPU computes this one
-            data = loaded - began
-            compute = perf_counter() - loaded
-            self.seconds["data"] += data
-            self.seconds["compute"] += compute
-            times = {"learning_rate": rate, "data_seconds": data, "compute_seconds": compute}
-            self._unread = values, {"step": self.global_step}, times
-            vote = self.world.vote(bool(stop), self._due_within_epoch())
-            if self.world.size > 1:  # the answers of the others are read a step later
-                self._act(previous_vote, stop)
-                previous_vote = vote
-            else:
-                self._act(vote, stop)
-            began = perf_counter()
-        began = perf_counter()
-        self._read_step()
-        self.seconds["compute"] += perf_counter() - began
-        self._act(previous_vote, stop)
+            self.meter.add(values, self.global_step, self.learning_rate)
+            wish = Decision(stops=bool(received_signals), saves=self._due_within_epoch())
+            self._carry_out(votes.cast(wish), received_signals)
+        self.meter.flush()
+        self._carry_out(votes.count(), received_signals)
 
-    def _act(self, vote: PendingCopy, stop: list[Signals]) -> None:
-        """Stop or write a checkpoint; all processes do the same."""
-        stops, saves = vote.read()
-        if stops:
-            self._interrupt(stop)
-        if saves:
+    def _remaining_steps(self) -> Iterator[list[BatchT]]:
+        """Yield the batches of each step that this epoch has yet to take, and show the progress."""
+        self.order.epoch = self.epoch
+        self.order.first = self.step * self.accumulate
+        batches = iter(self.loader) if self.workers else prefetched(iter(self.loader))
+        steps = self.meter.timed(in_groups(batches, self.accumulate * self.batches_per_loss))
+        yield from self.reporter.steps(steps, self.epoch, self.epochs, self.step, self.steps)
+
+    def _carry_out(self, decision: Decision, received_signals: Sequence[Signals]) -> None:
+        if decision.stops:
+            self._interrupt(received_signals)
+        if decision.saves:
             self._save()
-
-    def _read_step(self) -> None:
-        """Add the values of the last step to the sums and the logs, unless that has been done."""
-        if self._unread is not None:
-            values, place, times = self._unread
-            self._unread = None
-            means = values.read()
-            for name, value in means.items():
-                self.sums[name] += value
-            self.reporter.step(means["loss"])
-            if perf_counter() - self._logged_at > _LOG_SECONDS:
-                self._logged_at = perf_counter()
-                self.loggers.step(place | means | times)
-
-    def _batches_of_steps(self) -> Iterator[list[BatchT]]:
-        loaded = iter(self.loader) if self.workers else prefetched(iter(self.loader))
-        yield from in_groups(loaded, self.accumulate * self.batches_per_loss)
 
     # ------------------------------------------------------------------------ around the loop
 
@@ -317,41 +288,46 @@ class Loop(Optimisation[BatchT]):
             self._report_epoch({"epoch": 0, "step": 0, **measured})
 
     def _end_epoch(self) -> None:
+        """Measure and report the epoch whose steps are done, and go on to the next."""
         row: Row = {"epoch": self.epoch + 1, "step": (self.epoch + 1) * self.steps}
-        row |= {name: total / self.step for name, total in self.sums.items()}
-        row["learning_rate"] = self.optimiser.param_groups[0]["lr"]
+        row |= {name: total / self.step for name, total in self.meter.sums.items()}
+        row["learning_rate"] = self.learning_rate
         clips = self.order.steps * self.order.batch_size * self.world.size
-        timing = timing_row(self.seconds, clips, self.world.device)
-        row |= timing | self.evaluate()
+        row |= timing_row(self.meter.seconds, clips, self.world.device)
+        row |= self.evaluate()
         if "validation/loss" in row:
-            if not math.isfinite(row["validation/loss"]):
-                raise TrainingDivergedError(
-                    f"the validation loss is not finite after epoch {row['epoch']}, although the training "
-                    f"loss is {row['loss']:.4g}",
-                    f"lower the learning_rate of {self.section}, turn amp off, or look at the videos "
-                    "held out",
-                )
+            self._require_finite_validation(row)
             self.schedule.observe(row["validation/loss"])
         for callback in self.callbacks:
             row |= callback.measure_epoch(self)
         self._report_epoch(row)
         for callback in self.callbacks:
             callback.on_epoch_end(self, row)
-        if timing["data_share"] > _STARVED and not self._starved:
+        self._warn_once_if_starved(row["data_share"])
+        self.epoch += 1
+        self.step = 0
+        self.meter.reset()
+
+    def _require_finite_validation(self, row: Row) -> None:
+        if not math.isfinite(row["validation/loss"]):
+            raise TrainingDivergedError(
+                f"the validation loss is not finite after epoch {row['epoch']}, although the training "
+                f"loss is {row['loss']:.4g}",
+                f"lower the learning_rate of {self.section}, turn amp off, or look at the videos held out",
+            )
+
+    def _warn_once_if_starved(self, data_share: float) -> None:
+        if data_share > _STARVED and not self._starved:
             self._starved = True
             self.reporter.warn(
-                f"{timing['data_share']:.0%} of the epoch was spent waiting for data; more "
+                f"{data_share:.0%} of the epoch was spent waiting for data; more "
                 f"{self._job}.workers or cache_megabytes help, if there are cores and memory for them"
             )
-        self.epoch = self.epoch + 1
-        self.step = 0
-        self.sums.clear()
-        self.seconds = {"data": 0.0, "compute": 0.0}
 
-    def _interrupt(self, stop: list[Signals]) -> NoReturn:
+    def _interrupt(self, received_signals: Sequence[Signals]) -> NoReturn:
         self._save()
         self.world.wait()
-        name = stop[0].name if stop else "a signal to another process"
+        name = received_signals[0].name if received_signals else "a signal to another process"
         raise TrainingInterruptedError(
             f"stopped by {name} in epoch {self.epoch + 1} after step {self.step} of {self.steps}; "
             "the state is saved",
@@ -382,7 +358,7 @@ class Loop(Optimisation[BatchT]):
 
     def _save(self) -> None:
         """Write a checkpoint, in the leading process."""
-        self._read_step()  # so that only finite values are written
+        self.meter.flush()  # so that only finite values are written
         self._saved_at = perf_counter()
         if self.world.leads:
             checkpoint = self._content()
@@ -399,8 +375,8 @@ class Loop(Optimisation[BatchT]):
             "schedule": self.schedule.state_dict(),
             "epoch": self.epoch,
             "step": self.step,
-            "sums": dict(self.sums),
-            "seconds": self.seconds,
+            "sums": dict(self.meter.sums),
+            "seconds": self.meter.seconds,
             "rows": self.rows,
         }
 
@@ -439,8 +415,8 @@ class Loop(Optimisation[BatchT]):
             self.schedule.load_state_dict(stored["schedule"])
             self.epoch = stored["epoch"]
             self.step = stored["step"]
-            self.sums.update(stored["sums"])
-            self.seconds = self.seconds | stored["seconds"]
+            self.meter.sums.update(stored["sums"])
+            self.meter.seconds.update(stored["seconds"])
             self.rows = stored["rows"]
             for callback in self.callbacks:
                 callback.on_load_checkpoint(stored)

@@ -32,7 +32,7 @@ class OnlineProbe(Callback):
 
     def measure_epoch(self, loop: Loop[Any]) -> Row:
         """Return the measurements after an epoch, if they are due."""
-        epoch_seconds = sum(loop.seconds.values())
+        epoch_seconds = sum(loop.meter.seconds.values())
         is_due = self._plan.is_due(loop.rows, loop.epoch + 1, loop.epochs, epoch_seconds)
         return self._measure(loop) if is_due else {}
 

@@ -202,7 +202,7 @@ def pretrain(job: PretrainJob, world: World) -> None:
     features = job.settings.network.features
     queue = ClipQueue(job.views, features, settings.loss.queue) if PRESETS[job.preset].queues else None
     loss = CoConLoss(settings.loss, job.preset, queue)
-    train, validation = _clips(job, shards, observed, selection, with_targets=bool(loss.of_measures))
+    train, validation = _clips(job, shards, observed, selection, with_targets=loss.needs_measures)
     state = _state(job, _description(job, shards, observed, selection, choosing, world))
     run = Run(reporter.name, state.key, job.log, state.rows, state.description) if world.leads else None
 

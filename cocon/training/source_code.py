@@ -26,8 +26,8 @@ CodeVersion = dict[str, str]
 """The ``release``, and a fingerprint for folders such as ``cocon/losses``, for parts and for their files."""
 
 _ROOT = Path(__file__).resolve().parents[2]
-#: The modules of ``cocon/losses`` with the terms that stage 1 does not have.
-_TERMS_OF_STAGE2 = frozenset({"sync", "sim", "infonce", "measures", "nce", "coclr"})
+#: The modules of ``cocon/losses`` with our terms. Each has its term's name, but L_cmc is in ``infonce``.
+_MODULES_OF_TERMS = frozenset({"infonce", *(name for name, term in TERMS.items() if not term.part)})
 # Python's own parser is slower, and its trees differ between versions of Python.
 _COMMENT_OR_STRING = re.compile(
     r'''
@@ -68,7 +68,7 @@ def training_code(
     for folder in ("cocon/data", "cocon/training"):
         code[folder] = _fingerprint_folder(folder)
     if stage == "stage1":
-        code["cocon/losses"] = _fingerprint_folder("cocon/losses", _TERMS_OF_STAGE2)
+        code["cocon/losses"] = _fingerprint_folder("cocon/losses", _MODULES_OF_TERMS - {"cpc"})
     elif stage == "stage2":
         code["cocon/losses"] = _fingerprint_folder("cocon/losses")
     return code

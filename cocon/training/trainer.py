@@ -1,4 +1,7 @@
-"""The steps of a pretraining. :meth:`Trainer.training_step` takes a batch from its bytes to its loss.
+"""The steps of a pretraining. :meth:`Trainer.training_step` augments a batch, encodes it, and gives its loss.
+
+If a loss contrasts more clips than fit into the memory, as the paper's does on one GPU,
+:meth:`Trainer.cached_forward_backward` does the same for several batches by gradient caching.
 
 ``step.py`` then updates the weights, and ``loop.py`` runs the epochs. The probe, the warning of collapse, the
 choice of the best epoch and the updates of plugins are callbacks, each in a file of its own.
@@ -18,7 +21,7 @@ from cocon.data.augmentation import Augmenter, to_network_input
 from cocon.data.clips import ClipDataset, Clips, Key, crop_size, joined_without_views
 from cocon.data.loader import Loader, clip_bytes, fixed_batches, number_of_workers, steps_per_epoch
 from cocon.data.order import RecordingRuns
-from cocon.losses.cocon import CoConLoss, LossTerms
+from cocon.losses.cocon import CoConLoss
 from cocon.machine.distributed import alone
 from cocon.machine.threads import divided_threads
 from cocon.models.network import ViewNetwork
@@ -37,6 +40,9 @@ from cocon.training.view_networks import ViewNetworks, prepare_networks
 class Trainer(Loop[Clips]):
     """Trains the networks of one or several views without labels.
 
+    Suppose that a loss contrasts 64 clips, and that two processes each fit 16 into their memory. Then there
+    are 4 ``contrasted_batches``, at the *positions* 0 to 3, and each process has 2 ``batches_per_loss``.
+
     Args:
         context: the device, seed, checkpoints and logs of the run.
         networks: the networks by view; they are trained in place.
@@ -51,6 +57,7 @@ class Trainer(Loop[Clips]):
     """
 
     module: ViewNetworks
+    settings: Pretraining
 
     def __init__(
         self,
@@ -70,12 +77,11 @@ class Trainer(Loop[Clips]):
         check_caching(loss, stage, stage_name, world.size)
         self.networks = networks
         self.loss = loss
-        self.pretraining = settings
         self.clip = train.clip
         self.validation = validation
         self.augmenter = Augmenter(settings.augmentation, self.clip)
         contrasted_clips = stage.contrasted_clips(world.size)
-        self.contrasted_batches = contrasted_clips // stage.batch_size  # of all processes
+        self.contrasted_batches = contrasted_clips // stage.batch_size
         steps = steps_per_epoch(len(train), contrasted_clips, accumulate=stage.accumulate)
         # CoCLR trains for the epochs of both stages, and mines positives only in those of the second.
         self.mines_from = settings.stage1.whole_epochs(steps)
@@ -102,70 +108,69 @@ class Trainer(Loop[Clips]):
 
     def training_step(self, batch: Clips, number: int) -> dict[str, Tensor]:
         """Return the ``loss`` of a batch and the values to log; ``number`` counts the batches of an epoch."""
-        inputs = self.augment(batch, number, self.world.rank)
+        inputs = self.augment(batch, number, position=self.world.rank)
+        if self.loss.has_terms_that_encode:
+            return self._loss_with_terms_that_encode(batch, inputs, number)
         outputs = self.encode(inputs)
-        return self.compute_loss(batch, inputs, outputs, number)
+        return self.compute_loss(batch, outputs, number)
 
     def augment(self, batch: Clips, number: int, position: int) -> dict[str, Tensor]:
         """Return the augmented clips x_BNCKHW by view, on the device, and seed the dropout that follows.
 
-        ``position`` is the batch's place among those that are contrasted together. The random numbers depend
-        on it, and not on the process that takes it.
+        The random numbers depend on the batch's position, and not on the process that takes it.
         """
-        generator = self.seeded("network", "augmentation", self.epoch, number, position)
+        self.seed_globally("network", self.epoch, number, position)
+        generator = self.generator_for("augmentation", self.epoch, number, position)
         return self.augmenter.batch(batch.views, self.world.device, generator)
 
     def encode(self, inputs: dict[str, Tensor]) -> Outputs:
-        """Return the features z_BNDSS and the predictions p_BPDSS of each view, if any term reads them."""
-        if self.loss.of_batch and not self.loss.reads_outputs(len(inputs)):
-            return {}
+        """Return the features z_BNDSS and the predictions p_BPDSS of each view."""
         with self.autocast():
             outputs: Outputs = self.model(inputs)
         return outputs
 
-    def compute_loss(
-        self, batch: Clips, inputs: dict[str, Tensor], outputs: Outputs, number: int
-    ) -> dict[str, Tensor]:
+    def compute_loss(self, batch: Clips, outputs: Outputs, number: int) -> dict[str, Tensor]:
         """Return the ``loss``, its unweighted terms and, in training, the statistics of the features."""
-        parts: list[LossTerms] = []
-        if self.loss.of_batch:  # a plugin's term that encodes the inputs itself
-            with self.autocast():
-                # A weight that was cast for a pass under no_grad would be reused without its gradient.
-                torch.set_autocast_cache_enabled(False)
-                parts.append(self.loss.batch_terms(inputs, batch.video_id, batch.present))
-        if outputs:
-            if self.loss.plugin_terms:  # all processes compute them on the same rows, so all must draw alike
-                self.seed_globally("terms", self.epoch, number)
-            of_outputs = self.loss(
-                outputs,
-                batch.video_id,
-                mining=self.epoch >= self.mines_from,
-                keep=self.model.training,
-                present=batch.present,
-                measures=batch.measures,
-                recordings=batch.recordings,
-            )
-            parts.append(of_outputs)
-
-        values = {"loss": reduce(torch.add, [part.total for part in parts])}
-        for part in parts:
-            values |= part.terms
-        if outputs and self.model.training:
+        if self.loss.plugin_terms:  # all processes compute them on the same rows, so all must draw alike
+            self.seed_globally("terms", self.epoch, number)
+        loss = self.loss(
+            outputs,
+            batch.video_id,
+            mining=self.epoch >= self.mines_from,
+            keep=self.model.training,
+            present=batch.present,
+            measures=batch.measures,
+            recordings=batch.recordings,
+        )
+        values = {"loss": loss.total, **loss.terms}
+        if self.model.training:
             values |= batch_statistics({view: z_BNDSS for view, (z_BNDSS, _) in outputs.items()})
         return values
 
-    def backward(self, batches: Sequence[Clips], number: int, losses: int) -> dict[str, Tensor]:
-        """Add the gradient of one loss to the weights; several batches are joined by gradient caching."""
+    # -------------------------------------------------------------------------- gradient caching
+
+    def forward_backward(self, batches: Sequence[Clips], number: int, loss_count: int) -> dict[str, Tensor]:
+        """Compute one loss and its gradient, by :meth:`training_step` if it has a single batch."""
         if len(batches) == 1:
-            return super().backward(batches, number, losses)
+            return super().forward_backward(batches, number, loss_count)
+        return self.cached_forward_backward(batches, number, loss_count)
+
+    def cached_forward_backward(
+        self, batches: Sequence[Clips], number: int, loss_count: int
+    ) -> dict[str, Tensor]:
+        """Compute the loss of several batches and its gradient, in the memory of one batch.
+
+        The cache augments and encodes each batch twice: first for the features that the loss needs, and then
+        to pass their gradient on to the encoders.
+        """
         augmentations = [
             partial(self.augment, batch, number, position)
             for position, batch in zip(self._positions(), batches, strict=True)
         ]
         cache = GradientCache(self.networks, augmentations, self.autocast)
         outputs = cache.forward(self.module.predicted_blocks)
-        values = self.compute_loss(joined_without_views(batches), {}, outputs, number)
-        self.scaler.scale(values["loss"] / losses).backward()
+        values = self.compute_loss(joined_without_views(batches), outputs, number)
+        self.scaler.scale(values["loss"] / loss_count).backward()
         cache.backward()
         return values
 
@@ -174,11 +179,13 @@ class Trainer(Loop[Clips]):
         first = self.world.rank * self.batches_per_loss
         return range(first, first + self.batches_per_loss)
 
+    # ------------------------------------------------------------------- the optimiser and threads
+
     def make_optimiser(self) -> torch.optim.Optimizer:
         """Return the optimiser that ``pretraining.optimiser`` names."""
-        if self.pretraining.optimiser == "adam":
+        if self.settings.optimiser == "adam":
             return super().make_optimiser()
-        decay = self.settings.weight_decay, self.pretraining.decoupled_weight_decay
+        decay = self.settings.weight_decay, self.settings.decoupled_weight_decay
         return Muon(parameter_groups(self.module), self.schedule.learning_rate, *decay)
 
     def threads(self) -> contextlib.AbstractContextManager[None]:
@@ -221,15 +228,18 @@ class Trainer(Loop[Clips]):
 
     def validation_step(self, batches: Sequence[Clips], number: int) -> dict[str, Tensor]:
         """Return the loss and the terms of batches that are contrasted together, without augmentation."""
-        outputs = []
-        for batch in batches:
-            inputs = {
-                view: to_network_input(x.to(self.world.device, non_blocking=True), view, self.clip)
-                for view, x in batch.views.items()
-            }
-            outputs.append(self.encode(inputs))
-        # A term that reads the inputs allows a single batch only, so the last ones suffice.
-        return self.compute_loss(joined_without_views(batches), inputs, concatenate_outputs(outputs), number)
+        if self.loss.has_terms_that_encode:
+            (batch,) = batches  # they allow no gradient caching
+            return self._loss_with_terms_that_encode(batch, self._plain_inputs(batch), number)
+        outputs = [self.encode(self._plain_inputs(batch)) for batch in batches]
+        return self.compute_loss(joined_without_views(batches), concatenate_outputs(outputs), number)
+
+    def _plain_inputs(self, batch: Clips) -> dict[str, Tensor]:
+        """Return the clips x_BNCKHW by view, on the device and without augmentation."""
+        return {
+            view: to_network_input(x.to(self.world.device, non_blocking=True), view, self.clip)
+            for view, x in batch.views.items()
+        }
 
     def _validation_keys(self, clips: ClipDataset, positions: range) -> list[list[Key]]:
         """Return the keys of the batches at these positions; those of one loss follow each other."""
@@ -244,6 +254,23 @@ class Trainer(Loop[Clips]):
             for position in positions
         ]
         return list(chain.from_iterable(zip(*by_position, strict=True)))
+
+    # ----------------------------------------------------------------------------------- plugins
+
+    def _loss_with_terms_that_encode(
+        self, batch: Clips, inputs: dict[str, Tensor], number: int
+    ) -> dict[str, Tensor]:
+        """Return the values of :meth:`compute_loss` if a plugin's term calls the encoders itself."""
+        outputs = self.encode(inputs) if self.loss.reads_outputs(len(inputs)) else {}
+        with self.autocast():
+            # A weight that was cast for a pass under no_grad would be reused without its gradient.
+            torch.set_autocast_cache_enabled(False)
+            of_inputs = self.loss.batch_terms(inputs, batch.video_id, batch.present)
+        values = {"loss": of_inputs.total, **of_inputs.terms}
+        if outputs:
+            values |= self.compute_loss(batch, outputs, number)
+            values["loss"] = of_inputs.total + values["loss"]
+        return values
 
 
 def _schedule(settings: Pretraining, stage: Stage, epochs: int, steps: int) -> Schedule:

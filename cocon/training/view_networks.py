@@ -49,15 +49,15 @@ class ViewNetworks(nn.Module):
     def forward(self, inputs: dict[str, Tensor]) -> dict[str, tuple[Tensor, Tensor]]:
         """Return the features z_BNDSS and the predictions p_BPDSS of each view's input x_BNCKHW."""
         networks = {view: cast(ViewNetwork, self.by_view[module_name(view)]) for view in inputs}
-        if self.side_by_side:
-            features = parallel_networks(
-                [network.encode for network in networks.values()], [*inputs.values()]
-            )
-        elif _encoders_may_be_random(networks.values()):
-            # All encoders draw before any aggregator, as they do with gradient caching.
-            features = [networks[view](x, 0)[0] for view, x in inputs.items()]
-        else:
+        if not self.side_by_side and not _encoders_may_be_random(networks.values()):
             return {view: networks[view](x, self.predicted_blocks) for view, x in inputs.items()}
+
+        # Otherwise all encoders run before any aggregator.
+        if self.side_by_side:
+            encoders = [network.encode for network in networks.values()]
+            features = parallel_networks(encoders, [*inputs.values()])
+        else:  # so they draw their random numbers in the order of gradient caching
+            features = [networks[view](x, 0)[0] for view, x in inputs.items()]
         # The aggregators run in this thread, in order: their dropout draws from one generator.
         return {
             view: (z, network.predict(z, self.predicted_blocks))
@@ -92,7 +92,8 @@ def prepare_networks(
         terms = loss.build_plugin_terms(networks)
     is_plain_cpu = device.type == "cpu" and contrasted_batches == 1 and not settings.compile
     # Threads would draw from torch's generator in any order.
-    side_by_side = is_plain_cpu and not loss.of_batch and not _encoders_may_be_random(networks.values())
+    may_draw = loss.has_terms_that_encode or _encoders_may_be_random(networks.values())
+    side_by_side = is_plain_cpu and not may_draw
     predicted_blocks = clip.predicted_blocks if loss.predicts else 0
     module = ViewNetworks(networks, predicted_blocks, loss.queue, side_by_side, terms).to(device)
 

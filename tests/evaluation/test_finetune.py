@@ -29,7 +29,7 @@ from cocon.training import state as state_module
 from cocon.training.interrupt import TrainingInterruptedError
 from cocon.training.network_file import load_network
 from cocon.training.state import RunState
-from cocon.training.step import StepValues, TrainingDivergedError
+from cocon.training.step_values import StepValues, TrainingDivergedError
 from tests.evaluation.conftest import CPU, TINY_CLIP, on_masks, run
 from tests.training.small import read_log
 

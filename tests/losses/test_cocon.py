@@ -205,8 +205,14 @@ def test_unknown_preset_names_the_known_ones() -> None:
         CoConLoss(SETTINGS, "cocoon")
 
 
-def test_a_term_without_an_equation_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setitem(TERMS, "new", TERMS["sync"])
+def test_a_term_of_an_unknown_kind_is_refused() -> None:
+    with pytest.raises(ValueError, match="L_sync is of 'blocks', but the kinds are predictions"):
+        replace(TERMS["sync"], of="blocks")
+
+
+@pytest.mark.parametrize("like", ["sync", "measures"])
+def test_a_term_without_an_equation_is_named(monkeypatch: pytest.MonkeyPatch, like: str) -> None:
+    monkeypatch.setitem(TERMS, "new", TERMS[like])
     monkeypatch.setitem(PRESETS, "cocon", replace(PRESETS["cocon"], terms=("cpc", "new")))
     with pytest.raises(NotImplementedError, match="'new' is in TERMS, but has no case"):
         CoConLoss(SETTINGS, "cocon")(outputs("rgb", "flow"))

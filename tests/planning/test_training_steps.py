@@ -14,7 +14,7 @@ from cocon.planning.costs import Measured, Step
 from cocon.planning.training_steps import StepSettings, measure_steps, measure_training
 from cocon.shards import ShardSet
 from cocon.training.devices import World
-from cocon.training.step import TrainingDivergedError
+from cocon.training.step_values import TrainingDivergedError
 from tests.shards.written import write_shard
 
 REPOSITORY = Path(__file__).parent.parent.parent

@@ -24,7 +24,7 @@ from cocon.training.devices import World, world
 from cocon.training.interrupt import TrainingInterruptedError
 from cocon.training.pretrain import PretrainJob, PretrainSettings
 from cocon.training.state import RunState
-from cocon.training.step import TrainingDivergedError
+from cocon.training.step_values import TrainingDivergedError
 from cocon.training.trainer import Trainer
 from tests.counting import Collectives
 from tests.training.small import AS_ONE, job_of, run, settings, silent_context, spy, trainer_of

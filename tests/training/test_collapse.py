@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -14,6 +15,7 @@ from cocon import plugins
 from cocon.config.schema import Clip, Loss, Network
 from cocon.losses.clip_vectors import ClipQueue
 from cocon.losses.cocon import CoConLoss
+from cocon.registry.pretrainings import TERMS
 from cocon.shards import ShardSet, ShardWriter, VideoRecord
 from cocon.shards.codecs import encode
 from cocon.training.collapse import batch_statistics, collapsed_views, findings, terms_at_chance
@@ -41,6 +43,13 @@ def test_chance_is_that_of_equal_candidates(preset: str, expected: dict[str, flo
     clips = SimpleNamespace(clip=CLIP, per_video=2 if preset == "nce" else 1)
     found = terms_at_chance(CoConLoss(Loss(), preset), NETWORKS, clips, 4)
     assert found == {f"chance/{name}": pytest.approx(value, abs=1e-5) for name, value in expected.items()}
+
+
+def test_only_contrastive_terms_have_a_value_at_chance(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Another term that falls would hide that these stay near chance."""
+    monkeypatch.setitem(TERMS, "sim", replace(TERMS["sim"], contrastive=False))
+    chance = terms_at_chance(CoConLoss(Loss(), "cocon"), NETWORKS, SimpleNamespace(clip=CLIP, per_video=1), 4)
+    assert list(chance) == ["chance/cpc/rgb", "chance/cpc/mask"]
 
 
 def test_chance_with_a_queue_leaves_the_queue_as_it_is() -> None:

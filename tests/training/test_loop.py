@@ -19,7 +19,7 @@ from cocon.training.log import Reporter, Row
 from cocon.training.loop import Callback, Loop
 from cocon.training.schedule import Schedule
 from cocon.training.state import RunState
-from cocon.training.step import StepValues, TrainingDivergedError
+from cocon.training.step_values import StepValues, TrainingDivergedError
 from tests.training.small import silent_context
 
 
@@ -46,7 +46,7 @@ class Line(Dataset[Points]):
 
 class Fit(Loop[Points]):
     def training_step(self, batch: Points, number: int) -> dict[str, Tensor]:
-        self.seeded("noise", "unused", self.epoch, number)
+        self.seed_globally("noise", self.epoch, number)
         with self.autocast():
             predicted = self.model(batch.x).squeeze(1).float()
         noise = 0.01 * torch.randn_like(batch.y)
@@ -290,7 +290,7 @@ def test_waiting_for_data_is_told_once(fit: Any, caplog: Any, monkeypatch: Any) 
     trainer.optimiser_step = steps
     monkeypatch.setattr(Line, "__getitem__", loads)
     monkeypatch.setattr(
-        module, "perf_counter", lambda: 0.9 * loads.call_count / 4 + 0.02 * steps.call_count**2
+        "cocon.training.meter.perf_counter", lambda: 0.9 * loads.call_count / 4 + 0.02 * steps.call_count**2
     )
     rows = trainer.fit()
     assert [row["data_share"] for row in rows] == pytest.approx([4.5 / 5, 4.5 / 6, 4.5 / 7])
