@@ -141,11 +141,12 @@ class ClassifierTrainer(Loop[LabelledClip]):
             )
         return torch.optim.Adam(groups, lr=rate, weight_decay=decay, fused=fused)
 
-    def training_step(self, batch: LabelledClip, number: int) -> dict[str, Tensor]:
+    def training_step(self, batches: Sequence[LabelledClip], loss_index: int) -> dict[str, Tensor]:
         """Return the cross-entropy and the accuracy on a batch of augmented training clips."""
+        (batch,) = batches
         device = self.world.device
-        self.seed_globally("classifier", self.epoch, number)  # the dropout
-        generator = self.generator_for("labelled clips", self.epoch, number)
+        self.seed_globally("classifier", self.epoch, loss_index)  # the dropout
+        generator = self.generator_for("labelled clips", self.epoch, loss_index)
         x_u8_BTCHW = batch.frames.to(device, non_blocking=True)
         x_BNCKHW = augment_clips(
             x_u8_BTCHW,

@@ -244,8 +244,8 @@ class CoConLoss:
         return self._names_of(BATCH)
 
     @property
-    def has_terms_that_encode(self) -> bool:
-        """Whether there are any such terms."""
+    def plugin_encodes(self) -> bool:
+        """Whether there is such a term, which only a plugin has."""
         return bool(self.of_batch)
 
     def reads_outputs(self, views: int) -> bool:

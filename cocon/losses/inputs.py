@@ -31,7 +31,7 @@ class LossInputs:
         predictions: the predictions of this process, (R, D).
         all_predictions: those of all processes, (C, D).
         targets: the features that all processes predict, (C, D).
-        instances: the pooled features h of every block, (M, D).
+        instances: the pooled features h of every block, as unit vectors (M, D).
         measures: the handcrafted features of tracks or of a sensor, with a row per instance.
         present: 1 for the instances whose clip has the view, and otherwise 0, (M,). All have any other view.
         recording_M: a number for the recording of each instance; None if negatives come from any recording.

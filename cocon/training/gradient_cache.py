@@ -121,7 +121,7 @@ class GradientCache:
 
 def check_caching(loss: CoConLoss, stage: Stage, stage_name: str, processes: int) -> None:
     """Raise a ConfigError if a stage caches gradients on so many processes, and a term needs the batch."""
-    if loss.has_terms_that_encode and stage.caches_gradients(processes):
+    if loss.plugin_encodes and stage.caches_gradients(processes):
         raise refusal_of_caching(TERMS[loss.of_batch[0]].part, "calls the encoders itself", stage_name)
 
 

@@ -10,8 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from signal import Signals
-from time import perf_counter
-from typing import Any, NoReturn
+from typing import Any
 
 from torch import nn
 from torch.utils.data import Dataset
@@ -20,11 +19,10 @@ from cocon.config.schema import Training
 from cocon.data.clips import Key
 from cocon.data.loader import EpochBatches, Loader, steps_per_epoch, workers_watched
 from cocon.data.order import RecordingRuns
-from cocon.errors import CheckpointError
-from cocon.files.checked import reading
 from cocon.machine.debugging import attach_to_terminal
 from cocon.machine.gpu_errors import is_out_of_memory, sized_by
 from cocon.machine.threads import prefetched
+from cocon.training.checkpoints import Checkpoint, Checkpoints
 from cocon.training.devices import World
 from cocon.training.interrupt import Decision, TrainingInterruptedError, Votes, stop_requests
 from cocon.training.log import Reporter, Row, timing_row
@@ -37,8 +35,6 @@ from cocon.training.step_values import TrainingDivergedError
 from cocon.training.switches import Switches
 
 _STARVED = 0.3  # share of an epoch spent waiting for data that is worth a warning
-#: least seconds between the checkpoints of two epochs: writing one takes as long as an epoch of few videos
-_APART = 60.0
 
 
 @dataclass(frozen=True)
@@ -99,8 +95,8 @@ class _SplitBatches:
 class Loop(Optimisation[BatchT]):
     """The training loop: epochs and steps, with checkpoints, signals, schedule, logs and divergence checks.
 
-    Everything random is a function of (seed, epoch, batch, process). So a resumed run is bit-identical (on a
-    CPU) to one that was never interrupted.
+    Everything random is a function of the seed, the epoch and the batch. So a resumed run is bit-identical
+    (on a CPU) to one that was never interrupted.
 
     Args:
         context: the device, seed, checkpoints and logs of the run.
@@ -115,7 +111,7 @@ class Loop(Optimisation[BatchT]):
         workers: processes that load batches; 0: this one.
         per_video: clips of a video in a batch.
         runs: keeps videos of the same recording together; None: their order is entirely random.
-        stage: the stage of a pretraining, for hints; empty for fine-tuning.
+        stage_name: the stage of a pretraining, for hints; empty for fine-tuning.
         callbacks: their hooks are called in this order.
     """
 
@@ -134,7 +130,7 @@ class Loop(Optimisation[BatchT]):
         workers: int,
         per_video: int = 1,
         runs: RecordingRuns | None = None,
-        stage: str = "",
+        stage_name: str = "",
         callbacks: Sequence[Callback] = (),
     ) -> None:
         world = context.world
@@ -152,15 +148,15 @@ class Loop(Optimisation[BatchT]):
             accumulate=accumulate,
             batches_per_loss=batches_per_loss,
         )
-        self._job = f"jobs.pretrain_{stage}" if stage else "jobs.finetune"
-        self._batch_key = ".".join(filter(None, [section, stage, "batch_size"]))
+        self._job = f"jobs.pretrain_{stage_name}" if stage_name else "jobs.finetune"
+        self._batch_key = ".".join(filter(None, [section, stage_name, "batch_size"]))
         self.epochs = schedule.epochs
         self.batch_size = batch_size
         self.state = context.state
         self.reporter = context.reporter
         self.loggers = context.loggers
         self.callbacks = callbacks
-        self.order = EpochBatches(
+        self.order = EpochBatches(  # it counts the clips of one loss as a batch
             videos,
             clips_per_loss,
             seed=self.seed,
@@ -176,7 +172,9 @@ class Loop(Optimisation[BatchT]):
         self.meter = EpochMeter(self.reporter, self.loggers)
         self.rows: list[Row] = []
         self._starved = False
-        self._saved_at = perf_counter()
+        self._checkpoints = Checkpoints(self.state, world, self.reporter, settings, self.epochs)
+        self._votes = Votes(world)
+        self._signals: Sequence[Signals] = ()  # those that have asked to stop
 
     @property
     def global_step(self) -> int:
@@ -227,53 +225,51 @@ class Loop(Optimisation[BatchT]):
         if self.workers:
             self.reporter.say(f"{self.workers} processes load data")
         self._restore(resume)
-        with (
-            self.loggers.opened(self.global_step),
-            workers_watched(),
-            stop_requests() as received_signals,
-            self.threads(),
-            sized_by(f"{self._batch_key} of the recipe, which is {self.batch_size}"),
-            self._saved_if_out_of_memory(),
-        ):
-            self._saved_at = perf_counter()
+        with self._running():
             # Epoch 0 measures the weights at the start, which a resumed run does not have.
             if self.global_step == 0:
                 self._measure_start()
             while self.epoch < self.epochs:
-                self._train_epoch(received_signals)
+                self._train_epoch()
                 self._end_epoch()
-                if self._due_after_epoch():
+                if self._checkpoints.is_due_after(self.epoch):
                     self._save()
         return self.rows
 
-    def _train_epoch(self, received_signals: Sequence[Signals]) -> None:
-        """Take the remaining steps of an epoch. A handler adds to the signals at any time."""
+    def _train_epoch(self) -> None:
         self.model.train()
-        votes = Votes(self.world)
         for batches in self._remaining_steps():
             values = self.optimiser_step(batches)
             self.step += 1
             self.meter.add(values, self.global_step, self.learning_rate)
-            wish = Decision(stops=bool(received_signals), saves=self._due_within_epoch())
-            self._carry_out(votes.cast(wish), received_signals)
+            self._stop_or_save_if_due()
         self.meter.flush()
-        self._carry_out(votes.count(), received_signals)
+        self._carry_out(self._votes.count())  # the votes after the last step
 
     def _remaining_steps(self) -> Iterator[list[BatchT]]:
         """Yield the batches of each step that this epoch has yet to take, and show the progress."""
+        # The loader draws its keys from this order.
         self.order.epoch = self.epoch
         self.order.first = self.step * self.accumulate
         batches = iter(self.loader) if self.workers else prefetched(iter(self.loader))
         steps = self.meter.timed(in_groups(batches, self.accumulate * self.batches_per_loss))
         yield from self.reporter.steps(steps, self.epoch, self.epochs, self.step, self.steps)
 
-    def _carry_out(self, decision: Decision, received_signals: Sequence[Signals]) -> None:
-        if decision.stops:
-            self._interrupt(received_signals)
-        if decision.saves:
-            self._save()
-
     # ------------------------------------------------------------------------ around the loop
+
+    @contextlib.contextmanager
+    def _running(self) -> Iterator[None]:
+        """Open the logs, note signals, divide the threads, and explain a dead worker or a full GPU."""
+        with (
+            self.loggers.opened(self.global_step),
+            workers_watched(),
+            stop_requests() as self._signals,
+            self.threads(),
+            sized_by(f"{self._batch_key} of the recipe, which is {self.batch_size}"),
+            self._saved_if_out_of_memory(),
+        ):
+            self._checkpoints.restart_clock()
+            yield
 
     def _report_epoch(self, row: Row) -> None:
         self.rows.append(row)
@@ -324,27 +320,24 @@ class Loop(Optimisation[BatchT]):
                 f"{self._job}.workers or cache_megabytes help, if there are cores and memory for them"
             )
 
-    def _interrupt(self, received_signals: Sequence[Signals]) -> NoReturn:
-        self._save()
-        self.world.wait()
-        name = received_signals[0].name if received_signals else "a signal to another process"
-        raise TrainingInterruptedError(
-            f"stopped by {name} in epoch {self.epoch + 1} after step {self.step} of {self.steps}; "
-            "the state is saved",
-            "run the same command again: it resumes from here",
-        )
+    # ------------------------------------------------------------------- stopping and resuming
 
-    # --------------------------------------------------------------------------------- the state
+    def _stop_or_save_if_due(self) -> None:
+        """Stop after a signal, or write a checkpoint if it is time. All processes do the same."""
+        wish = Decision(stops=bool(self._signals), saves=self._checkpoints.is_due_within_epoch())
+        self._carry_out(self._votes.cast(wish))
 
-    def _due_within_epoch(self) -> bool:
-        """Return whether ``checkpoint_minutes`` have passed since the last checkpoint."""
-        minutes = self.settings.checkpoint_minutes
-        return bool(minutes) and perf_counter() - self._saved_at > 60 * minutes
-
-    def _due_after_epoch(self) -> bool:
-        """Return whether to write a checkpoint now; after the last epoch, there always is one."""
-        on_time = self.epoch % self.settings.checkpoint_every == 0
-        return self.epoch == self.epochs or (on_time and perf_counter() - self._saved_at >= _APART)
+    def _carry_out(self, decision: Decision) -> None:
+        if decision.stops or decision.saves:
+            self._save()
+        if decision.stops:
+            self.world.wait()
+            name = self._signals[0].name if self._signals else "a signal to another process"
+            raise TrainingInterruptedError(
+                f"stopped by {name} in epoch {self.epoch + 1} after step {self.step} of {self.steps}; "
+                "the state is saved",
+                "run the same command again: it resumes from here",
+            )
 
     @contextlib.contextmanager
     def _saved_if_out_of_memory(self) -> Iterator[None]:
@@ -357,17 +350,26 @@ class Loop(Optimisation[BatchT]):
             raise
 
     def _save(self) -> None:
-        """Write a checkpoint, in the leading process."""
         self.meter.flush()  # so that only finite values are written
-        self._saved_at = perf_counter()
-        if self.world.leads:
-            checkpoint = self._content()
-            for callback in self.callbacks:
-                callback.on_save_checkpoint(self, checkpoint)
-            self.state.save(checkpoint, self.global_step)
+        self._checkpoints.save(self.state_dict, self.global_step)
 
-    def _content(self) -> dict[str, Any]:
-        return {
+    def _restore(self, resume: Path | None) -> None:
+        path = resume or self._checkpoints.newest()
+        if path is None:
+            return
+        with self._checkpoints.opened(path, is_chosen=resume is not None) as checkpoint:
+            self.load_state_dict(checkpoint)
+            theirs = Switches(**checkpoint.get("switches", asdict(self.switches)))
+        self.reporter.say(f"resuming after epoch {self.epoch}, step {self.step}, from {path}")
+        if theirs != self.switches:
+            self.reporter.warn(
+                f"the checkpoint was made with {theirs}, and the training continues with {self.switches}: "
+                "the result differs slightly from that of an uninterrupted run"
+            )
+
+    def state_dict(self) -> Checkpoint:
+        """Return all that is needed to continue the training, with the states of the callbacks."""
+        checkpoint = {
             "module": self.module.state_dict(),
             "optimiser": self.optimiser.state_dict(),
             "switches": asdict(self.switches),
@@ -379,56 +381,20 @@ class Loop(Optimisation[BatchT]):
             "seconds": self.meter.seconds,
             "rows": self.rows,
         }
+        for callback in self.callbacks:
+            callback.on_save_checkpoint(self, checkpoint)
+        return checkpoint
 
-    def _newest(self) -> Path | None:
-        """Return the checkpoint to resume from; without one, report unfinished runs with other settings.
-
-        Raises:
-            CheckpointError: in all processes, when there are checkpoints, but none is usable.
-        """
-        self.world.of_leader(lambda: self.state.adopt(self.epochs))
-        path = self.world.of_leader(self.state.newest)
-        if path is None and self.world.leads:
-            for folder, changes in self.state.relatives():
-                self.reporter.say(
-                    f"starting at epoch 1; the unfinished run {folder} is another one (theirs -> ours):"
-                )
-                for change in changes or [f"it is past epoch {self.epochs}, or still running"]:
-                    self.reporter.say(f"    {change}")
-        return path
-
-    def _restore(self, resume: Path | None) -> None:
-        path = resume or self._newest()
-        if path is None:
-            return
-        stored = self.state.load(path)
-        hint = f"delete {path} to resume from an earlier one"
-        if resume:
-            hint = "give an earlier checkpoint with --resume"
-        with (
-            reading(path, "checkpoint of this run", CheckpointError, missing=hint, damaged=hint),
-            sized_by(),  # a full GPU is no reason to delete it
-        ):
-            self.module.load_state_dict(stored["module"])
-            self.load_optimiser(stored["optimiser"])
-            self.scaler.load_state_dict(stored["scaler"])
-            self.schedule.load_state_dict(stored["schedule"])
-            self.epoch = stored["epoch"]
-            self.step = stored["step"]
-            self.meter.sums.update(stored["sums"])
-            self.meter.seconds.update(stored["seconds"])
-            self.rows = stored["rows"]
-            for callback in self.callbacks:
-                callback.on_load_checkpoint(stored)
-            theirs = Switches(**stored.get("switches", asdict(self.switches)))
-        if (self.epoch, self.step) > (self.epochs, 0):
-            raise CheckpointError(
-                f"{path} is past the {self.epochs} epochs of this run",
-                "raise the epochs, or leave --resume out",
-            )
-        self.reporter.say(f"resuming after epoch {self.epoch}, step {self.step}, from {path}")
-        if theirs != self.switches:
-            self.reporter.warn(
-                f"the checkpoint was made with {theirs}, and the training continues with {self.switches}: "
-                "the result differs slightly from that of an uninterrupted run"
-            )
+    def load_state_dict(self, checkpoint: Checkpoint) -> None:
+        """Continue from what :meth:`state_dict` has returned."""
+        self.module.load_state_dict(checkpoint["module"])
+        self.load_optimiser(checkpoint["optimiser"])
+        self.scaler.load_state_dict(checkpoint["scaler"])
+        self.schedule.load_state_dict(checkpoint["schedule"])
+        self.epoch = checkpoint["epoch"]
+        self.step = checkpoint["step"]
+        self.meter.sums.update(checkpoint["sums"])
+        self.meter.seconds.update(checkpoint["seconds"])
+        self.rows = checkpoint["rows"]
+        for callback in self.callbacks:
+            callback.on_load_checkpoint(checkpoint)

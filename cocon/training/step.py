@@ -58,14 +58,13 @@ class Optimisation(ABC, Generic[BatchT]):
         schedule: the learning rate.
         steps: optimiser steps per epoch.
         accumulate: losses whose gradients are averaged in a step.
-        batches_per_loss: batches of this process that enter one loss; with more than one, the subclass
-            overrides :meth:`forward_backward`.
+        batches_per_loss: batches of this process that enter one loss.
 
     Attributes:
         model: what a step calls: the ``module`` itself, or its wrapper for several processes (DDP).
         epoch: the number of finished epochs.
         step: the number of finished steps of this epoch.
-        updating: whether only some of the weights may have made their step.
+        updating: whether only some weights may have made their step; an error must not save them then.
         has_plugins: whether any encoder or term is a plugin's.
         switches: precision, memory layout and compilation.
     """
@@ -97,8 +96,8 @@ class Optimisation(ABC, Generic[BatchT]):
         self.model = module
         self.has_plugins = has_plugins(module)
         # DDP expects one backward pass per forward pass, which reaches every weight.
-        self._averages_gradients = batches_per_loss > 1 or self.has_plugins
-        if self._averages_gradients:
+        self._is_without_ddp = batches_per_loss > 1 or self.has_plugins
+        if self._is_without_ddp:
             world.share(parameter.detach() for parameter in module.parameters())
         elif world.size > 1:
             self.model = self._distributed(module)
@@ -112,26 +111,17 @@ class Optimisation(ABC, Generic[BatchT]):
     # ------------------------------------------------------------------------------------ a step
 
     @abstractmethod
-    def training_step(self, batch: BatchT, number: int) -> dict[str, Tensor]:
-        """Return the loss of a batch as ``loss``, with its gradient, and other scalars without.
+    def training_step(self, batches: Sequence[BatchT], loss_index: int) -> dict[str, Tensor]:
+        """Return one loss as ``loss``, with its gradient, and other scalars without.
 
         Args:
-            batch: a batch of the data set, on the CPU.
-            number: index of the batch within the epoch.
+            batches: the ``batches_per_loss`` batches that enter it, on the CPU; usually there is one.
+            loss_index: counts the losses of an epoch.
         """
 
-    def forward_backward(self, batches: Sequence[BatchT], number: int, loss_count: int) -> dict[str, Tensor]:
-        """Compute one loss, add its gradient to the weights, and return the values of :meth:`training_step`.
-
-        Args:
-            batches: the ``batches_per_loss`` batches that enter the loss.
-            number: index of the loss within the epoch.
-            loss_count: the number of losses that this step averages.
-        """
-        (batch,) = batches
-        values = self.training_step(batch, number)
-        self.scaler.scale(values["loss"] / loss_count).backward()
-        return values
+    def backward(self, loss: Tensor) -> None:
+        """Add the gradient of the last :meth:`training_step`'s loss to the weights."""
+        self.scaler.scale(loss).backward()
 
     def optimiser_step(self, batches: list[BatchT]) -> StepValues:
         """Take one step with this process's batches, and return its values; a GPU may still be at it."""
@@ -159,13 +149,13 @@ class Optimisation(ABC, Generic[BatchT]):
         loss_count = len(batches) // self.batches_per_loss
         values_by_loss = []
         for index, together in enumerate(in_groups(batches, self.batches_per_loss)):
-            number = self.step * self.accumulate + index
             with self.switches.stepping(), self._communication(is_last=index == loss_count - 1):
-                values = self.forward_backward(together, number, loss_count)
+                values = self.training_step(together, self.step * self.accumulate + index)
+                self.backward(values["loss"] / loss_count)
             values_by_loss.append({name: value.detach() for name, value in values.items()})
         if self.has_plugins:
             self.world.complete_gradients(self.parameters)
-        if self._averages_gradients:
+        if self._is_without_ddp:
             self.world.average_gradients(self.parameters)
         return values_by_loss
 

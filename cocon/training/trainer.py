@@ -1,7 +1,4 @@
-"""The steps of a pretraining. :meth:`Trainer.training_step` augments a batch, encodes it, and gives its loss.
-
-If a loss contrasts more clips than fit into the memory, as the paper's does on one GPU,
-:meth:`Trainer.cached_forward_backward` does the same for several batches by gradient caching.
+"""The steps of a pretraining. :meth:`Trainer.training_step` augments, encodes and gives the loss.
 
 ``step.py`` then updates the weights, and ``loop.py`` runs the epochs. The probe, the warning of collapse, the
 choice of the best epoch and the updates of plugins are callbacks, each in a file of its own.
@@ -11,15 +8,14 @@ import contextlib
 import math
 from collections.abc import Sequence
 from functools import partial, reduce
-from itertools import chain
 
 import torch
 from torch import Tensor
 
 from cocon.config.schema import Pretraining, Stage
 from cocon.data.augmentation import Augmenter, to_network_input
-from cocon.data.clips import ClipDataset, Clips, Key, crop_size, joined_without_views
-from cocon.data.loader import Loader, clip_bytes, fixed_batches, number_of_workers, steps_per_epoch
+from cocon.data.clips import ClipDataset, Clips, crop_size, joined_without_views
+from cocon.data.loader import clip_bytes, number_of_workers, steps_per_epoch
 from cocon.data.order import RecordingRuns
 from cocon.losses.cocon import CoConLoss
 from cocon.machine.distributed import alone
@@ -33,15 +29,16 @@ from cocon.training.muon import Muon
 from cocon.training.parameter_groups import parameter_groups
 from cocon.training.plugin_updates import PluginUpdates
 from cocon.training.schedule import Schedule
-from cocon.training.step import in_groups
+from cocon.training.validation import ValidationBatches
 from cocon.training.view_networks import ViewNetworks, prepare_networks
 
 
 class Trainer(Loop[Clips]):
     """Trains the networks of one or several views without labels.
 
-    Suppose that a loss contrasts 64 clips, and that two processes each fit 16 into their memory. Then there
-    are 4 ``contrasted_batches``, at the *positions* 0 to 3, and each process has 2 ``batches_per_loss``.
+    A loss may contrast more clips than fit into the memory, and then takes several batches. With 64 clips,
+    batches of 16 and two processes, there are 4 ``contrasted_batches``. The first process has those at the
+    ``positions`` 0 and 1, and the second those at 2 and 3.
 
     Args:
         context: the device, seed, checkpoints and logs of the run.
@@ -56,7 +53,7 @@ class Trainer(Loop[Clips]):
         stage_name: the key of ``stage``, for hints.
     """
 
-    module: ViewNetworks
+    module: ViewNetworks  # holds all ``networks``
     settings: Pretraining
 
     def __init__(
@@ -80,11 +77,15 @@ class Trainer(Loop[Clips]):
         self.clip = train.clip
         self.validation = validation
         self.augmenter = Augmenter(settings.augmentation, self.clip)
+        self._cache: GradientCache | None = None
+
         contrasted_clips = stage.contrasted_clips(world.size)
         self.contrasted_batches = contrasted_clips // stage.batch_size
+        per_process = self.contrasted_batches // world.size
+        self.positions = range(world.rank * per_process, (world.rank + 1) * per_process)
         steps = steps_per_epoch(len(train), contrasted_clips, accumulate=stage.accumulate)
-        # CoCLR trains for the epochs of both stages, and mines positives only in those of the second.
-        self.mines_from = settings.stage1.whole_epochs(steps)
+        self.stage1_epochs = settings.stage1.whole_epochs(steps)
+
         module = prepare_networks(context, networks, loss, settings, self.clip, self.contrasted_batches)
         batch_bytes = stage.batch_size * clip_bytes(self.clip, networks)
         super().__init__(
@@ -96,31 +97,33 @@ class Trainer(Loop[Clips]):
             schedule=_schedule(settings, stage, epochs, steps),
             batch_size=stage.batch_size,
             accumulate=stage.accumulate,
-            batches_per_loss=self.contrasted_batches // world.size,
+            batches_per_loss=per_process,
             workers=number_of_workers(settings.workers, world.device, batch_bytes),
             per_video=train.per_video,
             runs=_recording_runs(train, stage.batch_size, loss.recordings_per_batch),
-            stage=stage_name,
+            stage_name=stage_name,
             callbacks=[PluginUpdates(loss.plugin_terms.values()), *callbacks],
         )
 
     # ------------------------------------------------------------------------------------ a step
 
-    def training_step(self, batch: Clips, number: int) -> dict[str, Tensor]:
-        """Return the ``loss`` of a batch and the values to log; ``number`` counts the batches of an epoch."""
-        inputs = self.augment(batch, number, position=self.world.rank)
-        if self.loss.has_terms_that_encode:
-            return self._loss_with_terms_that_encode(batch, inputs, number)
-        outputs = self.encode(inputs)
-        return self.compute_loss(batch, outputs, number)
+    def training_step(self, batches: Sequence[Clips], loss_index: int) -> dict[str, Tensor]:
+        """Return the ``loss`` of the batches that are contrasted together, and the values to log."""
+        if len(batches) == 1:
+            (batch,) = batches
+            inputs = self.augment(batch, loss_index, self.positions[0])
+            if self.loss.plugin_encodes:
+                return self._loss_with_encoding_plugin(batch, inputs, loss_index)
+            outputs = self.encode(inputs)
+        else:  # as with the paper's batch on one or two GPUs
+            batch = joined_without_views(batches)
+            outputs = self.augment_and_encode_in_turn(batches, loss_index)
+        return self.compute_loss(batch, outputs, loss_index)
 
-    def augment(self, batch: Clips, number: int, position: int) -> dict[str, Tensor]:
-        """Return the augmented clips x_BNCKHW by view, on the device, and seed the dropout that follows.
-
-        The random numbers depend on the batch's position, and not on the process that takes it.
-        """
-        self.seed_globally("network", self.epoch, number, position)
-        generator = self.generator_for("augmentation", self.epoch, number, position)
+    def augment(self, batch: Clips, loss_index: int, position: int) -> dict[str, Tensor]:
+        """Return the augmented clips x_BNCKHW by view, on the device, and seed the dropout that follows."""
+        self.seed_globally("network", self.epoch, loss_index, position)
+        generator = self.generator_for("augmentation", self.epoch, loss_index, position)
         return self.augmenter.batch(batch.views, self.world.device, generator)
 
     def encode(self, inputs: dict[str, Tensor]) -> Outputs:
@@ -129,55 +132,41 @@ class Trainer(Loop[Clips]):
             outputs: Outputs = self.model(inputs)
         return outputs
 
-    def compute_loss(self, batch: Clips, outputs: Outputs, number: int) -> dict[str, Tensor]:
+    def augment_and_encode_in_turn(self, batches: Sequence[Clips], loss_index: int) -> Outputs:
+        """Return what :meth:`encode` gives for several batches, in the memory of one, by gradient caching."""
+        augmentations = [
+            partial(self.augment, batch, loss_index, position)
+            for position, batch in zip(self.positions, batches, strict=True)
+        ]
+        self._cache = GradientCache(self.networks, augmentations, self.autocast)
+        return self._cache.forward(self.module.predicted_blocks)
+
+    def compute_loss(self, batch: Clips, outputs: Outputs, loss_index: int) -> dict[str, Tensor]:
         """Return the ``loss``, its unweighted terms and, in training, the statistics of the features."""
         if self.loss.plugin_terms:  # all processes compute them on the same rows, so all must draw alike
-            self.seed_globally("terms", self.epoch, number)
-        loss = self.loss(
+            self.seed_globally("terms", self.epoch, loss_index)
+        result = self.loss(
             outputs,
             batch.video_id,
-            mining=self.epoch >= self.mines_from,
+            # CoCLR mines positives after the epochs of stage 1, and keeps training clips in its queue.
+            mining=self.epoch >= self.stage1_epochs,
             keep=self.model.training,
+            # These are empty unless there are sensors, second cameras or long recordings.
             present=batch.present,
             measures=batch.measures,
             recordings=batch.recordings,
         )
-        values = {"loss": loss.total, **loss.terms}
+        values = {"loss": result.total, **result.terms}
         if self.model.training:
             values |= batch_statistics({view: z_BNDSS for view, (z_BNDSS, _) in outputs.items()})
         return values
 
-    # -------------------------------------------------------------------------- gradient caching
-
-    def forward_backward(self, batches: Sequence[Clips], number: int, loss_count: int) -> dict[str, Tensor]:
-        """Compute one loss and its gradient, by :meth:`training_step` if it has a single batch."""
-        if len(batches) == 1:
-            return super().forward_backward(batches, number, loss_count)
-        return self.cached_forward_backward(batches, number, loss_count)
-
-    def cached_forward_backward(
-        self, batches: Sequence[Clips], number: int, loss_count: int
-    ) -> dict[str, Tensor]:
-        """Compute the loss of several batches and its gradient, in the memory of one batch.
-
-        The cache augments and encodes each batch twice: first for the features that the loss needs, and then
-        to pass their gradient on to the encoders.
-        """
-        augmentations = [
-            partial(self.augment, batch, number, position)
-            for position, batch in zip(self._positions(), batches, strict=True)
-        ]
-        cache = GradientCache(self.networks, augmentations, self.autocast)
-        outputs = cache.forward(self.module.predicted_blocks)
-        values = self.compute_loss(joined_without_views(batches), outputs, number)
-        self.scaler.scale(values["loss"] / loss_count).backward()
-        cache.backward()
-        return values
-
-    def _positions(self) -> range:
-        """Return the positions of this process's batches among all that are contrasted together."""
-        first = self.world.rank * self.batches_per_loss
-        return range(first, first + self.batches_per_loss)
+    def backward(self, loss: Tensor) -> None:
+        """Add the gradient to the weights. A cache encodes its batches again, to reach the encoders."""
+        super().backward(loss)
+        if self._cache is not None:
+            self._cache.backward()
+            self._cache = None
 
     # ------------------------------------------------------------------- the optimiser and threads
 
@@ -210,29 +199,24 @@ class Trainer(Loop[Clips]):
         """
         self.world.share(self.module.buffers())
         self.model.eval()
-        # With fewer videos than batches, every process evaluates all of them in one batch.
-        too_few = len(clips) < self.contrasted_batches
-        positions = range(1) if too_few else self._positions()
-        keys = self._validation_keys(clips, positions)
-        workers = min(self.workers, len(keys))
-        loader = Loader(clips, keys, workers=workers, pin=self.switches.pinned, once=True)
-        batch_values = []
-        for number, batches in enumerate(in_groups(loader, len(positions))):
+        held_out = ValidationBatches(clips, self.batch_size, self.contrasted_batches, self.positions)
+        values_by_loss = []
+        for loss_index, batches in enumerate(held_out.by_loss(self.workers, pin=self.switches.pinned)):
             if self.has_plugins:  # they may draw masks in evaluation too
-                self.seed_globally("validation", number, positions[0])
-            with alone() if too_few else contextlib.nullcontext():
-                values = self.validation_step(batches, number)
-            batch_values.append(torch.stack(list(values.values())).double())
-        means = self.world.mean(reduce(torch.add, batch_values) / len(batch_values))
-        return dict(zip(values, means.tolist(), strict=True))
+                self.seed_globally("validation", loss_index, held_out.taken_positions[0])
+            with alone() if held_out.are_too_few else contextlib.nullcontext():
+                values_by_loss.append(self.validation_step(batches, loss_index))
+        rows = [torch.stack([*values.values()]).double() for values in values_by_loss]
+        means = self.world.mean(reduce(torch.add, rows) / len(rows))
+        return dict(zip(values_by_loss[0], means.tolist(), strict=True))
 
-    def validation_step(self, batches: Sequence[Clips], number: int) -> dict[str, Tensor]:
+    def validation_step(self, batches: Sequence[Clips], loss_index: int) -> dict[str, Tensor]:
         """Return the loss and the terms of batches that are contrasted together, without augmentation."""
-        if self.loss.has_terms_that_encode:
-            (batch,) = batches  # they allow no gradient caching
-            return self._loss_with_terms_that_encode(batch, self._plain_inputs(batch), number)
+        if self.loss.plugin_encodes:
+            (batch,) = batches  # it allows no gradient caching
+            return self._loss_with_encoding_plugin(batch, self._plain_inputs(batch), loss_index)
         outputs = [self.encode(self._plain_inputs(batch)) for batch in batches]
-        return self.compute_loss(joined_without_views(batches), concatenate_outputs(outputs), number)
+        return self.compute_loss(joined_without_views(batches), concatenate_outputs(outputs), loss_index)
 
     def _plain_inputs(self, batch: Clips) -> dict[str, Tensor]:
         """Return the clips x_BNCKHW by view, on the device and without augmentation."""
@@ -241,24 +225,10 @@ class Trainer(Loop[Clips]):
             for view, x in batch.views.items()
         }
 
-    def _validation_keys(self, clips: ClipDataset, positions: range) -> list[list[Key]]:
-        """Return the keys of the batches at these positions; those of one loss follow each other."""
-        by_position = [
-            fixed_batches(
-                len(clips),
-                self.batch_size,
-                rank=position,
-                size=self.contrasted_batches,
-                per_video=clips.per_video,
-            )
-            for position in positions
-        ]
-        return list(chain.from_iterable(zip(*by_position, strict=True)))
-
     # ----------------------------------------------------------------------------------- plugins
 
-    def _loss_with_terms_that_encode(
-        self, batch: Clips, inputs: dict[str, Tensor], number: int
+    def _loss_with_encoding_plugin(
+        self, batch: Clips, inputs: dict[str, Tensor], loss_index: int
     ) -> dict[str, Tensor]:
         """Return the values of :meth:`compute_loss` if a plugin's term calls the encoders itself."""
         outputs = self.encode(inputs) if self.loss.reads_outputs(len(inputs)) else {}
@@ -268,7 +238,7 @@ class Trainer(Loop[Clips]):
             of_inputs = self.loss.batch_terms(inputs, batch.video_id, batch.present)
         values = {"loss": of_inputs.total, **of_inputs.terms}
         if outputs:
-            values |= self.compute_loss(batch, outputs, number)
+            values |= self.compute_loss(batch, outputs, loss_index)
             values["loss"] = of_inputs.total + values["loss"]
         return values
 

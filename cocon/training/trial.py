@@ -134,7 +134,7 @@ def training(device: torch.device) -> list[Tensor]:
         return trainer, next(iter(trainer.loader))
 
     trainer, clips = tiny(amp="off", tf32=False)
-    trainer.training_step(clips, 0)["loss"].backward()
+    trainer.training_step([clips], 0)["loss"].backward()
     results = [torch.cat([p.grad.cpu().flatten() for p in trainer.parameters if p.grad is not None])]
     for optimiser in ("adam", "muon"):
         trainer, clips = tiny(optimiser=optimiser)

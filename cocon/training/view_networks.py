@@ -92,7 +92,7 @@ def prepare_networks(
         terms = loss.build_plugin_terms(networks)
     is_plain_cpu = device.type == "cpu" and contrasted_batches == 1 and not settings.compile
     # Threads would draw from torch's generator in any order.
-    may_draw = loss.has_terms_that_encode or _encoders_may_be_random(networks.values())
+    may_draw = loss.plugin_encodes or _encoders_may_be_random(networks.values())
     side_by_side = is_plain_cpu and not may_draw
     predicted_blocks = clip.predicted_blocks if loss.predicts else 0
     module = ViewNetworks(networks, predicted_blocks, loss.queue, side_by_side, terms).to(device)

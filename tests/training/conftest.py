@@ -89,4 +89,4 @@ def together(job: Job, tmp_path: Path) -> Job:
 @pytest.fixture
 def short_epochs_are_saved(monkeypatch: pytest.MonkeyPatch) -> None:
     """A checkpoint after every epoch, as if each took a minute."""
-    monkeypatch.setattr("cocon.training.loop._APART", 0.0)
+    monkeypatch.setattr("cocon.training.checkpoints._APART", 0.0)

@@ -44,7 +44,7 @@ def first_step(dataset: Path, output: Path, here: World, case: str) -> dict[str,
     trainer = trainer_of(context, clips(16), chosen.network, chosen.pretraining, preset)
     # At the usual initial scale the first steps overflow, and are skipped.
     trainer.scaler = torch.amp.GradScaler("cpu", init_scale=8, enabled=trainer.scaler.is_enabled())
-    trainer.epoch = trainer.mines_from
+    trainer.epoch = trainer.stage1_epochs
     batches = list(trainer.loader)[: trainer.accumulate * trainer.batches_per_loss]
     return {
         "terms": trainer.optimiser_step(batches).read(),

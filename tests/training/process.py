@@ -49,7 +49,7 @@ def first_steps(
         for buffer in trainer.module.buffers():
             buffer.zero_()
     validation = trainer.validate(clips)
-    trainer.epoch = trainer.mines_from  # from here on views find positives
+    trainer.epoch = trainer.stage1_epochs  # from here on views find positives
     trainer.model.eval()
     next_terms = trainer.optimiser_step([second]).read()
     calls = dict(counting.calls)
@@ -80,8 +80,8 @@ def runs(dataset: Path, output: Path, settings: PretrainSettings, here: World) -
 
     training_step = Trainer.training_step
 
-    def poisoned(self: Trainer, batch: Clips, number: int) -> dict[str, Tensor]:
-        values = training_step(self, batch, number)
+    def poisoned(self: Trainer, batches: list[Clips], loss_index: int) -> dict[str, Tensor]:
+        values = training_step(self, batches, loss_index)
         if last:
             values["loss"] = values["loss"] * torch.nan
         return values

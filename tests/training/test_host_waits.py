@@ -142,7 +142,7 @@ def test_resumed_moments_have_the_layout_of_their_weights(tmp_path: Path, optimi
     )
     stopped, resumed = (make(optimiser=optimiser, channels_last_3d=last) for last in (False, True))
     losses(stopped, 1)
-    resumed._restore(stopped.state.save(stopped._content(), 1))
+    resumed._restore(stopped.state.save(stopped.state_dict(), 1))
     name = "momentum_buffer" if optimiser == "sgd" else "exp_avg"
     pairs = [pair for pair in zip(stopped.parameters, resumed.parameters, strict=True) if pair[0].dim() == 5]
     assert any(before.stride() != weight.stride() for before, weight in pairs)

@@ -1,6 +1,6 @@
 """The training loop with a problem whose gradients can be written down."""
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 from unittest.mock import DEFAULT, Mock, create_autospec
@@ -12,7 +12,7 @@ from torch.utils.data import Dataset
 
 from cocon.config.schema import Training
 from cocon.errors import CoConError
-from cocon.training import loop as module
+from cocon.training import checkpoints as module
 from cocon.training import switches
 from cocon.training.best_epoch import BestEpoch, load_best
 from cocon.training.log import Reporter, Row
@@ -45,8 +45,9 @@ class Line(Dataset[Points]):
 
 
 class Fit(Loop[Points]):
-    def training_step(self, batch: Points, number: int) -> dict[str, Tensor]:
-        self.seed_globally("noise", self.epoch, number)
+    def training_step(self, batches: Sequence[Points], loss_index: int) -> dict[str, Tensor]:
+        (batch,) = batches
+        self.seed_globally("noise", self.epoch, loss_index)
         with self.autocast():
             predicted = self.model(batch.x).squeeze(1).float()
         noise = 0.01 * torch.randn_like(batch.y)

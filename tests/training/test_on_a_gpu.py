@@ -87,7 +87,7 @@ def test_what_a_gpu_has_saved_a_cpu_continues(context: Any, caplog: pytest.LogCa
     losses(here)
     assert here.switches != Switches()
     there = pretraining(context("cpu"), "cpc", 4)
-    path = here.state.save(here._content(), 2)
+    path = here.state.save(here.state_dict(), 2)
     there.reporter._silent = False
     there._restore(path)
     losses(there, 1)
