@@ -57,7 +57,7 @@ def make_step(here: World, name: str, stage: Stage, clip: Clip, network: Network
     batches = [batch._replace(views={view: batch.views[view] for view in views}) for batch in trainer.loader]
 
     def step() -> None:
-        trainer.optimiser_step(batches).read()
+        trainer.training_step(batches).read()
         trainer.optimiser.zero_grad()  # so that the gradients count as memory of the next step
 
     return step

@@ -55,7 +55,7 @@ def measure(clip: Clip, network: Network, clips: int, device: torch.device) -> d
     trainer.model.train()
 
     def compute_gradients() -> None:
-        trainer.backward(trainer.training_step([batch], loss_index=0)["loss"])
+        trainer.forward_backward(*trainer.parts_of([batch]))
 
     gradient_operations = operations_of(compute_gradients)
     gradients = [weight.grad for weight in trainer.module.parameters() if weight.grad is not None]

@@ -53,7 +53,7 @@ def seconds_of_steps(trainer: Trainer, threads: int, by_views: bool, steps: int)
         for batch in prefetched(islice(trainer.loader, steps + 1)):
             times.append(time.perf_counter())
             if len(times) <= steps:
-                trainer.optimiser_step([batch]).read()
+                trainer.training_step([batch]).read()
     return [end - start for start, end in pairwise(times)]
 
 

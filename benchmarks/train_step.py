@@ -169,7 +169,7 @@ def measure(variant: str, clip: Clip, batch: int, steps: int, network: Network =
             trainer.augmenter = Plain(Augmentation(), clip)
 
             def step(data: Clips) -> float:
-                return trainer.optimiser_step([data]).read()["loss"]
+                return trainer.training_step([data]).read()["loss"]
 
         losses = []
         seconds = []
@@ -194,7 +194,7 @@ def measure(variant: str, clip: Clip, batch: int, steps: int, network: Network =
 def shares(trainer: Trainer, data: Clips) -> dict[str, float]:
     """Return the share of each kind of operation in the CPU time of a step, including augmentation."""
     with profile(activities=[ProfilerActivity.CPU]) as profiler:
-        trainer.optimiser_step([data])
+        trainer.training_step([data])
     events = [(event.key, event.self_cpu_time_total) for event in profiler.key_averages()]
     total = sum(time for _, time in events)
     by_name = {name.removeprefix("aten::"): time / total for name, time in events}

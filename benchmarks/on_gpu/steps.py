@@ -171,14 +171,14 @@ def rate_of(task: Task, trainer: Trainer, clips: int, data: Iterator[Clips]) -> 
     began = time.perf_counter()
     flop = None
     if compiled:
-        trainer.optimiser_step([next(data)]).read()
+        trainer.training_step([next(data)]).read()
     else:
         with FlopCounterMode(display=False) as counter:
-            trainer.optimiser_step([next(data)]).read()
+            trainer.training_step([next(data)]).read()
         flop = counter.get_total_flops() / clips
     first = time.perf_counter() - began
     for _ in range(0 if task.quick else 3):
-        trainer.optimiser_step([next(data)]).read()
+        trainer.training_step([next(data)]).read()
     synchronise(device)
     waited = 0.0
     steps = 0
@@ -189,7 +189,7 @@ def rate_of(task: Task, trainer: Trainer, clips: int, data: Iterator[Clips]) -> 
         before = time.perf_counter()
         batch = next(data)
         waited += time.perf_counter() - before
-        values = trainer.optimiser_step([batch])
+        values = trainer.training_step([batch])
         if unread is not None:
             unread.read()
         unread = values
@@ -312,7 +312,7 @@ def check(task: Task) -> Row:
             trainer = make_trainer(clip, 2, settings, Path(folder), place, None, network)
             trainer.model.train()
             assert trainer.world == World(place)
-            return trainer.optimiser_step([next(iter(trainer.loader))]).read()
+            return trainer.training_step([next(iter(trainer.loader))]).read()
 
     on_cpu = values(torch.device("cpu"), exact)
     on_device = values(task.place, exact)

@@ -51,6 +51,7 @@ from cocon.training.schedule import Schedule, depends_on_length
 from cocon.training.seeds import derived_seed
 from cocon.training.source_code import training_code
 from cocon.training.state import RunState
+from cocon.training.step_values import StepValues
 from cocon.training.switches import Switches
 from cocon.versions import STAGES
 
@@ -141,12 +142,21 @@ class ClassifierTrainer(Loop[LabelledClip]):
             )
         return torch.optim.Adam(groups, lr=rate, weight_decay=decay, fused=fused)
 
-    def training_step(self, batches: Sequence[LabelledClip], loss_index: int) -> dict[str, Tensor]:
+    def training_step(self, batches: list[LabelledClip]) -> StepValues:
+        """Take one step of the optimiser, and return the loss and the accuracy."""
+        self.optimiser.zero_grad()
+        values = []
+        for part in self.parts_of(batches):
+            with self.accumulating(part):
+                values.append(self.compute_loss(part.batches[0], part.number))
+                self.backward(values[-1]["loss"], part)
+        return self.update_weights(values, batches)
+
+    def compute_loss(self, batch: LabelledClip, number: int) -> dict[str, Tensor]:
         """Return the cross-entropy and the accuracy on a batch of augmented training clips."""
-        (batch,) = batches
         device = self.world.device
-        self.seed_globally("classifier", self.epoch, loss_index)  # the dropout
-        generator = self.generator_for("labelled clips", self.epoch, loss_index)
+        self.seed_globally("classifier", self.epoch, number)  # the dropout
+        generator = self.generator_for("labelled clips", self.epoch, number)
         x_u8_BTCHW = batch.frames.to(device, non_blocking=True)
         x_BNCKHW = augment_clips(
             x_u8_BTCHW,

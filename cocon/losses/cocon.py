@@ -6,8 +6,8 @@ L_cpc (``cpc.py``) lets each view predict its own future. L_sync (``sync.py``) m
 blocks of frames are similar. L_sim (``sim.py``) pulls a block to itself in the other view, and pushes it from
 other blocks. lambda and alpha are the settings ``cooperation`` and ``similarity``.
 
-A new term needs a ``case`` in ``_within_views`` or ``_between_views`` below, and in
-:mod:`cocon.registry.pretrainings` an entry in ``TERMS`` and its name among the terms of a pretraining.
+A new term gets a ``case`` in ``_within_views`` or ``_between_views`` below. CONTRIBUTING.md has all steps,
+under "Add a term to the loss".
 
 Source: Rai et al. 2021, arXiv 2104.14764.
 """
@@ -237,6 +237,11 @@ class CoConLoss:
         return "measures" in self._names
 
     # ------------------------------------------------------------------------ the terms of plugins
+
+    @property
+    def has_plugins(self) -> bool:
+        """Whether any term is a plugin's."""
+        return any(TERMS[name].part for name in self._names)
 
     @property
     def of_batch(self) -> list[str]:

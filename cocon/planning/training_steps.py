@@ -256,7 +256,7 @@ def _training_steps(loop: Loop[Any]) -> Iterator[_Work]:
     """
 
     def take_step(batches: list[Any]) -> None:
-        loop.optimiser_step(batches).read()
+        loop.training_step(batches).read()
         loop.step += 1
 
     loop.model.train()

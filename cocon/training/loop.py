@@ -1,7 +1,7 @@
 """The training loop that pretraining and fine-tuning share.
 
-:meth:`Loop.fit` runs the epochs. A subclass defines the loss of a batch (:meth:`Loop.training_step`) and its
-validation (:meth:`Loop.evaluate`). Whatever else happens after a step or an epoch is a :class:`Callback`.
+:meth:`Loop.fit` runs the epochs. A subclass defines a step (:meth:`Loop.training_step`) and the validation
+(:meth:`Loop.evaluate`). Whatever else happens after a step or an epoch is a :class:`Callback`.
 """
 
 import contextlib
@@ -239,7 +239,7 @@ class Loop(Optimisation[BatchT]):
     def _train_epoch(self) -> None:
         self.model.train()
         for batches in self._remaining_steps():
-            values = self.optimiser_step(batches)
+            values = self.training_step(batches)
             self.step += 1
             self.meter.add(values, self.global_step, self.learning_rate)
             self._stop_or_save_if_due()

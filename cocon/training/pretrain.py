@@ -48,6 +48,7 @@ from cocon.training.network_file import (
 )
 from cocon.training.observed_views import ObservedViews
 from cocon.training.online_probe import OnlineProbe
+from cocon.training.plugin_trainer import trainer_class
 from cocon.training.probe_plan import ProbePlan, plan_probe
 from cocon.training.schedule import depends_on_length
 from cocon.training.source_code import training_code
@@ -208,7 +209,7 @@ def pretrain(job: PretrainJob, world: World) -> None:
 
     with contextlib.ExitStack() as stack:
         world.of_leader(lambda: stack.enter_context(state.locked()))
-        trainer = Trainer(
+        trainer = trainer_class(loss)(
             RunContext(world, job.seed, state, reporter, Loggers(run, settings.loggers)),
             networks,
             train,

@@ -1,8 +1,9 @@
-"""One model and its optimiser. :meth:`Optimisation.optimiser_step` updates the weights from some batches."""
+"""One model and its optimiser. This is what a step needs beside its loss: accumulation, DDP and precision."""
 
 import contextlib
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
 from functools import reduce
 from itertools import islice
 from typing import Any, Generic, Protocol, TypeVar
@@ -42,6 +43,23 @@ def in_groups(items: Iterable[ItemT], size: int) -> Iterator[list[ItemT]]:
         yield group
 
 
+@dataclass(frozen=True)
+class Part(Generic[BatchT]):
+    """The batches of one loss. A step has several such parts only if it accumulates gradients.
+
+    Attributes:
+        batches: this process's batches, on the CPU; only gradient caching takes more than one.
+        number: counts the parts of an epoch, and so seeds their random numbers.
+        count: the number of parts in its step.
+        is_last: whether it ends its step.
+    """
+
+    batches: list[BatchT]
+    number: int
+    count: int
+    is_last: bool
+
+
 class Optimisation(ABC, Generic[BatchT]):
     """A model, its optimiser and the position in the training.
 
@@ -62,6 +80,7 @@ class Optimisation(ABC, Generic[BatchT]):
 
     Attributes:
         model: what a step calls: the ``module`` itself, or its wrapper for several processes (DDP).
+        positions: the places of this process's batches among those that all processes give to one loss.
         epoch: the number of finished epochs.
         step: the number of finished steps of this epoch.
         updating: whether only some weights may have made their step; an error must not save them then.
@@ -93,6 +112,7 @@ class Optimisation(ABC, Generic[BatchT]):
         self.epoch = self.step = 0
         self.updating = False
         self.batches_per_loss = batches_per_loss
+        self.positions = range(world.rank * batches_per_loss, (world.rank + 1) * batches_per_loss)
         self.model = module
         self.has_plugins = has_plugins(module)
         # DDP expects one backward pass per forward pass, which reaches every weight.
@@ -111,32 +131,51 @@ class Optimisation(ABC, Generic[BatchT]):
     # ------------------------------------------------------------------------------------ a step
 
     @abstractmethod
-    def training_step(self, batches: Sequence[BatchT], loss_index: int) -> dict[str, Tensor]:
-        """Return one loss as ``loss``, with its gradient, and other scalars without.
+    def training_step(self, batches: list[BatchT]) -> StepValues:
+        """Take one step of the optimiser with this process's batches, by the four methods that follow."""
+
+    def parts_of(self, batches: list[BatchT]) -> Iterator[Part[BatchT]]:
+        """Divide the batches of a step among its losses."""
+        count = len(batches) // self.batches_per_loss
+        first_number = self.step * self.accumulate
+        for index, together in enumerate(in_groups(batches, self.batches_per_loss)):
+            yield Part(together, first_number + index, count, is_last=index == count - 1)
+
+    @contextlib.contextmanager
+    def accumulating(self, part: Part[BatchT]) -> Iterator[None]:
+        """Surround the forward and backward pass of a part. DDP exchanges gradients only in the last one."""
+        with contextlib.ExitStack() as stack:
+            stack.enter_context(self.switches.stepping())
+            if isinstance(self.model, DistributedDataParallel) and not part.is_last:
+                stack.enter_context(self.model.no_sync())
+            yield
+
+    def backward(self, loss: Tensor, part: Part[BatchT]) -> None:
+        """Add the gradient of a part's loss to the weights, so that the step gets the mean of its parts."""
+        self.scaler.scale(loss / part.count).backward()
+
+    def update_weights(
+        self, values_by_part: Sequence[dict[str, Tensor]], batches: list[BatchT]
+    ) -> StepValues:
+        """Clip the gradient and step the optimiser; a GPU may still be at it on return.
 
         Args:
-            batches: the ``batches_per_loss`` batches that enter it, on the CPU; usually there is one.
-            loss_index: counts the losses of an epoch.
+            values_by_part: the ``loss`` of each part, and other scalars to log.
+            batches: all batches of the step, whose videos an error names.
         """
-
-    def backward(self, loss: Tensor) -> None:
-        """Add the gradient of the last :meth:`training_step`'s loss to the weights."""
-        self.scaler.scale(loss).backward()
-
-    def optimiser_step(self, batches: list[BatchT]) -> StepValues:
-        """Take one step with this process's batches, and return its values; a GPU may still be at it."""
-        learning_rate = self.schedule.rate(self.epoch, self.step, self.steps)
-        for group in self.optimiser.param_groups:
-            group["lr"] = learning_rate * group.get("factor", 1.0)
-        self.optimiser.zero_grad(set_to_none=True)
-        values_by_loss = self._accumulate_gradients(batches)
-
+        if self.has_plugins:
+            self.world.complete_gradients(self.parameters)
+        if self._is_without_ddp:
+            self.world.average_gradients(self.parameters)
         self.scaler.unscale_(self.optimiser)
         norm = get_total_norm([p.grad for p in self.parameters if p.grad is not None])
         if self.settings.clip_gradient:
             clip_grads_with_norm_(self.parameters, self.settings.clip_gradient, norm)
-        values = self._values_of_step(values_by_loss, norm, batches)
+        values = self._values_of_step(values_by_part, norm, batches)
 
+        learning_rate = self.schedule.rate(self.epoch, self.step, self.steps)
+        for group in self.optimiser.param_groups:
+            group["lr"] = learning_rate * group.get("factor", 1.0)
         self.updating = True
         self.scaler.step(self.optimiser)
         self.scaler.update()
@@ -144,30 +183,15 @@ class Optimisation(ABC, Generic[BatchT]):
         self.updating = False
         return values
 
-    def _accumulate_gradients(self, batches: list[BatchT]) -> list[dict[str, Tensor]]:
-        """Average the gradients of a step's losses in all processes, and return the values of each loss."""
-        loss_count = len(batches) // self.batches_per_loss
-        values_by_loss = []
-        for index, together in enumerate(in_groups(batches, self.batches_per_loss)):
-            with self.switches.stepping(), self._communication(is_last=index == loss_count - 1):
-                values = self.training_step(together, self.step * self.accumulate + index)
-                self.backward(values["loss"] / loss_count)
-            values_by_loss.append({name: value.detach() for name, value in values.items()})
-        if self.has_plugins:
-            self.world.complete_gradients(self.parameters)
-        if self._is_without_ddp:
-            self.world.average_gradients(self.parameters)
-        return values_by_loss
-
     def _values_of_step(
-        self, values_by_loss: Sequence[dict[str, Tensor]], norm: Tensor, batches: Sequence[BatchT]
+        self, values_by_part: Sequence[dict[str, Tensor]], norm: Tensor, batches: Sequence[BatchT]
     ) -> StepValues:
         """Start to copy a step's mean values and the norm of its gradient to the host."""
-        rows = [torch.stack([*values.values()]) for values in values_by_loss]
+        rows = [torch.stack([*values.values()]).detach() for values in values_by_part]
         means = reduce(torch.add, rows) / len(rows)
         with_norm = torch.cat([means, norm[None]]).double()
         return StepValues(
-            (*values_by_loss[0], "gradient_norm"),
+            (*values_by_part[0], "gradient_norm"),
             PendingCopy(self.world.mean(with_norm)),
             [name for batch in batches for name in batch.video_id],
             self.world,
@@ -181,7 +205,7 @@ class Optimisation(ABC, Generic[BatchT]):
         if self.has_plugins:  # they may read buffers in training, and a checkpoint has only the leader's
             self.world.share(self.module.buffers())
 
-    # ----------------------------------------------------------------------------- the optimiser
+    # --------------------------------------------------------------------- the optimiser and DDP
 
     def make_optimiser(self) -> torch.optim.Optimizer:
         """Return Adam for all trained parameters.
@@ -206,8 +230,6 @@ class Optimisation(ABC, Generic[BatchT]):
                 if isinstance(moment, Tensor) and moment.dim():
                     moments[name] = torch.empty_like(weight).copy_(moment)
 
-    # ------------------------------------------------------------------------- several processes
-
     def _distributed(self, module: nn.Module) -> DistributedDataParallel:
         """Wrap the module in DDP. Gradients are views of the communication buckets, not copies.
 
@@ -221,13 +243,6 @@ class Optimisation(ABC, Generic[BatchT]):
             static_graph=self.accumulate == 1,
             broadcast_buffers=False,
         )
-
-    def _communication(self, *, is_last: bool) -> contextlib.AbstractContextManager[None]:
-        """Return a context in which DDP exchanges gradients only for the last batch of a step."""
-        if isinstance(self.model, DistributedDataParallel) and not is_last:
-            no_sync: contextlib.AbstractContextManager[None] = self.model.no_sync()
-            return no_sync
-        return contextlib.nullcontext()
 
     # ------------------------------------------------------------------ precision and randomness
 

@@ -1,13 +1,13 @@
-"""The steps of a pretraining. :meth:`Trainer.training_step` augments, encodes and gives the loss.
+"""The steps of a pretraining. Begin with :meth:`Trainer.training_step`, which ``loop.py`` calls.
 
-``step.py`` then updates the weights, and ``loop.py`` runs the epochs. The probe, the warning of collapse, the
-choice of the best epoch and the updates of plugins are callbacks, each in a file of its own.
+The probe, the warning of collapse and the choice of the best epoch are callbacks, each in a file of its own.
+What plugins add to the loss is in ``plugin_trainer.py``.
 """
 
 import contextlib
 import math
 from collections.abc import Sequence
-from functools import partial, reduce
+from functools import partial
 
 import torch
 from torch import Tensor
@@ -18,7 +18,6 @@ from cocon.data.clips import ClipDataset, Clips, crop_size, joined_without_views
 from cocon.data.loader import clip_bytes, number_of_workers, steps_per_epoch
 from cocon.data.order import RecordingRuns
 from cocon.losses.cocon import CoConLoss
-from cocon.machine.distributed import alone
 from cocon.machine.threads import divided_threads
 from cocon.models.network import ViewNetwork
 from cocon.training.collapse import batch_statistics
@@ -27,18 +26,18 @@ from cocon.training.log import Row
 from cocon.training.loop import Callback, Loop, RunContext
 from cocon.training.muon import Muon
 from cocon.training.parameter_groups import parameter_groups
-from cocon.training.plugin_updates import PluginUpdates
 from cocon.training.schedule import Schedule
-from cocon.training.validation import ValidationBatches
+from cocon.training.step import Part
+from cocon.training.step_values import StepValues
+from cocon.training.validation import validate
 from cocon.training.view_networks import ViewNetworks, prepare_networks
 
 
 class Trainer(Loop[Clips]):
     """Trains the networks of one or several views without labels.
 
-    A loss may contrast more clips than fit into the memory, and then takes several batches. With 64 clips,
-    batches of 16 and two processes, there are 4 ``contrasted_batches``. The first process has those at the
-    ``positions`` 0 and 1, and the second those at 2 and 3.
+    The loss contrasts the clips of ``batches_per_loss`` batches from each process. That is one batch, unless
+    more clips are wanted than fit into the memory: for the paper's 64, one GPU takes four batches of 16.
 
     Args:
         context: the device, seed, checkpoints and logs of the run.
@@ -53,7 +52,7 @@ class Trainer(Loop[Clips]):
         stage_name: the key of ``stage``, for hints.
     """
 
-    module: ViewNetworks  # holds all ``networks``
+    module: ViewNetworks  # all ``networks`` in one; ``model`` is the same, but may be wrapped in DDP
     settings: Pretraining
 
     def __init__(
@@ -77,16 +76,12 @@ class Trainer(Loop[Clips]):
         self.clip = train.clip
         self.validation = validation
         self.augmenter = Augmenter(settings.augmentation, self.clip)
-        self._cache: GradientCache | None = None
 
         contrasted_clips = stage.contrasted_clips(world.size)
-        self.contrasted_batches = contrasted_clips // stage.batch_size
-        per_process = self.contrasted_batches // world.size
-        self.positions = range(world.rank * per_process, (world.rank + 1) * per_process)
+        batches_per_loss = contrasted_clips // (stage.batch_size * world.size)
         steps = steps_per_epoch(len(train), contrasted_clips, accumulate=stage.accumulate)
-        self.stage1_epochs = settings.stage1.whole_epochs(steps)
-
-        module = prepare_networks(context, networks, loss, settings, self.clip, self.contrasted_batches)
+        self.mining_starts_at = settings.stage1.whole_epochs(steps)  # an epoch; only CoCLR mines positives
+        module = prepare_networks(context, networks, loss, settings, self.clip, batches_per_loss * world.size)
         batch_bytes = stage.batch_size * clip_bytes(self.clip, networks)
         super().__init__(
             context,
@@ -97,33 +92,54 @@ class Trainer(Loop[Clips]):
             schedule=_schedule(settings, stage, epochs, steps),
             batch_size=stage.batch_size,
             accumulate=stage.accumulate,
-            batches_per_loss=per_process,
+            batches_per_loss=batches_per_loss,
             workers=number_of_workers(settings.workers, world.device, batch_bytes),
             per_video=train.per_video,
             runs=_recording_runs(train, stage.batch_size, loss.recordings_per_batch),
             stage_name=stage_name,
-            callbacks=[PluginUpdates(loss.plugin_terms.values()), *callbacks],
+            callbacks=callbacks,
         )
 
     # ------------------------------------------------------------------------------------ a step
 
-    def training_step(self, batches: Sequence[Clips], loss_index: int) -> dict[str, Tensor]:
-        """Return the ``loss`` of the batches that are contrasted together, and the values to log."""
-        if len(batches) == 1:
-            (batch,) = batches
-            inputs = self.augment(batch, loss_index, self.positions[0])
-            if self.loss.plugin_encodes:
-                return self._loss_with_encoding_plugin(batch, inputs, loss_index)
-            outputs = self.encode(inputs)
-        else:  # as with the paper's batch on one or two GPUs
-            batch = joined_without_views(batches)
-            outputs = self.augment_and_encode_in_turn(batches, loss_index)
-        return self.compute_loss(batch, outputs, loss_index)
+    def training_step(self, batches: list[Clips]) -> StepValues:
+        """Take one step of the optimiser, and return the loss and the other values to log."""
+        self.optimiser.zero_grad()
+        values = []
+        for part in self.parts_of(batches):  # a single one, unless gradients are accumulated
+            with self.accumulating(part):
+                values.append(self.forward_backward(part))
+        return self.update_weights(values, batches)
 
-    def augment(self, batch: Clips, loss_index: int, position: int) -> dict[str, Tensor]:
-        """Return the augmented clips x_BNCKHW by view, on the device, and seed the dropout that follows."""
-        self.seed_globally("network", self.epoch, loss_index, position)
-        generator = self.generator_for("augmentation", self.epoch, loss_index, position)
+    def forward_backward(self, part: Part[Clips]) -> dict[str, Tensor]:
+        """Augment and encode the clips of one loss, compute it, and add its gradient to the weights."""
+        if self.batches_per_loss == 1:
+            (batch,) = part.batches
+            inputs = self.augment(batch, part.number, self.positions[0])
+            outputs = self.encode(inputs)
+            values = self.compute_loss(batch, outputs, part.number)
+            self.backward(values["loss"], part)
+        else:
+            # The same by gradient caching, which has only one batch in the memory at a time.
+            augmentations = [
+                partial(self.augment, batch, part.number, position)
+                for batch, position in zip(part.batches, self.positions, strict=True)
+            ]
+            cache = GradientCache(self.networks, augmentations, self.autocast)
+            outputs = cache.forward(self.module.predicted_blocks)  # augments and encodes, without a graph
+            values = self.compute_loss(joined_without_views(part.batches), outputs, part.number)
+            self.backward(values["loss"], part)  # as far as the features
+            cache.backward()  # encodes each batch again, and passes its gradient on to the encoders
+        return values
+
+    def augment(self, batch: Clips, number: int, position: int) -> dict[str, Tensor]:
+        """Return the augmented clips x_BNCKHW by view, on the device.
+
+        The ``number`` of the loss in its epoch, and the ``position`` of the batch in that loss, seed the
+        augmentation and the dropout that follows. So a second pass or a resumed run gets the same.
+        """
+        self.seed_globally("network", self.epoch, number, position)
+        generator = self.generator_for("augmentation", self.epoch, number, position)
         return self.augmenter.batch(batch.views, self.world.device, generator)
 
     def encode(self, inputs: dict[str, Tensor]) -> Outputs:
@@ -132,26 +148,17 @@ class Trainer(Loop[Clips]):
             outputs: Outputs = self.model(inputs)
         return outputs
 
-    def augment_and_encode_in_turn(self, batches: Sequence[Clips], loss_index: int) -> Outputs:
-        """Return what :meth:`encode` gives for several batches, in the memory of one, by gradient caching."""
-        augmentations = [
-            partial(self.augment, batch, loss_index, position)
-            for position, batch in zip(self.positions, batches, strict=True)
-        ]
-        self._cache = GradientCache(self.networks, augmentations, self.autocast)
-        return self._cache.forward(self.module.predicted_blocks)
+    def compute_loss(self, batch: Clips, outputs: Outputs, number: int) -> dict[str, Tensor]:
+        """Return the ``loss``, its unweighted terms and, in training, the statistics of the features.
 
-    def compute_loss(self, batch: Clips, outputs: Outputs, loss_index: int) -> dict[str, Tensor]:
-        """Return the ``loss``, its unweighted terms and, in training, the statistics of the features."""
-        if self.loss.plugin_terms:  # all processes compute them on the same rows, so all must draw alike
-            self.seed_globally("terms", self.epoch, loss_index)
+        Our terms draw no random numbers, so only those of plugins need the ``number`` of the loss.
+        """
         result = self.loss(
             outputs,
+            # The rest is for other methods than the paper's, and for sensors and long recordings.
             batch.video_id,
-            # CoCLR mines positives after the epochs of stage 1, and keeps training clips in its queue.
-            mining=self.epoch >= self.stage1_epochs,
+            mining=self.epoch >= self.mining_starts_at,
             keep=self.model.training,
-            # These are empty unless there are sensors, second cameras or long recordings.
             present=batch.present,
             measures=batch.measures,
             recordings=batch.recordings,
@@ -160,13 +167,6 @@ class Trainer(Loop[Clips]):
         if self.model.training:
             values |= batch_statistics({view: z_BNDSS for view, (z_BNDSS, _) in outputs.items()})
         return values
-
-    def backward(self, loss: Tensor) -> None:
-        """Add the gradient to the weights. A cache encodes its batches again, to reach the encoders."""
-        super().backward(loss)
-        if self._cache is not None:
-            self._cache.backward()
-            self._cache = None
 
     # ------------------------------------------------------------------- the optimiser and threads
 
@@ -189,58 +189,20 @@ class Trainer(Loop[Clips]):
         """Return the validation loss and its terms, if videos are held out."""
         if not self.validation:
             return {}
-        return {f"validation/{name}": value for name, value in self.validate(self.validation).items()}
+        means = validate(self, self.validation, self.validation_step)
+        return {f"validation/{name}": value for name, value in means.items()}
 
-    @torch.no_grad()
-    def validate(self, clips: ClipDataset) -> dict[str, float]:
-        """Return the mean loss and terms of held-out clips, in evaluation mode.
-
-        All processes use the statistics of batch norm of the leading one, which are those that are stored.
-        """
-        self.world.share(self.module.buffers())
-        self.model.eval()
-        held_out = ValidationBatches(clips, self.batch_size, self.contrasted_batches, self.positions)
-        values_by_loss = []
-        for loss_index, batches in enumerate(held_out.by_loss(self.workers, pin=self.switches.pinned)):
-            if self.has_plugins:  # they may draw masks in evaluation too
-                self.seed_globally("validation", loss_index, held_out.taken_positions[0])
-            with alone() if held_out.are_too_few else contextlib.nullcontext():
-                values_by_loss.append(self.validation_step(batches, loss_index))
-        rows = [torch.stack([*values.values()]).double() for values in values_by_loss]
-        means = self.world.mean(reduce(torch.add, rows) / len(rows))
-        return dict(zip(values_by_loss[0], means.tolist(), strict=True))
-
-    def validation_step(self, batches: Sequence[Clips], loss_index: int) -> dict[str, Tensor]:
+    def validation_step(self, batches: Sequence[Clips], number: int) -> dict[str, Tensor]:
         """Return the loss and the terms of batches that are contrasted together, without augmentation."""
-        if self.loss.plugin_encodes:
-            (batch,) = batches  # it allows no gradient caching
-            return self._loss_with_encoding_plugin(batch, self._plain_inputs(batch), loss_index)
-        outputs = [self.encode(self._plain_inputs(batch)) for batch in batches]
-        return self.compute_loss(joined_without_views(batches), concatenate_outputs(outputs), loss_index)
+        outputs = [self.encode(self.plain_inputs(batch)) for batch in batches]
+        return self.compute_loss(joined_without_views(batches), concatenate_outputs(outputs), number)
 
-    def _plain_inputs(self, batch: Clips) -> dict[str, Tensor]:
+    def plain_inputs(self, batch: Clips) -> dict[str, Tensor]:
         """Return the clips x_BNCKHW by view, on the device and without augmentation."""
         return {
             view: to_network_input(x.to(self.world.device, non_blocking=True), view, self.clip)
             for view, x in batch.views.items()
         }
-
-    # ----------------------------------------------------------------------------------- plugins
-
-    def _loss_with_encoding_plugin(
-        self, batch: Clips, inputs: dict[str, Tensor], loss_index: int
-    ) -> dict[str, Tensor]:
-        """Return the values of :meth:`compute_loss` if a plugin's term calls the encoders itself."""
-        outputs = self.encode(inputs) if self.loss.reads_outputs(len(inputs)) else {}
-        with self.autocast():
-            # A weight that was cast for a pass under no_grad would be reused without its gradient.
-            torch.set_autocast_cache_enabled(False)
-            of_inputs = self.loss.batch_terms(inputs, batch.video_id, batch.present)
-        values = {"loss": of_inputs.total, **of_inputs.terms}
-        if outputs:
-            values |= self.compute_loss(batch, outputs, loss_index)
-            values["loss"] = of_inputs.total + values["loss"]
-        return values
 
 
 def _schedule(settings: Pretraining, stage: Stage, epochs: int, steps: int) -> Schedule:

@@ -26,6 +26,7 @@ from cocon.training.initialise import initial_network
 from cocon.training.log import Reporter
 from cocon.training.loggers import Loggers
 from cocon.training.loop import RunContext
+from cocon.training.plugin_trainer import trainer_class
 from cocon.training.state import RunState
 from cocon.training.trainer import Trainer
 
@@ -89,7 +90,8 @@ def trial_trainer(
     queue = None
     if PRESETS[preset].queues:
         queue = ClipQueue(views, learning.network.features, pretraining.loss.queue)
-    trainer = Trainer(
+    loss = CoConLoss(pretraining.loss, preset, queue)
+    trainer = trainer_class(loss)(
         unsaved_run(world),
         {view: initial_network(view, learning.network, 0) for view in views},
         clips,
@@ -97,7 +99,7 @@ def trial_trainer(
         stage=getattr(pretraining, stage),
         epochs=1,
         settings=pretraining,
-        loss=CoConLoss(pretraining.loss, preset, queue),
+        loss=loss,
         stage_name=stage,
     )
     trainer.model.train()
@@ -134,11 +136,11 @@ def training(device: torch.device) -> list[Tensor]:
         return trainer, next(iter(trainer.loader))
 
     trainer, clips = tiny(amp="off", tf32=False)
-    trainer.training_step([clips], 0)["loss"].backward()
+    trainer.forward_backward(*trainer.parts_of([clips]))
     results = [torch.cat([p.grad.cpu().flatten() for p in trainer.parameters if p.grad is not None])]
     for optimiser in ("adam", "muon"):
         trainer, clips = tiny(optimiser=optimiser)
-        results.append(torch.tensor([trainer.optimiser_step([clips]).read()["loss"] for _ in range(2)]))
+        results.append(torch.tensor([trainer.training_step([clips]).read()["loss"] for _ in range(2)]))
     return results
 
 

@@ -1,52 +1,54 @@
-"""Divides held-out clips into the same batches after every epoch, whatever the number of processes."""
+"""Measures a loss on held-out clips, whose batches depend neither on the epoch nor on the processes."""
 
-from collections.abc import Iterator
-from dataclasses import dataclass
+import contextlib
+from collections.abc import Callable, Iterator, Sequence
+from functools import reduce
 from itertools import chain
 
-from cocon.data.clips import ClipDataset, Clips, Key
+import torch
+from torch import Tensor
+
+from cocon.data.clips import ClipDataset, Clips
 from cocon.data.loader import Loader, fixed_batches
+from cocon.machine.distributed import alone
+from cocon.training.loop import Loop
 from cocon.training.step import in_groups
 
+#: Returns the values of one loss, given its batches and its number.
+ValidationStep = Callable[[Sequence[Clips], int], dict[str, Tensor]]
 
-@dataclass(frozen=True)
-class ValidationBatches:
-    """The batches that one process validates.
 
-    Attributes:
-        clips: the held-out clips.
-        batch_size: the clips of a batch.
-        contrasted_batches: the batches of all processes that enter one loss.
-        positions: the places of this process's batches among them.
+@torch.no_grad()
+def validate(loop: Loop[Clips], clips: ClipDataset, validation_step: ValidationStep) -> dict[str, float]:
+    """Return the mean values of all losses of some clips, in evaluation mode.
+
+    All processes use the statistics of batch norm of the leading one, which are those that are stored.
     """
+    loop.world.share(loop.module.buffers())
+    loop.model.eval()
+    # With fewer videos than batches, every process evaluates all of them in one batch.
+    are_too_few = len(clips) < loop.batches_per_loss * loop.world.size
+    positions = range(1) if are_too_few else loop.positions
+    values_by_loss = []
+    for number, batches in enumerate(_batches_by_loss(loop, clips, positions)):
+        if loop.has_plugins:  # they may draw masks in evaluation too
+            loop.seed_globally("validation", number, positions[0])
+        with alone() if are_too_few else contextlib.nullcontext():
+            values_by_loss.append(validation_step(batches, number))
+    rows = [torch.stack([*values.values()]).double() for values in values_by_loss]
+    means = loop.world.mean(reduce(torch.add, rows) / len(rows))
+    return dict(zip(values_by_loss[0], means.tolist(), strict=True))
 
-    clips: ClipDataset
-    batch_size: int
-    contrasted_batches: int
-    positions: range
 
-    @property
-    def are_too_few(self) -> bool:
-        """Whether there are fewer videos than batches. Every process then takes all of them in one batch."""
-        return len(self.clips) < self.contrasted_batches
-
-    @property
-    def taken_positions(self) -> range:
-        """The positions of the batches that this process loads."""
-        return range(1) if self.are_too_few else self.positions
-
-    def by_loss(self, workers: int, *, pin: bool) -> Iterator[list[Clips]]:
-        """Yield the batches of each loss, loaded by at most so many processes, perhaps into pinned memory."""
-        keys_by_position = map(self._keys_at, self.taken_positions)
-        keys = list(chain.from_iterable(zip(*keys_by_position, strict=True)))
-        loader = Loader(self.clips, keys, workers=min(workers, len(keys)), pin=pin, once=True)
-        return in_groups(loader, len(self.taken_positions))
-
-    def _keys_at(self, position: int) -> list[list[Key]]:
-        return fixed_batches(
-            len(self.clips),
-            self.batch_size,
-            rank=position,
-            size=self.contrasted_batches,
-            per_video=self.clips.per_video,
+def _batches_by_loss(loop: Loop[Clips], clips: ClipDataset, positions: range) -> Iterator[list[Clips]]:
+    """Yield the batches that each loss has at these positions."""
+    all_positions = loop.batches_per_loss * loop.world.size
+    keys_by_position = [
+        fixed_batches(
+            len(clips), loop.batch_size, rank=position, size=all_positions, per_video=clips.per_video
         )
+        for position in positions
+    ]
+    keys = list(chain.from_iterable(zip(*keys_by_position, strict=True)))
+    loader = Loader(clips, keys, workers=min(loop.workers, len(keys)), pin=loop.switches.pinned, once=True)
+    return in_groups(loader, len(positions))

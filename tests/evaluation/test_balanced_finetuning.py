@@ -32,4 +32,4 @@ def test_the_rare_class_has_half_of_the_loss(
     trainer = ClassifierTrainer(context, classifier, clips, Finetune(), section="finetune", balanced=balanced)
     batch = default_collate([clips[0, number] for number in range(len(clips))])
     expected = -(1 - share_of_rare) * math.log(0.9) - share_of_rare * math.log(0.1)
-    assert trainer.training_step([batch], 0)["loss"].item() == pytest.approx(expected, rel=1e-4)
+    assert trainer.compute_loss(batch, 0)["loss"].item() == pytest.approx(expected, rel=1e-4)

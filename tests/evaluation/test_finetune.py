@@ -285,7 +285,7 @@ def test_interrupted_run_ends_with_the_same_bits(striped: Path, monkeypatch: pyt
     whole = _job(striped, folder="whole")
     finetune(whole, CPU)
     steps = []
-    take_step = ClassifierTrainer.optimiser_step
+    take_step = ClassifierTrainer.training_step
 
     def interrupted(self: ClassifierTrainer, batch: list[object]) -> StepValues:
         steps.append((self.epoch, self.step))
@@ -293,7 +293,7 @@ def test_interrupted_run_ends_with_the_same_bits(striped: Path, monkeypatch: pyt
             os.kill(os.getpid(), signal.SIGTERM)
         return take_step(self, batch)
 
-    monkeypatch.setattr(ClassifierTrainer, "optimiser_step", interrupted)
+    monkeypatch.setattr(ClassifierTrainer, "training_step", interrupted)
     job = _job(striped, folder="resumed")
     with pytest.raises(TrainingInterruptedError, match="SIGTERM in epoch 2 after step 2 of 3"):
         finetune(job, CPU)
@@ -316,7 +316,7 @@ def test_interruption_during_the_test_does_not_cost_the_training(
     log = job.output.with_suffix(".log.jsonl")
     assert not job.output.exists()
     assert len(read_log(next(job.state.glob("*/log.jsonl")))) == 3
-    monkeypatch.setattr(ClassifierTrainer, "optimiser_step", lambda *_: pytest.fail("trains again"))
+    monkeypatch.setattr(ClassifierTrainer, "training_step", lambda *_: pytest.fail("trains again"))
     assert finetune(job, CPU).n == 5
     assert len(read_log(log)) == 3
 

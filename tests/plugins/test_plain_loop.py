@@ -67,7 +67,7 @@ def test_pretraining(
     encoders = {view: in_training(trainer.networks[view].encoder.module) for view in VIEWS}
     term = deepcopy(trainer.module.terms[0].module)
     steps = []
-    spy(monkeypatch, "optimiser_step", lambda _, batches: steps.append(deepcopy(batches)))
+    spy(monkeypatch, "training_step", lambda _, batches: steps.append(deepcopy(batches)))
     trainer.fit()
 
     optimiser = adam(list(encoders.values()), RATE, term)

@@ -16,6 +16,7 @@ from cocon.shards import ShardSet
 from cocon.training.devices import World, world
 from cocon.training.pretrain import PretrainJob
 from cocon.training.state import RunState
+from cocon.training.validation import validate
 from tests.training.small import job_of, run, settings, silent_context, trainer_of
 
 # Adam turns the rounding of a tiny gradient into a whole step, so steps are kept small.
@@ -44,13 +45,13 @@ def first_step(dataset: Path, output: Path, here: World, case: str) -> dict[str,
     trainer = trainer_of(context, clips(16), chosen.network, chosen.pretraining, preset)
     # At the usual initial scale the first steps overflow, and are skipped.
     trainer.scaler = torch.amp.GradScaler("cpu", init_scale=8, enabled=trainer.scaler.is_enabled())
-    trainer.epoch = trainer.stage1_epochs
+    trainer.epoch = trainer.mining_starts_at
     batches = list(trainer.loader)[: trainer.accumulate * trainer.batches_per_loss]
     return {
-        "terms": trainer.optimiser_step(batches).read(),
+        "terms": trainer.training_step(batches).read(),
         "gradient": torch.cat([parameter.grad.flatten() for parameter in trainer.parameters]),
         "buffers": {name: buffer.clone() for name, buffer in trainer.module.named_buffers()},
-        "validation": [trainer.validate(clips(count))["loss"] for count in (3, 6)],
+        "validation": [validate(trainer, clips(count), trainer.validation_step)["loss"] for count in (3, 6)],
     }
 
 

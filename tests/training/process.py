@@ -17,7 +17,7 @@ import pytest
 import torch
 from torch import Tensor
 
-from cocon.data.clips import ClipDataset, Clips
+from cocon.data.clips import ClipDataset
 from cocon.registry.pretrainings import PRESETS
 from cocon.shards import ShardSet
 from cocon.training.devices import World, world
@@ -26,6 +26,7 @@ from cocon.training.pretrain import PretrainJob, PretrainSettings
 from cocon.training.state import RunState
 from cocon.training.step_values import TrainingDivergedError
 from cocon.training.trainer import Trainer
+from cocon.training.validation import validate
 from tests.counting import Collectives
 from tests.training.small import AS_ONE, job_of, run, settings, silent_context, spy, trainer_of
 
@@ -41,17 +42,17 @@ def first_steps(
     trainer.model.eval()
     first, second, *_ = trainer.loader
     with Collectives() as counting:
-        values = trainer.optimiser_step([first])
+        values = trainer.training_step([first])
     terms = values.read()
     parameters = dict(trainer.module.named_parameters())
     gradients = {name: p.grad.clone() for name, p in parameters.items() if p.grad is not None}
     if not trainer.world.leads:  # what other processes know of batch norm's statistics does not count
         for buffer in trainer.module.buffers():
             buffer.zero_()
-    validation = trainer.validate(clips)
-    trainer.epoch = trainer.stage1_epochs  # from here on views find positives
+    validation = validate(trainer, clips, trainer.validation_step)
+    trainer.epoch = trainer.mining_starts_at  # from here on views find positives
     trainer.model.eval()
-    next_terms = trainer.optimiser_step([second]).read()
+    next_terms = trainer.training_step([second]).read()
     calls = dict(counting.calls)
     return {
         "terms": terms, "gradients": gradients, "validation": validation, "next": next_terms, "calls": calls
@@ -71,22 +72,22 @@ def runs(dataset: Path, output: Path, settings: PretrainSettings, here: World) -
             os.kill(os.getpid(), signal.SIGTERM)  # one process alone is told
 
     with pytest.MonkeyPatch.context() as patch:
-        spy(patch, "optimiser_step", tell)
+        spy(patch, "training_step", tell)
         try:
             run(job("resumed"), here)
         except TrainingInterruptedError as error:
             rows["stopped"] = error.message
     rows["resumed"] = run(job("resumed"), here)
 
-    training_step = Trainer.training_step
+    compute_loss = Trainer.compute_loss
 
-    def poisoned(self: Trainer, batches: list[Clips], loss_index: int) -> dict[str, Tensor]:
-        values = training_step(self, batches, loss_index)
+    def poisoned(self: Trainer, *arguments: Any) -> dict[str, Tensor]:
+        values = compute_loss(self, *arguments)
         if last:
             values["loss"] = values["loss"] * torch.nan
         return values
 
-    with mock.patch.object(Trainer, "training_step", poisoned):
+    with mock.patch.object(Trainer, "compute_loss", poisoned):
         try:
             run(job("diverged"), here)
         except TrainingDivergedError as error:

@@ -25,6 +25,7 @@ from cocon.training.log import Reporter, Row
 from cocon.training.loggers import Loggers
 from cocon.training.loop import RunContext
 from cocon.training.network_file import EncoderInfo, load_network
+from cocon.training.plugin_trainer import trainer_class
 from cocon.training.pretrain import PretrainJob, PretrainSettings, pretrain
 from cocon.training.state import RunState
 from cocon.training.trainer import Trainer
@@ -96,7 +97,9 @@ def trainer_of(
     networks = {view: initial_network(view, network, 0) for view in clips[0, 0].views}
     queue = ClipQueue(networks, network.features, chosen.loss.queue) if PRESETS[preset].queues else None
     loss = CoConLoss(chosen.loss, preset, queue)
-    return Trainer(context, networks, clips, None, stage=chosen.stage2, epochs=3, settings=chosen, loss=loss)
+    return trainer_class(loss)(
+        context, networks, clips, None, stage=chosen.stage2, epochs=3, settings=chosen, loss=loss
+    )
 
 
 def info_of(job: PretrainJob, view: str = "rgb") -> EncoderInfo:
@@ -122,7 +125,7 @@ def interrupt(job: PretrainJob, steps: int, number: signal.Signals = signal.SIGT
             os.kill(os.getpid(), number)
 
     with pytest.MonkeyPatch.context() as patch:
-        spy(patch, "optimiser_step", tell)
+        spy(patch, "training_step", tell)
         with pytest.raises(TrainingInterruptedError, match=f"{number.name} .* state is saved") as error:
             run(job)
     assert "same command" in error.value.hint

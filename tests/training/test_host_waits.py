@@ -99,7 +99,7 @@ def losses(trainer: Optimisation[Any], steps: int = 2) -> list[float]:
     """Of steps on the first batch."""
     trainer.model.train()
     batch = next(iter(trainer.loader))  # type: ignore[attr-defined]
-    return [trainer.optimiser_step([batch]).read()["loss"] for _ in range(steps)]
+    return [trainer.training_step([batch]).read()["loss"] for _ in range(steps)]
 
 
 def counted(trainer: Optimisation[Any], batches: int = 1) -> Counting:
@@ -108,9 +108,9 @@ def counted(trainer: Optimisation[Any], batches: int = 1) -> Counting:
     loaded = iter(trainer.loader)  # type: ignore[attr-defined]
     windows = [[next(loaded) for _ in range(batches)] for _ in range(2)]
     with Counting():
-        first = trainer.optimiser_step(windows[0])
+        first = trainer.training_step(windows[0])
     with Counting() as counting:
-        trainer.optimiser_step(windows[1])
+        trainer.training_step(windows[1])
         first.read()
     return counting
 

@@ -1,6 +1,6 @@
 """The training loop with a problem whose gradients can be written down."""
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 from unittest.mock import DEFAULT, Mock, create_autospec
@@ -12,6 +12,7 @@ from torch.utils.data import Dataset
 
 from cocon.config.schema import Training
 from cocon.errors import CoConError
+from cocon.evaluation.finetune import ClassifierTrainer
 from cocon.training import checkpoints as module
 from cocon.training import switches
 from cocon.training.best_epoch import BestEpoch, load_best
@@ -45,9 +46,10 @@ class Line(Dataset[Points]):
 
 
 class Fit(Loop[Points]):
-    def training_step(self, batches: Sequence[Points], loss_index: int) -> dict[str, Tensor]:
-        (batch,) = batches
-        self.seed_globally("noise", self.epoch, loss_index)
+    training_step = ClassifierTrainer.training_step
+
+    def compute_loss(self, batch: Points, number: int) -> dict[str, Tensor]:
+        self.seed_globally("noise", self.epoch, number)
         with self.autocast():
             predicted = self.model(batch.x).squeeze(1).float()
         noise = 0.01 * torch.randn_like(batch.y)
@@ -106,7 +108,7 @@ def test_what_is_left_makes_a_smaller_step_with_its_own_mean(fit: Any) -> None:
     trainer = fit(20, batch=4, accumulate=2, epochs=1)
     assert trainer.steps == 3
     sizes, norms = [], []
-    take_step = trainer.optimiser_step
+    take_step = trainer.training_step
 
     def step(window: list[Points]) -> StepValues:
         sizes.append(len(window))
@@ -116,7 +118,7 @@ def test_what_is_left_makes_a_smaller_step_with_its_own_mean(fit: Any) -> None:
         norms.append((values.read()["gradient_norm"], alone.norm().item()))
         return values
 
-    trainer.optimiser_step = step
+    trainer.training_step = step
     (row,) = trainer.fit()
     assert sizes == [2, 2, 1]
     assert row["step"] == 3
@@ -132,9 +134,7 @@ def resumed_after_each_step(make: Callable[[], Fit], whole: Fit) -> Iterator[Fit
     for dies in range(1, whole.steps * whole.epochs):
         whole.state.remove()
         trainer = make()
-        trainer.optimiser_step = Mock(
-            wraps=trainer.optimiser_step, side_effect=[DEFAULT] * dies + [SystemExit]
-        )
+        trainer.training_step = Mock(wraps=trainer.training_step, side_effect=[DEFAULT] * dies + [SystemExit])
         with pytest.raises(SystemExit):
             trainer.fit()
         resumed = make()
@@ -203,12 +203,12 @@ def test_the_state_of_another_implementation_of_adam_is_taken_over(fit: Any) -> 
     fused, usual = fit(), fit()
     fused.optimiser = torch.optim.Adam(fused.parameters, fused=True)
     for trainer in (fused, usual):
-        trainer.optimiser_step([next(iter(trainer.loader))]).read()
+        trainer.training_step([next(iter(trainer.loader))]).read()
     state = fused.optimiser.state_dict()
     assert state["param_groups"][0]["fused"]
     usual.load_optimiser(state)
     assert not usual.optimiser.param_groups[0]["fused"]
-    usual.optimiser_step([next(iter(usual.loader))]).read()
+    usual.training_step([next(iter(usual.loader))]).read()
     assert usual.optimiser.state_dict()["state"][0]["step"] == 2
 
 
@@ -225,7 +225,7 @@ def test_a_step_is_read_when_the_next_one_is_under_way(fit: Any, monkeypatch: An
     """So a GPU has work while the host waits; the last one of an epoch is read before it is measured."""
     course: list[tuple[str, int]] = []
     trainer = fit(epochs=2)
-    take_step, read, evaluate = trainer.optimiser_step, StepValues.read, trainer.evaluate
+    take_step, read, evaluate = trainer.training_step, StepValues.read, trainer.evaluate
 
     def launched(window: list[Points]) -> StepValues:
         course.append(("launched", trainer.step + 1))
@@ -240,7 +240,7 @@ def test_a_step_is_read_when_the_next_one_is_under_way(fit: Any, monkeypatch: An
         return evaluate()
 
     monkeypatch.setattr(StepValues, "read", noted)
-    trainer.optimiser_step, trainer.evaluate = launched, measured
+    trainer.training_step, trainer.evaluate = launched, measured
     trainer.fit()
     pairs = [entry for step in range(2, 6) for entry in (("launched", step), ("read", step - 1))]
     assert course == 2 * [("launched", 1), *pairs, ("read", 5), ("measured", 5)]
@@ -253,7 +253,7 @@ def test_the_step_that_diverged_is_named_and_nothing_after_it_is_kept(
     """Of 5 steps in an epoch, with a checkpoint after each; the next step may be under way by then."""
     monkeypatch.setattr(module, "perf_counter", iter(range(0, 10**9, 3600)).__next__)
     trainer = fit(keep_checkpoints=99)
-    take_step, taken = trainer.optimiser_step, list[list[str]]()
+    take_step, taken = trainer.training_step, list[list[str]]()
 
     def poisoned(window: list[Points]) -> StepValues:
         taken.append([name for batch in window for name in batch.video_id])
@@ -261,7 +261,7 @@ def test_the_step_that_diverged_is_named_and_nothing_after_it_is_kept(
             window = [batch._replace(y=batch.y * torch.nan) for batch in window]
         return take_step(window)
 
-    trainer.optimiser_step = poisoned
+    trainer.training_step = poisoned
     place = f"epoch {1 + (step - 1) // 5}, step {1 + (step - 1) % 5} "
     with pytest.raises(TrainingDivergedError, match=f"loss is not finite in {place}") as error:
         trainer.fit()
@@ -286,9 +286,9 @@ def test_waiting_for_data_is_told_once(fit: Any, caplog: Any, monkeypatch: Any) 
     trainer.reporter = Reporter("test")
     loads, steps = (
         create_autospec(Line.__getitem__, side_effect=Line.__getitem__),
-        Mock(wraps=trainer.optimiser_step),
+        Mock(wraps=trainer.training_step),
     )
-    trainer.optimiser_step = steps
+    trainer.training_step = steps
     monkeypatch.setattr(Line, "__getitem__", loads)
     monkeypatch.setattr(
         "cocon.training.meter.perf_counter", lambda: 0.9 * loads.call_count / 4 + 0.02 * steps.call_count**2
@@ -301,10 +301,10 @@ def test_waiting_for_data_is_told_once(fit: Any, caplog: Any, monkeypatch: Any) 
     assert "more jobs.finetune.workers " in warning
 
 
-@pytest.mark.parametrize(("where", "resumed"), [("training_step", (1, 2)), ("step", (0, 0))])
+@pytest.mark.parametrize(("where", "resumed"), [("compute_loss", (1, 2)), ("step", (0, 0))])
 def test_out_of_gpu_memory_names_the_key_and_keeps_whole_steps(fit: Any, where: str, resumed: Any) -> None:
     trainer = fit()
-    owner = trainer if where == "training_step" else trainer.optimiser
+    owner = trainer if where == "compute_loss" else trainer.optimiser
     faults = [DEFAULT] * 7 + [torch.OutOfMemoryError("CUDA out of memory")]
     setattr(owner, where, Mock(wraps=getattr(owner, where), side_effect=faults))
     with pytest.raises(CoConError, match=r"(?s)the GPU.* is out of memory.*lower test.batch_size .* is 4;"):

@@ -17,7 +17,7 @@ def stage(epochs: int) -> dict[str, int]:
 def trained_epochs(job: PretrainJob) -> list[int]:
     epochs = []
     with pytest.MonkeyPatch.context() as patch:
-        spy(patch, "optimiser_step", lambda trainer, _: epochs.append(trainer.epoch + 1))
+        spy(patch, "training_step", lambda trainer, _: epochs.append(trainer.epoch + 1))
         run(job)
     return epochs
 

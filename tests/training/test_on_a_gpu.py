@@ -50,11 +50,11 @@ def test_no_step_of_fine_tuning_synchronises(context: Any, optimiser: str) -> No
 def _no_wait(trainer: Any) -> None:
     trainer.model.train()
     loaded = in_groups(trainer.loader, trainer.batches_per_loss)
-    values = [trainer.optimiser_step(next(loaded)) for _ in range(2)]
+    values = [trainer.training_step(next(loaded)) for _ in range(2)]
     batches = next(loaded)
     torch.cuda.set_sync_debug_mode("error")
     try:
-        values.append(trainer.optimiser_step(batches))
+        values.append(trainer.training_step(batches))
     finally:
         torch.cuda.set_sync_debug_mode("default")
     assert all(torch.tensor(step.read()["loss"]).isfinite() for step in values)

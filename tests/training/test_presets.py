@@ -73,7 +73,7 @@ def test_an_odd_batch_does_not_hold_pairs(together: Job) -> None:
 def test_every_video_is_seen_with_two_clips(together: Job, monkeypatch: pytest.MonkeyPatch) -> None:
     """As many clips and steps as with one clip per video; two epochs show every video once."""
     seen: list[Any] = []
-    spy(monkeypatch, "training_step", lambda trainer, batches, loss_index: seen.extend(batches))
+    spy(monkeypatch, "training_step", lambda trainer, batches: seen.extend(batches))
     run(together("nce", stage1={"epochs": 1}, stage2={"epochs": 1, "batch_size": 8}))
     batches, clips = [batch.video_id for batch in seen], [batch.views["rgb"] for batch in seen]
     assert [len(batch) for batch in batches] == [8] * 4

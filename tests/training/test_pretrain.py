@@ -70,7 +70,7 @@ def test_muon_takes_orthogonal_steps_and_resumes(job: Job, monkeypatch: pytest.M
         weight = next(weight for weight in trainer.module.parameters() if weight.dim() > 1)
         weights_OI.append(weight.detach().flatten(1).clone())
 
-    spy(monkeypatch, "optimiser_step", note_first_convolution)
+    spy(monkeypatch, "training_step", note_first_convolution)
     rows = assert_resumes(job(optimiser="muon"), 5)
     step_OI = weights_OI[1] - weights_OI[0]
     singular_values = torch.linalg.svdvals(step_OI)
