@@ -1,5 +1,9 @@
 """L_cpc: the contrastive loss of dense predictive coding, within one view.
 
+With a row for each prediction in p, and for its target in z, it equals::
+
+    F.cross_entropy(p @ z.T / temperature, torch.arange(len(p)))
+
 Source: Han et al. 2019, arXiv 1909.04656; Rai et al. 2021, arXiv 2104.14764.
 
 Its cross-entropy, which the InfoNCE between views uses too, never stores all scores.

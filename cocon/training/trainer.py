@@ -1,7 +1,8 @@
 """The steps of a pretraining. Begin with :meth:`Trainer.training_step`, which ``loop.py`` calls.
 
-The probe, the warning of collapse and the choice of the best epoch are callbacks, each in a file of its own.
-What plugins add to the loss is in ``plugin_trainer.py``.
+``step.py`` has the methods that it inherits for accumulating gradients and updating the weights. The probe,
+the warning of collapse and the choice of the best epoch are callbacks, each in a file of its own. What
+plugins add to the loss is in ``plugin_trainer.py``.
 """
 
 import contextlib
@@ -77,11 +78,10 @@ class Trainer(Loop[Clips]):
         self.validation = validation
         self.augmenter = Augmenter(settings.augmentation, self.clip)
 
-        contrasted_clips = stage.contrasted_clips(world.size)
-        batches_per_loss = contrasted_clips // (stage.batch_size * world.size)
+        contrasted_clips = stage.contrasted_clips(world.size)  # of all processes, such as 64
+        contrasted_batches = contrasted_clips // stage.batch_size
         steps = steps_per_epoch(len(train), contrasted_clips, accumulate=stage.accumulate)
-        self.mining_starts_at = settings.stage1.whole_epochs(steps)  # an epoch; only CoCLR mines positives
-        module = prepare_networks(context, networks, loss, settings, self.clip, batches_per_loss * world.size)
+        module = prepare_networks(context, networks, loss, settings, self.clip, contrasted_batches)
         batch_bytes = stage.batch_size * clip_bytes(self.clip, networks)
         super().__init__(
             context,
@@ -92,13 +92,15 @@ class Trainer(Loop[Clips]):
             schedule=_schedule(settings, stage, epochs, steps),
             batch_size=stage.batch_size,
             accumulate=stage.accumulate,
-            batches_per_loss=batches_per_loss,
+            batches_per_loss=contrasted_batches // world.size,
             workers=number_of_workers(settings.workers, world.device, batch_bytes),
             per_video=train.per_video,
             runs=_recording_runs(train, stage.batch_size, loss.recordings_per_batch),
             stage_name=stage_name,
             callbacks=callbacks,
         )
+        # CoCLR mines positives only after as many epochs as stage 1 has.
+        self.mining_starts_at = settings.stage1.whole_epochs(steps)
 
     # ------------------------------------------------------------------------------------ a step
 
@@ -120,7 +122,7 @@ class Trainer(Loop[Clips]):
             values = self.compute_loss(batch, outputs, part.number)
             self.backward(values["loss"], part)
         else:
-            # The same by gradient caching, which has only one batch in the memory at a time.
+            # The same by gradient caching, with one batch in the memory at a time: the paper's run on a GPU.
             augmentations = [
                 partial(self.augment, batch, part.number, position)
                 for batch, position in zip(part.batches, self.positions, strict=True)
