@@ -148,7 +148,7 @@ def test_bars_and_messages_between_them(
         for _ in progress_of(iter("ab"), 2, RENDERING):
             logging.getLogger("cocon.x").warning("between")
     written = capsys.readouterr().err
-    assert ("rendering clips" in written) == shown
+    assert ("0/2 clips" in written) == shown
     assert written.count("warning: between\n") == 2
     assert not re.search(r"clips[^\r]*warning", written), "the bar is taken away before"
 
