@@ -17,10 +17,11 @@ pytestmark = [pytest.mark.slurm, pytest.mark.timeout(3000)]
 
 PREDICT = "predict archive/ --model model --timeline --device cpu --threads 1 --summary"
 ON_THE_CLUSTER = ("bouts.csv", "--workflow-profile", "slurm")
-#: A plugin with which the first job gets no further than its third video.
+#: A plugin with which one job gets no further than its third video. The link slow_job names its number.
 SLOW_NODE = """
+import contextlib
+import os
 import time
-from pathlib import Path
 
 from cocon.inference.archive.kept import KeptResults
 
@@ -29,9 +30,10 @@ keep = KeptResults.keep
 
 def keep_slowly(self, video, entry):
     keep(self, video, entry)
-    if len(self.names) == 3 and not Path("was_slow").exists():
-        Path("was_slow").touch()
-        time.sleep(3600)
+    if len(self.names) == 3:
+        with contextlib.suppress(FileExistsError):
+            os.symlink(os.environ["SLURM_JOB_ID"], "slow_job")
+            time.sleep(3600)
 
 
 KeptResults.keep = keep_slowly
@@ -70,6 +72,15 @@ class Lab:
         streams = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}
         return subprocess.Popen(command, cwd=self.folder, env=self.cluster.environment, **streams)
 
+    def start_with_a_slow_job(self) -> tuple[subprocess.Popen[str], str]:
+        """Return the command on the cluster and the number of a job, once that has come to a standstill."""
+        (self.folder / "slow_node.py").write_text(SLOW_NODE)
+        process = self.start(*ON_THE_CLUSTER, "--plugin", "slow_node.py")
+        link = self.folder / "slow_job"
+        wait_until(lambda: link.is_symlink() or process.poll() is not None, "the first results", 600)
+        assert link.is_symlink(), process.communicate()[0]
+        return process, link.readlink().name
+
     def sent(self, state: str = "all") -> list[str]:
         rows = (line.split() for line in self.cluster.jobs("%i %Z", state))
         return [number for number, folder in rows if folder == str(self.kept / "jobs")]
@@ -93,10 +104,9 @@ def test_a_job_is_killed_and_recordings_are_added(repository: Path, cluster: Clu
     write_recordings(tmp_path, range(200))
     write_profile(repository, tmp_path, {})
 
-    process = lab.start(*ON_THE_CLUSTER)
-    wait_until(lambda: len(lab.files_with_times()) > 48 or process.poll(), "some results of each job", 600)
+    process, slow_job = lab.start_with_a_slow_job()
     before_the_kill = lab.files_with_times()
-    cluster.ask("scancel", "--signal=KILL", "--full", lab.sent("running")[0])
+    cluster.ask("scancel", "--signal=KILL", "--full", slow_job)
     output = finish(process)
     assert "200 videos, 4 min 40 s: 3 jobs with 1 thread" in output
     assert len(output.splitlines()) < 50
@@ -117,13 +127,12 @@ def test_a_job_that_reaches_its_time_limit_resumes(
     lab = Lab(tmp_path, cluster)
     write_recordings(tmp_path, range(6))
     write_profile(repository, tmp_path, {"set-resources": {"predict": {"runtime": 1}}})
-    (tmp_path / "slow_node.py").write_text(SLOW_NODE)
 
-    process = lab.start(*ON_THE_CLUSTER, "--plugin", "slow_node.py")
-    wait_until(lambda: (tmp_path / "was_slow").exists() or process.poll(), "the first results", 600)
+    process, slow_job = lab.start_with_a_slow_job()
     before_the_limit = lab.files_with_times()
     finish(process)
-    assert len(lab.sent("timeout")) == len(lab.sent("completed")) == 1
+    assert lab.sent("timeout") == [slow_job]
+    assert len(lab.sent("completed")) == 1
     assert len(before_the_limit) == 3
     assert before_the_limit < lab.files_with_times()
     assert lab.has_the_table_of_one_machine()
