@@ -84,10 +84,15 @@ def test_no_job_on_100_000_clips_asks_for_more_than_16_gb() -> None:
 
 
 def test_requests_lie_above_the_peaks_of_the_benchmark() -> None:
-    """The peaks are those of `benchmarks.scaling --stored`: of the model, and of the audit."""
+    """The peaks are those of `benchmarks.scaling --stored`, whose views are about as wide as MobileNet."""
     assert 1579 < needs_of(3000).model_mb("mine") < 2 * 1579
     assert needs_of(3000).report_mb("mine") > 1149
-    assert needs_of(100_000).report_mb("mine") > 1894
+    many = needs_of(100_000)
+    assert many.report_mb("mine") > 1894
+    assert many.model_mb("mine") > 4114
+    assert many.classifier_mb("mine") > 6124
+    assert many.classifier_mb("mine", "mobilenet") > 2459
+    assert many.features_mb("mine", "mobilenet") > 5669
 
 
 def test_a_long_job_gets_its_time_unless_the_user_limits_it() -> None:
