@@ -250,7 +250,7 @@ class CoConLoss:
 
     @property
     def plugin_encodes(self) -> bool:
-        """Whether there is such a term, which only a plugin has."""
+        """Whether a plugin's term encodes the clips itself."""
         return bool(self.of_batch)
 
     def reads_outputs(self, views: int) -> bool:

@@ -183,7 +183,7 @@ class Loop(Optimisation[BatchT]):
 
     @property
     def learning_rate(self) -> float:
-        """That of the last step."""
+        """The learning rate of the last step."""
         return float(self.optimiser.param_groups[0]["lr"])
 
     def evaluate(self) -> Row:

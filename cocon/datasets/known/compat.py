@@ -29,14 +29,14 @@ def has_notes(results: Path) -> bool:
 
 
 def read_notes(results: Path) -> VideoNotes:
-    """Read that file. The notes are empty if it is missing or damaged."""
+    """Read the separate file of notes. They are empty if it is missing or damaged."""
     with suppress(*UNREADABLE_JSON):
         return VideoNotes.from_json(read_json(results / _NOTES))
     return VideoNotes()
 
 
 def remove_notes(results: Path) -> None:
-    """Delete that file, once the ledger holds its notes."""
+    """Delete the separate file of notes, once the ledger holds them."""
     (results / _NOTES).unlink(missing_ok=True)
 
 
