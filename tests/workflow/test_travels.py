@@ -13,6 +13,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
+import psutil
 import pytest
 from hypothesis import HealthCheck, Phase, seed, settings
 from hypothesis import strategies as st
@@ -29,6 +30,7 @@ from cocon.config.load import load_config
 from cocon.datasets.manifest import TRAIN
 from cocon.datasets.registry import list_videos
 from cocon.shards import Shard
+from tests.slurm.cluster import wait_until
 from tests.tiny import RECIPE, own_videos
 from tests.workflow.conftest import (
     FEW_VIDEOS,
@@ -105,6 +107,11 @@ class Travelling(Workflow):
         output = self.run(self.target)
         assert not [path for path in self.files() if path.stat().st_mtime_ns < before.get(path, 0)]
         return output
+
+
+def is_worked_in(folder: Path) -> bool:
+    """Return whether any process has this working folder."""
+    return any(process.info["cwd"] == str(folder.resolve()) for process in psutil.process_iter(["cwd"]))
 
 
 class Travels(RuleBasedStateMachine):
@@ -244,6 +251,7 @@ class Travels(RuleBasedStateMachine):
                     os.killpg(run.pid, signal.SIGKILL)
                     break
         assert run.returncode == -signal.SIGKILL, "".join(lines)
+        wait_until(lambda: not is_worked_in(project.folder), "the jobs to end with their run")
         self.copy_in_any_order(dice, is_run_early=False, moves_results=False)
         planned = jobs_in(self.project.run_without_dating_back())
         assert not planned.keys() & {"extract", "pretrain_stage1"}

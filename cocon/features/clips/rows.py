@@ -5,6 +5,7 @@ Axes: N videos, R of them that are asked for, D features.
 
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from typing import TypeAlias
 
 import numpy as np
 
@@ -37,7 +38,7 @@ class LazyRows:
         return x_RD
 
 
-Rows = np.ndarray | LazyRows
+Rows: TypeAlias = np.ndarray | LazyRows
 """A matrix of which only the length, the shape and chosen rows may be used."""
 
 
