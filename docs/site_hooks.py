@@ -22,6 +22,7 @@ ROOT_FILES = {
     "cocon/losses/cpc.py": "cocon/losses/cpc.py",
     "cocon/losses/sync.py": "cocon/losses/sync.py",
     "cocon/losses/sim.py": "cocon/losses/sim.py",
+    "cocon/training/trainer.py": "cocon/training/trainer.py",
     "workflow/rules/extraction.smk": "workflow/rules/extraction.smk",
     "workflow/rules/encoders.smk": "workflow/rules/encoders.smk",
     "workflow/rules/evaluation.smk": "workflow/rules/evaluation.smk",
