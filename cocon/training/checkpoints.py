@@ -15,7 +15,8 @@ from cocon.training.log import Reporter
 from cocon.training.state import RunState
 
 Checkpoint = dict[str, Any]
-#: The least seconds between those of two epochs, since writing one takes as long as an epoch of few videos.
+#: The checkpoints of two epochs are at least so many seconds apart, since writing one takes as long as an
+#: epoch of few videos.
 _APART = 60.0
 
 

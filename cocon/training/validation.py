@@ -26,11 +26,12 @@ def validate(loop: Loop[Clips], clips: ClipDataset, validation_step: ValidationS
     """
     loop.world.share(loop.module.buffers())
     loop.model.eval()
+    contrasted_batches = loop.batches_per_loss * loop.world.size
     # With fewer videos than batches, every process evaluates all of them in one batch.
-    are_too_few = len(clips) < loop.batches_per_loss * loop.world.size
+    are_too_few = len(clips) < contrasted_batches
     positions = range(1) if are_too_few else loop.positions
     values_by_loss = []
-    for number, batches in enumerate(_batches_by_loss(loop, clips, positions)):
+    for number, batches in enumerate(_batches_by_loss(loop, clips, positions, contrasted_batches)):
         if loop.has_plugins:  # they may draw masks in evaluation too
             loop.seed_globally("validation", number, positions[0])
         with alone() if are_too_few else contextlib.nullcontext():
@@ -40,12 +41,13 @@ def validate(loop: Loop[Clips], clips: ClipDataset, validation_step: ValidationS
     return dict(zip(values_by_loss[0], means.tolist(), strict=True))
 
 
-def _batches_by_loss(loop: Loop[Clips], clips: ClipDataset, positions: range) -> Iterator[list[Clips]]:
-    """Yield the batches that each loss has at these positions."""
-    all_positions = loop.batches_per_loss * loop.world.size
+def _batches_by_loss(
+    loop: Loop[Clips], clips: ClipDataset, positions: range, contrasted_batches: int
+) -> Iterator[list[Clips]]:
+    """Yield the batches that each loss has at these positions, among the ``contrasted_batches`` of all."""
     keys_by_position = [
         fixed_batches(
-            len(clips), loop.batch_size, rank=position, size=all_positions, per_video=clips.per_video
+            len(clips), loop.batch_size, rank=position, size=contrasted_batches, per_video=clips.per_video
         )
         for position in positions
     ]

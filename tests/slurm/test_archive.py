@@ -47,7 +47,7 @@ def write_recordings(folder: Path, days: range) -> None:
 
 
 def write_profile(repository: Path, folder: Path, further_keys: Mapping[str, Any]) -> None:
-    """The shipped profile, with a patience that suits tests, and its file of partitions."""
+    """Write the shipped profile, with a patience that suits tests, and its file of partitions."""
     shutil.copytree(repository / "profiles/slurm", folder / "profiles/slurm")
     file = folder / "profiles/slurm/config.yaml"
     changes = {

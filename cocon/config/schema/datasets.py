@@ -48,10 +48,10 @@ COMMON = "common"
 ALL = "all"
 #: The names of motifs have two digits, so that they sort by their number.
 MOST_MOTIFS = 99
-#: The ledger among the results of a data set; see cocon.datasets.known.
-KNOWN_FILES = "known_files.json"
 #: New projects get this number of motifs. The report has a colour for each of them.
 USUAL_MOTIFS = 12
+#: The ledger among the results of a data set; see cocon.datasets.known.
+KNOWN_FILES = "known_files.json"
 VIDEOS_COME_FIRST = "where there are videos, they are the dataset, and tracks or sensors are its views"
 
 

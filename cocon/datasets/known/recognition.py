@@ -32,7 +32,7 @@ class SeenFile:
 
     @property
     def name(self) -> str:
-        """Its name without the folders."""
+        """The name of the file, without its folders."""
         return self.video.rpartition("/")[2]
 
 
