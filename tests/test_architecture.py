@@ -29,6 +29,7 @@ ALLOWED_BY_EXTRACTORS = {
     "cocon.machine.gpu_check",
     "cocon.machine.host",
     "cocon.machine.onnx_session",
+    "cocon.migrations",
     "cocon.registry.backends",
     "cocon.registry.costs",
     "cocon.registry.parts",
@@ -74,6 +75,8 @@ PIPELINE = (
 TIMELINES = ("timelines",)
 USING_A_MODEL = ("inference", "labelling", "api", "cocon")
 LAYERS = (*PIPELINE, *TIMELINES, *USING_A_MODEL)
+#: This package is in no layer: each of its modules stands beside the code that opens its format.
+MIGRATIONS = "migrations"
 LAYER = {package: number for number, layer in enumerate(LAYERS) for package in layer.split()}
 
 #: The files outside of ``compat`` and the schema that may say "legacy".
@@ -120,6 +123,8 @@ def upward(folder: Path) -> list[str]:
             parts = Path(where.partition(":")[0]).with_suffix("").parts
             importer = package_of(".".join(parts).removesuffix(".__init__"), folder)
             imported = package_of(name, folder)
+            if MIGRATIONS in (importer, imported):
+                continue
             if importer != imported and LAYER[importer] <= LAYER[imported]:
                 lies = "above" if LAYER[importer] < LAYER[imported] else "in the same layer"
                 found.append(f"{where} imports {name}, which lies {lies}")
@@ -130,7 +135,7 @@ def test_every_package_is_in_one_layer(repository: Path) -> None:
     parts = {path.stem for path in (repository / "cocon").iterdir() if path.suffix == ".py"}
     parts |= {path.parent.name for path in (repository / "cocon").glob("*/__init__.py")}
     assert sorted(name for layer in LAYERS for name in layer.split() if "." not in name) == sorted(
-        parts - {"__init__"} | {"cocon"}
+        parts - {"__init__", MIGRATIONS} | {"cocon"}
     )
 
 
@@ -186,7 +191,7 @@ def test_switches_are_named_after_what_they_do(repository: Path) -> None:
     saying = set()
     for path in (*repository.glob("cocon/**/*.py"), *repository.glob("view_extractors/**/*.py"), *RULE_FILES):
         file = path.relative_to(repository)
-        knows_releases = "compat" in file.with_suffix("").parts or file.is_relative_to("cocon/config/schema")
+        knows_releases = {"compat", MIGRATIONS, "schema"} & set(file.with_suffix("").parts)
         if not knows_releases and "legacy" in path.read_text().lower():
             saying.add(file.as_posix())
     assert saying == SAYS_LEGACY

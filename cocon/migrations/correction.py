@@ -1,0 +1,66 @@
+"""What a correction is: a mended fault, and a test of whether it has touched a stored result."""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from cocon.config.schema import Config, Dataset
+
+
+def number(release: str) -> tuple[int, ...]:
+    """Convert a release to a tuple of integers, by which 0.10.0 sorts after 0.9.0."""
+    return tuple(map(int, str(release).split(".")))
+
+
+@dataclass(frozen=True)
+class StoredResult:
+    """A finished result of a project that is being upgraded.
+
+    Attributes:
+        config: the project's settings.
+        dataset: the name of the result's data set.
+        name: its path below the data set's results, such as ``shards/rgb/00000.h5``.
+        made_with: the settings in its record by dotted key, as its release has written them. Among them is
+            the ``version`` of its stage.
+        release: the release with which the data set was begun. The result may be of a later one.
+    """
+
+    config: Config
+    dataset: str
+    name: str
+    made_with: Mapping[str, Any]
+    release: str
+
+    @property
+    def path(self) -> Path:
+        """The result's file or folder. A shard in a bucket is not there."""
+        return self.config.results / self.dataset / self.name
+
+    @property
+    def section(self) -> Dataset:
+        """The settings of its data set."""
+        return self.config.datasets[self.dataset]
+
+    def began_before(self, release: str) -> bool:
+        """Return whether its data set was begun before a release, and so has had the earlier behaviour."""
+        return number(self.release) < number(release)
+
+
+@dataclass(frozen=True)
+class Correction:
+    """A fault that a release has mended.
+
+    Attributes:
+        release: the first release that corrects finished results. A project is examined once, when that
+            release or a later one first opens it.
+        reason: what was wrong, which the plan prints after the name of the result.
+        touches: whether the fault has touched a result. The jobs that read the result follow by themselves.
+        touches_answers: whether it has touched the answers of the saved model with this ``model.json``, which
+            is given as stored. An archive then computes its kept results again.
+    """
+
+    release: str
+    reason: str
+    touches: Callable[[StoredResult], bool]
+    touches_answers: Callable[[Mapping[str, Any]], bool] = lambda model: False

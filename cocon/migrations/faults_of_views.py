@@ -1,0 +1,5 @@
+"""The corrections of how views were extracted from videos."""
+
+from cocon.migrations.correction import Correction
+
+CORRECTIONS: tuple[Correction, ...] = ()
