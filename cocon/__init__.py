@@ -14,10 +14,8 @@ from __future__ import annotations
 
 import importlib
 import os
-import sys
 from typing import TYPE_CHECKING, Any
 
-from cocon.compat.names import FormerModules
 from cocon.versions import __version__
 
 if TYPE_CHECKING:
@@ -52,9 +50,6 @@ os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", "4")  # spin for 2^4 cycles; th
 # Nothing but a stated download leaves the machine. Both libraries read these when they are imported.
 os.environ.setdefault("ORT_DISABLE_TELEMETRY", "1")
 os.environ.setdefault("HF_HUB_DISABLE_TELEMETRY", "1")
-
-# This finder must come first, or a module of a renamed package would be imported a second time.
-sys.meta_path.insert(0, FormerModules())
 
 
 def __getattr__(name: str) -> Any:

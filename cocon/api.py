@@ -27,7 +27,7 @@ from cocon.datasets.labels.reader import LabelReader
 from cocon.datasets.labels.sets import SEPARATOR, cell_of, indicators
 from cocon.datasets.labels.values import per_video
 from cocon.datasets.manifest import Video
-from cocon.errors import CheckpointError, ConfigError, DatasetError
+from cocon.errors import ConfigError, DatasetError
 from cocon.inference.adaptation.adapt import adapt_model
 from cocon.inference.embedding import space_of_model
 from cocon.inference.explanation.explain import explain
@@ -58,6 +58,7 @@ from cocon.inference.views.extraction import Machine
 from cocon.inference.views.published import published_features
 from cocon.installation import require_training
 from cocon.machine.host import available_cores
+from cocon.migrations import pickles
 from cocon.registry.published_models import DEFAULT_TEXT_MODEL
 from cocon.registry.views import ENSEMBLE
 from cocon.text.terminal import printable
@@ -67,6 +68,7 @@ from cocon.workflow.records.times import ResultTimes
 from cocon.workflow.setup.fit import origin_of, trained
 
 log = logging.getLogger(__name__)
+pickles.register_stored_modules()
 
 _TABLE = "a table must be given with a folder, and without y"
 
@@ -420,7 +422,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             each with its ``value``, ``low`` and ``high``; ``map_without_none`` leaves out clips without any.
             ``learned`` counts the videos, or with a ``table`` the seconds, that the model was fitted on, and
             ``others`` has the figures of the rest, or None if nothing is left. Both are None for a model
-            from before 0.14.0, which does not know its training videos.
+            that does not know its training videos.
 
         Examples:
             >>> metrics = cocon.load("run/results/videos/model").evaluate("new/", ["jump", "jump"])
@@ -706,14 +708,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         return tags
 
     def __setstate__(self, state: dict[str, Any]) -> None:
-        state = {"interpreters": None, "model_views": None} | state
-        folder = state.pop("folder_", None)  # a pickle of 0.5.0 only names it
-        super().__setstate__(state)
-        if not folder:
-            return
-        self._open(folder, self._labels.values())
-        if self._model.config.checksum != state["_checksum"]:
-            raise CheckpointError(f"{folder} holds a different model from the pickled one", "fit it again")
+        super().__setstate__(pickles.upgraded_state(state))
 
     @property
     def _model(self) -> Model:

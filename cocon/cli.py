@@ -2,14 +2,12 @@
 
 import argparse
 import importlib
-import logging
 import os
 from collections.abc import Sequence
 
 from cocon import system
 from cocon.commands.arguments import with_joined_model_names
 from cocon.commands.plugin_option import add_plugin_option, load_for_command, without_plugin_option
-from cocon.compat.names import typed_today
 from cocon.errors import CoConError
 from cocon.files.addresses import Address, without_secrets
 from cocon.machine.exit_status import EXIT_STATUS, run
@@ -17,8 +15,6 @@ from cocon.registry.commands import DAILY_USE, DATA_AND_HARDWARE, WORKFLOW_STEPS
 from cocon.text.messages import Parser, of_command
 from cocon.text.repeated_options import uses_of_options, warn_of_replaced
 from cocon.versions import __version__
-
-log = logging.getLogger(__name__)
 
 _ABOUT = "CoCon: action recognition, timelines and search, learned from your own videos."
 #: The commands that work on Windows too.
@@ -85,8 +81,7 @@ def _with_hidden_secrets(arguments: Sequence[str], chosen: str | None) -> list[s
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run one command and return its exit status, see :data:`cocon.machine.exit_status.EXIT_STATUS`."""
-    arguments, notes = typed_today(system.typed_arguments() if arguments is None else arguments)
-    arguments = with_joined_model_names(arguments)
+    arguments = with_joined_model_names(system.typed_arguments() if arguments is None else arguments)
     # -v and -q may stand before the command.
     first = next((argument for argument in arguments if not argument.startswith("-")), None)
     chosen = first if first in all_commands() else None
@@ -107,8 +102,6 @@ def main(arguments: Sequence[str] | None = None) -> int:
         elif others := without_plugin_option(args.command, others):
             parser.error(f"unrecognized arguments: {' '.join(others)}")
         with of_command(args, f"cocon {__version__}", arguments):
-            for note in notes:
-                log.warning(note)
             warn_of_replaced(uses_of_options(parser, arguments))
             try:
                 args.run(args)

@@ -159,12 +159,6 @@ def test_a_pickle_holds_the_model(model: cocon.VideoClassifier) -> None:
             assert [segment.label for segment in loaded.timeline("match.mp4")] == [10, 9]
     finally:
         Path("away").rename("run")
-    former = model.get_params() | {"folder_": model.folder_, "_labels": {"10": 10, "9": 9}}
-    del former["model_views"]
-    loaded = cocon.VideoClassifier.__new__(cocon.VideoClassifier)
-    loaded.__setstate__(former | {"_checksum": model._model.config.checksum})
-    assert loaded.classes_.tolist() == [9, 10], "a pickle of 0.5.0 names the folder"
-    assert loaded.get_params()["model_views"] is None
 
 
 @pytest.mark.e2e

@@ -13,7 +13,6 @@ import pytest
 from tests.conftest import RULE_FILES
 
 ALLOWED_BY_EXTRACTORS = {
-    "cocon.compat.names",
     "cocon.config.load",
     "cocon.config.merged",
     "cocon.config.schema",
@@ -152,7 +151,6 @@ def test_the_pipeline_names_the_other_parts_only_as_plugins(repository: Path) ->
     naming = {str(file.relative_to(repository)) for file in files if other_part.search(file.read_text())}
     assert naming == {
         "cocon/registry/plugins.py",
-        "cocon/compat/names.py",
         "cocon/registry/protocols.py",  # config.yaml names the protocol `segmentation`
     }
 

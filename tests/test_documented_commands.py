@@ -28,7 +28,6 @@ from snakemake.cli import get_argument_parser
 
 import cocon.cli
 import view_extractors.cli
-from cocon.compat.names import typed_today
 from cocon.config import flat
 from cocon.config.ignored import notices
 from cocon.config.load import load_settings
@@ -133,9 +132,8 @@ def wrong_with(command: str) -> object:
             others = cocon.cli.build_parser("run").parse_known_args(["run", *arguments])[1]
             return fault(get_argument_parser(), others)
         case ["cocon", *arguments]:
-            today = typed_today(arguments)[0]
-            name = next((word for word in today if not word.startswith("-")), None)
-            return fault(cocon.cli.build_parser(name), today)
+            name = next((word for word in arguments if not word.startswith("-")), None)
+            return fault(cocon.cli.build_parser(name), arguments)
         case ["view-extractors", *arguments]:
             return fault(view_extractors.cli._parser(), arguments)
         case ["snakemake", *arguments]:

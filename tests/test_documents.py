@@ -127,7 +127,6 @@ def test_the_messages_that_the_guide_explains_are_those_of_the_program(repositor
 
 
 def test_the_api_is_called_as_it_says(repository: Path) -> None:
-    """tests/releases/surface.py reads the names of the same page."""
     page = (repository / "docs" / "api.md").read_text()
     calls = re.findall(r"^\| `([\w.]+)` \| `(\w+\(.*?\))", page, re.M)
     assert calls

@@ -102,20 +102,6 @@ def test_extras_are_those_of_pyproject(requirements: dict[str, set[str]]) -> Non
     assert len(requirements[""]) == sum(extra == "" for extra in EXTRA_OF.values())
 
 
-def test_the_extra_of_the_first_release_installs_what_it_did(
-    repository: Path, requirements: dict[str, set[str]]
-) -> None:
-    """``pip install -e '.[blazepose]'`` was the whole way from videos to the page."""
-    extras = tomllib.loads((repository / "pyproject.toml").read_text())["project"]["optional-dependencies"]
-    (named,) = re.findall(r"^cocon\[([\w,]+)\]$", "\n".join(extras["blazepose"]), re.M)
-    found = requirements[""].union(*(requirements[extra] for extra in named.split(",")))
-    assert found >= {
-        *("ai-edge-litert", "av", "h5py", "jinja2", "libarchive-c", "lz4", "numba", "numpy", "pydantic"),
-        *("opencv-contrib-python-headless", "pygments", "pyyaml", "safetensors", "scikit-learn", "scipy"),
-        *("snakemake", "torch", "tqdm"),
-    }
-
-
 def test_every_import_belongs_to_a_part_of_the_installation(repository: Path) -> None:
     known = EXTRA_OF.keys() | OTHERS | sys.stdlib_module_names | {"cocon", "view_extractors"}
     for folder in ("cocon", "view_extractors"):

@@ -13,7 +13,6 @@ import cv2
 import numpy as np
 from pydantic import BaseModel
 
-from cocon.compat.names import in_module
 from cocon.shards.codecs import encode_as
 from cocon.shards.format import Codec, FileState
 from cocon.versions import extraction_version
@@ -250,9 +249,6 @@ class Extractor(ABC):
         :meth:`prepare` and :meth:`start` have set, and nothing that :meth:`process` changes.
         """
         return result
-
-
-__getattr__ = in_module(__name__)
 
 
 def network_key(extractor: Extractor) -> tuple[type[SharedNetwork], BaseModel | None] | None:

@@ -1,10 +1,8 @@
 """The extractor of each view and backend, from the table in :mod:`cocon.registry.backends`."""
 
 import importlib.util
-import warnings
 from pathlib import Path
 from pkgutil import resolve_name
-from typing import Any
 
 from cocon.config.load import parse_settings
 from cocon.config.schema import ViewExtraction
@@ -14,7 +12,6 @@ from cocon.errors import CoConError
 from cocon.files.hub import model_files
 from cocon.installation import PKG_RESOURCES, how_to_install
 from cocon.registry.backends import BACKENDS, Backend
-from cocon.registry.costs import LARGE_NETWORK
 from cocon.registry.published_models import PINNED, PUBLISHED, is_student, view_name
 from cocon.registry.views import view_named
 from view_extractors.base import Extractor, Resources
@@ -28,21 +25,6 @@ from view_extractors.published.video_extractor import PublishedVideo
 _ALSO_NEEDED = {"detectron2": ("model_zoo/model_zoo.py", "pkg_resources", PKG_RESOURCES)}
 """By package: one of its files, a module that some versions import there, and how to install that module."""
 
-_former: dict[str, dict[str, str]] = {}
-"""The deprecated table ``EXTRACTORS``, filled once a program asks for it; programs may add to it."""
-
-
-def __getattr__(name: str) -> Any:
-    if name != "EXTRACTORS":
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    if not _former:
-        warnings.warn(
-            f"{__name__}.EXTRACTORS is cocon.registry.backends.BACKENDS", FutureWarning, stacklevel=2
-        )
-        for view, backends in BACKENDS.items():
-            _former[view] = {backend.name: backend.path for backend in backends.values()}
-    return _former
-
 
 def backends_of(view: str) -> dict[str, Backend]:
     """Return the backends of a view by name.
@@ -52,13 +34,7 @@ def backends_of(view: str) -> dict[str, Backend]:
     """
     if view not in BACKENDS:
         raise CoConError(f"there is no view '{view}'", f"choose one of {', '.join(BACKENDS)}")
-    known = BACKENDS[view]
-    added = {
-        name: Backend(view, name, name, path, LARGE_NETWORK)
-        for name, path in _former.get(view, {}).items()
-        if name not in known or known[name].path != path
-    }
-    return known | added
+    return BACKENDS[view]
 
 
 def section_of(view: str) -> type[ViewExtraction]:

@@ -4,11 +4,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from statistics import mean
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 
-from cocon.compat.names import in_module
 from cocon.datasets.manifest import in_order
 from cocon.datasets.registry import SOURCES, source
 from cocon.errors import DatasetError
@@ -43,9 +42,6 @@ _IDENTITY = ["dataset", "pretraining", "view", "protocol", "split"]
 _FIGURES = ["top1", "ci95_low", "ci95_high", "coverage", "n", "chance", "seed"]
 #: Stored notes with this text are not shown, because the tables have the weights of the views.
 _VIEWS_OF_ENSEMBLE = ": the ensemble is of "
-
-if not TYPE_CHECKING:
-    __getattr__ = in_module(__name__)
 
 
 @dataclass(frozen=True)

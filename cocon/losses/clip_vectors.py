@@ -4,17 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from cocon.compat.names import in_module
 from cocon.losses.instances import instance_features
-
-if not TYPE_CHECKING:
-    __getattr__ = in_module(__name__)
 
 _EMPTY = -1  # marks an empty row
 

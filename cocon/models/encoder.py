@@ -4,16 +4,12 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from pkgutil import resolve_name
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from torch import Tensor, nn
 
-from cocon.compat.names import in_module
 from cocon.config.schema import Network
 from cocon.registry.encoders import ENCODERS
-
-if not TYPE_CHECKING:
-    __getattr__ = in_module(__name__)
 
 
 class EncoderNetwork(nn.Module, ABC):

@@ -7,16 +7,11 @@ documents of results, loss, plans, report, model card. Ours are also rows of the
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from cocon.compat.names import in_module
 from cocon.registry.parts import Part
-
-if not TYPE_CHECKING:
-    __getattr__ = in_module(__name__)
 
 RANDOM = "random"
 STAGE1 = "stage1"
@@ -283,20 +278,7 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
 """All methods by name, in the order of tables: untrained, the paper's ablation, and other baselines."""
 
 
-class Presets(dict[str, PretrainingMethod]):
-    """Methods by name. An assigned tuple of terms is converted to a method, with a warning."""
-
-    def __setitem__(self, name: str, method: PretrainingMethod | Sequence[str]) -> None:
-        if not isinstance(method, PretrainingMethod):
-            text = f"PRESETS['{name}'] is a PretrainingMethod(title, description, terms=...), not a tuple"
-            warnings.warn(text, FutureWarning, stacklevel=2)
-            method = PretrainingMethod(name, "", terms=tuple(method))
-        super().__setitem__(name, method)
-
-
-PRESETS = Presets(
-    {name: pretraining for name, pretraining in PRETRAININGS.items() if name not in (RANDOM, STAGE1)}
-)
+PRESETS = {name: pretraining for name, pretraining in PRETRAININGS.items() if name not in (RANDOM, STAGE1)}
 """The methods of stage 2, which trains all views together."""
 
 WITHOUT_STAGE1 = {name for name, preset in PRESETS.items() if preset.start == RANDOM}

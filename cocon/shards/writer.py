@@ -5,12 +5,10 @@ import json
 import logging
 import os
 import shutil
-import warnings
 import zlib
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict
-from operator import index
 from pathlib import Path
 from typing import Any, Self
 
@@ -53,8 +51,7 @@ class ShardWriter:
         codec: how frames are coded, see :data:`cocon.shards.format.Codec`. With ``dct`` new videos
             are JPEG, and those that exist are reused in either codec.
         sources: the state of every video's file by id, stored with it, so that work from another version of a
-            video is not reused; a missing entry means unknown. It can also be a list with size and
-            time (ns) of every file, or anything else that identifies their state.
+            video is not reused; a missing entry means unknown.
         remember: keep a hidden hard link to the shard, from which its successor can reuse videos.
         ahead: work ahead of another writer, which will :meth:`finish` the shard. The videos that the finished
             shard holds are left to that one, so that they do not take their space twice meanwhile.
@@ -68,7 +65,7 @@ class ShardWriter:
         video_ids: Sequence[str],
         parameters: dict[str, Any],
         codec: Codec,
-        sources: Mapping[str, FileState] | Any = None,
+        sources: Mapping[str, FileState] | None = None,
         remember: bool = False,
         ahead: bool = False,
     ) -> None:
@@ -81,12 +78,9 @@ class ShardWriter:
         self._codecs: set[str] = {"dct", "jpeg"} if codec == "dct" else {codec}
         self.parameters = parameters
         self.video_ids = list(video_ids)
-        states = _parse_sources(sources, video_ids)
+        states = sources or {}
         self._sources = {video_id: states.get(video_id, UNKNOWN) for video_id in video_ids}
         self._settings = dict[str, Any](version=VERSION, view=view, codec=codec, parameters=parameters)
-        if sources and not states:
-            # These sources cannot be assigned to single videos, so any change invalidates all work.
-            self._settings["sources"] = fingerprint(sources)
         self.work = work_folder(self.path)
         self._remembers = remember
         self._is_ahead = ahead
@@ -356,28 +350,6 @@ def differing(view: str, ours: Mapping[str, Any], theirs: Mapping[str, Any]) -> 
     other = essential(view, theirs)
     absent = object()
     return {key for key in one | other if one.get(key, absent) != other.get(key, absent)}
-
-
-def _parse_sources(sources: Any, video_ids: Sequence[str]) -> Mapping[str, FileState]:
-    """Convert the writer's argument ``sources`` to file states by id, or to {} if it holds none."""
-    if sources is None:
-        return {}
-    if isinstance(sources, Mapping) and all(isinstance(state, FileState) for state in sources.values()):
-        return sources
-    warnings.warn(
-        "ShardWriter(sources=...) is a mapping from a video's id to its cocon.shards.format.FileState",
-        FutureWarning,
-        stacklevel=3,
-    )
-    pairs = sources.values() if isinstance(sources, Mapping) else sources
-    ids = sources if isinstance(sources, Mapping) else video_ids
-    try:
-        return {
-            video_id: FileState(index(size), index(time))
-            for video_id, (size, time) in zip(ids, pairs, strict=True)
-        }
-    except (TypeError, ValueError):
-        return {}
 
 
 def remember(shard: Path) -> None:

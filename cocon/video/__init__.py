@@ -9,7 +9,6 @@ Example::
 ``docs/extraction.md`` lists how unusual files are handled, and why.
 """
 
-from cocon.compat.names import in_module
 from cocon.video.decoder import Instant, VideoReader, decode, open_video
 from cocon.video.footage import Footage, Region
 from cocon.video.opening import VideoError, VideoMissingError, check_file
@@ -47,5 +46,3 @@ __all__ = [
     "picture_delay",
     "picture_start",
 ]
-
-__getattr__ = in_module(__name__)

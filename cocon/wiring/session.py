@@ -114,7 +114,6 @@ class Session:
         self._own_rules = {rule.name for rule in self.workflow.rules} - self._earlier_rules
         self._finished.guard(self._own_rules)
         cluster.join_options(self.workflow.rules)
-        rule_names.overwrite_as_named(self.workflow, logger.warning)
         rule_names.overwrite_trials(self.workflow, self.own_name)
         if self.workflow.is_main_process:
             planning.around_planning(self.workflow, self._before_planning, self._after_planning)
@@ -134,7 +133,6 @@ class Session:
         choose_backends(self.config, has_gpu=self.machine.gpus.of_job() > 0)
         self.request.report_settings()
         self.request.report_views()
-        rule_names.group_as_named(self.workflow)
         options.delete_hidden_shards(self.workflow.dag)
         conda.override_channels()
         self.downloads.before_planning()

@@ -409,9 +409,3 @@ def test_an_encoder_that_began_with_labels_is_named(capsys: pytest.CaptureFixtur
     for network, named in (("{}", False), ('{"weights": "kinetics400"}', True)):
         save_file({}, "pretrain/cocon/rgb.safetensors", {"cocon": f'{{"network": {network}}}'})
         assert ("trained with the labels of" in printed(capsys, "--encoders", "pretrain")) == named
-
-
-def test_a_moved_function_is_found_in_its_former_module() -> None:
-    with pytest.warns(FutureWarning, match="summary_text.format_summary"):
-        from cocon.evaluation.summary import format_summary
-    assert format_summary.__module__ == "cocon.evaluation.summary_text"

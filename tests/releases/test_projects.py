@@ -16,7 +16,7 @@ from cocon.config.compat.releases import release_of
 from cocon.shards import Shard
 from tests import warm
 from tests.releases.archives import PAIRED, RELEASES, oldest_and_newest, unpacked
-from tests.workflow.conftest import Workflow, jobs_in, runs
+from tests.workflow.conftest import Workflow
 
 TRAINING = {
     "clip": {"blocks": 4, "frames_per_block": 4, "stride": 1, "predicted_blocks": 1, "crop": {"rgb": 32}},
@@ -292,19 +292,6 @@ def test_a_project_that_was_only_extracted_keeps_its_shards(project: Callable[[s
     (results / "manifest.csv").rename(results / "logs/extract/rgb_00000.videos.csv")
     (results / "pretraining.csv").unlink()
     assert extracted.plan("extract_mine") == {}
-
-
-def test_rules_by_their_former_names(project: Callable[[str], Project]) -> None:
-    """On the command line, and in a profile of the user's own."""
-    finished = project("0.1.0")
-    profile = finished.folder / "profile" / "config.yaml"
-    profile.parent.mkdir()
-    profile.write_text("set-threads: {pretrain_stage2_rgb_pose: 1}\ngroups: {linear: short}\n")
-    forced = ["--profile", str(profile.parent), "--forcerun", "linear", "pretrain_stage2_rgb_pose"]
-    output = finished.run("--dry-run", "--printshellcmds", *forced, "--", "eval_mine")
-    assert "the rule linear is called evaluate_features" in output
-    assert runs(output, "cocon launch", "--threads 1", "--stage stage2")
-    assert jobs_in(output)["evaluate_features"] == 2
 
 
 def test_a_refused_run_leaves_an_early_project_as_it_is(project: Callable[[str], Project]) -> None:

@@ -202,23 +202,6 @@ def test_the_work_folder_of_release_0_2_0_is_taken_over(path: Path) -> None:
     np.testing.assert_array_equal(Shard(path).read("a", [0]), PICTURES[:1])
 
 
-@pytest.mark.parametrize(
-    ("sources", "others"),
-    [
-        ([(7, 9 * MS), (7, 8 * MS)], [(7, 9 * MS), (7, 7 * MS)]),
-        ({"a": (7, 9 * MS), "b": (7, 8 * MS)}, {"a": (7, 9 * MS), "b": (7, 7 * MS)}),
-        (["a, 7 bytes", "b, 7 bytes"], ["a, 7 bytes", "b, 9 bytes"]),
-    ],
-)
-@pytest.mark.filterwarnings("ignore:ShardWriter:FutureWarning")
-def test_sources_in_the_forms_of_the_first_release(path: Path, sources: Any, others: Any) -> None:
-    assert run(path, ["a", "b"], sources=sources) == ["a", "b"]
-    assert run(path, ["a", "b"], sources=sources) == []
-    assert "b" in run(path, ["a", "b"], sources=others), "from another file"
-    with pytest.warns(FutureWarning, match="FileState"):
-        run(path, ["a", "b"], sources=sources)
-
-
 def test_memory_does_not_grow_with_a_video(path: Path) -> None:
     """18,000 frames of 1 kB, ten minutes, pass through less than 4 MB."""
     frame = MASKS[0].ljust(1000, b"\0")

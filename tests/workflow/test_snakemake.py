@@ -110,11 +110,8 @@ def test_another_version_downloads_trains_and_reruns(before_download: Workflow) 
     assert (results / "manifest.csv").exists()
     assert not list(results.glob("shards/*/*.h5"))
 
-    output = workflow.shown(
-        "eval_hmdb51", "--set-threads", "extract=2", "--set-resources", "linear:mem_mb=900"
-    )
+    output = workflow.shown("eval_hmdb51", "--set-threads", "extract=2")
     assert "--threads 2 --speeds" in output, "the trial has the threads of its rule"
-    assert "the rule linear is called evaluate_features" in output
 
     workflow.run("eval_hmdb51")
     assert "cartwheel" in (results / "report.html").read_text()

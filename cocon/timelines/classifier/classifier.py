@@ -14,7 +14,6 @@ from typing import NamedTuple, Self
 
 import numpy as np
 
-from cocon.compat.names import in_module
 from cocon.registry.views import SPARSE_SILHOUETTE
 from cocon.timelines.classifier.curve import TrackScores
 from cocon.timelines.classifier.decoding import Decoder, Decoding
@@ -24,8 +23,6 @@ from cocon.timelines.classifier.ridge import Kernel, Regression
 from cocon.timelines.features.components import Projection
 from cocon.timelines.features.sources import has_views
 from cocon.timelines.features.tracks import WINDOWS, Chunk, Track, Windows, context, tracks_of
-
-__getattr__ = in_module(__name__)
 
 #: Time steps are scored in batches of this size, so that memory does not grow with the recording.
 _BATCH = 4096

@@ -1,7 +1,6 @@
 """Fit the classifier of timelines on annotated recordings, and measure it on held-out time."""
 
 import argparse
-import logging
 from pathlib import Path
 
 from cocon.commands.arguments import parse_inputs
@@ -19,8 +18,6 @@ from cocon.timelines.recordings.events import read_events
 from cocon.timelines.recordings.listing import list_untrimmed
 from cocon.timelines.workflow.time_step import frames_of
 
-log = logging.getLogger(__name__)
-
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments."""
@@ -28,7 +25,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--table", type=Path, required=True, help="the annotated time, from `cocon index --events`")
     add("--instants", nargs="+", required=True, metavar="VIEW=FILE", help="files of `cocon instants`")
     add("--framing", default="centre", help="clip.framing of the encoders, for the cost of views")
-    add("--self-training", action="store_true", help=argparse.SUPPRESS)
     add("--events-first", action="store_true", help="the stored time is a sample that favours events")
     add(
         "--frame-rate",
@@ -43,8 +39,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> None:
     """Write the classifiers and their evaluation, and print that."""
-    if args.self_training:
-        log.warning("--self-training is not read: timelines self-train by themselves around marked excerpts")
     features = {
         view: StepFeatures.read(file) for view, file in parse_inputs(args.instants, "--instants").items()
     }

@@ -12,7 +12,6 @@ from typing import NamedTuple, Self
 
 import numpy as np
 
-from cocon.compat.names import in_module
 from cocon.errors import DatasetError
 from cocon.files import atomic_path
 from cocon.files.checked import check_finite, read_npz, reading
@@ -21,8 +20,6 @@ from cocon.shards.ranges import chunk_of
 from cocon.timelines.features.presence import ABSENT
 from cocon.timelines.features.thumbnails import thumbnail_rows
 from cocon.timelines.features.tracks import Chunk, Track, tracks_of
-
-__getattr__ = in_module(__name__)
 
 #: The number of principal components that are kept of a view.
 COMPONENTS = 48

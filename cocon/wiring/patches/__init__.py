@@ -8,7 +8,7 @@
 * ``conda``: environments from their own channels alone.
 * ``cluster``: options, time limits and errors of SLURM jobs.
 * ``job_ends``: SLURM jobs that the executor would await for ever, or leave in the queue.
-* ``rule_names``: former and changed names of rules, and rules that share the resources of others.
+* ``rule_names``: rules that another workflow has renamed, and rules that share the resources of others.
 
 Any release of Snakemake may drop an internal, so patches reach them through :func:`internal` and
 :func:`replace`. A patch that is marked :func:`optional` is then left out. The others stop a command that

@@ -374,22 +374,6 @@ def test_the_command(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys) ->
     assert read_json(Path("r.json"))["videos"] == 6
 
 
-def test_a_data_set_that_was_written_for_0_2_0_is_downloaded(
-    server: FileServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """It imports all it needs from one module, and its lists have alternatives, as its videos do."""
-    monkeypatch.delitem(sys.modules, "cocon.datasets.source", raising=False)
-    with pytest.warns(FutureWarning):
-        from cocon.datasets.source import Archive, Download, Source
-    videos, lists = hmdb51_archives(HMDB_VIDEOS, HMDB_LISTS)
-    gone = served(Archive("gone.rar", ()), server, None)
-    of_lists = (gone, served(Archive("lists.rar", ()), server, lists))
-    of_videos = (served(Archive("videos.rar", ()), server, videos),)
-    published = Download(hmdb51.SOURCE.download.list_name, (of_lists,), lambda fetch: [of_videos])
-    monkeypatch.setattr(hmdb51, "SOURCE", Source("mine", hmdb51.list_videos, download=published))
-    assert get(public("hmdb51", tmp_path))["videos"] == 6
-
-
 def test_deleted_videos_are_downloaded_again(hmdb: Hmdb51Dataset) -> None:
     get(hmdb)
     assert not is_lacking(hmdb)
