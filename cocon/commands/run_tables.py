@@ -5,7 +5,6 @@ from pathlib import Path
 
 from cocon.commands.run_folder import names_folder, stored_project
 from cocon.commands.run_guide import Choices
-from cocon.config.compat.releases import is_chosen
 from cocon.config.schema import Columns, Config
 from cocon.datasets.labels.reader import LabelReader
 from cocon.datasets.labels.split_lists import LEFT_OUT, join_lists, splits_of_lists
@@ -59,8 +58,7 @@ def _joined(
         if not takes_any_table(stored) or (is_begun and (has_last_list or is_configured)):
             raise DatasetError(f"the project {name} was begun with a single table")
     columns = (stored.columns if stored else Columns()).changed_by(choices.columns)
-    reader = LabelReader(columns, infers_form=is_chosen("labels", config.results / name))
-    rows, splits = join_lists(splits, folder, reader)
+    rows, splits = join_lists(splits, folder, LabelReader(columns))
 
     sources = " and ".join(f"{path} as the split '{split}'" for path, split in splits.items())
     if LEFT_OUT in splits.values():

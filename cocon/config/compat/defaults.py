@@ -62,7 +62,6 @@ FORMER_LISTING: dict[str, Values] = {
     "0.11.0": {"series": "first", "grey_levels": "each"},
     "0.12.0": {"legacy_pairing": True},
     "0.13.0": {"legacy_skeletons": True, "legacy_folders": True},
-    "0.18.0": {"legacy_labels": True},
 }
 _UNSET = object()
 #: Releases 0.3.0 to 0.7.0 marked their changes in config.yaml, as ``fps: 10  # default since 0.3.0``.

@@ -38,7 +38,6 @@ _CHOSEN_SINCE = {
     "published_teachers": "0.15.0",
     "batches_in_training": "0.15.0",
     "mobilenet": "0.16.0",
-    "labels": "0.19.0",
 }
 
 

@@ -457,7 +457,7 @@ class FolderDataset(OwnDataset):
 
     deprecated: ClassVar[frozenset[str]] = _Dataset.deprecated.union(
         {"budget_by_rows", "from_picture", "ranges", "all_formats", "literal_labels", "legacy_signals"},
-        {"legacy_folders", "legacy_labels"},
+        {"legacy_folders"},
     )
 
     kind: Literal["folder"] = Field(description="your own videos and their table")
@@ -556,10 +556,6 @@ class FolderDataset(OwnDataset):
     )
     legacy_signals: bool = Field(False, description="tracks and sensors are read as in release 0.9.0")
     legacy_folders: bool = Field(False, description="folders of splits are recognised as in release 0.13.0")
-    legacy_labels: bool = Field(
-        False,
-        description="labels are read, and clips with several are split, as in release 0.18.0",
-    )
     multi_label: bool = Field(
         False,
         description="a clip may have several labels, or none; `cocon run FOLDER` sets it for such a table",
@@ -596,16 +592,6 @@ class FolderDataset(OwnDataset):
     def strict_splits(self) -> bool:
         """Whether folders of splits need exact names; see :mod:`cocon.datasets.own.levels`."""
         return self.legacy_folders
-
-    @property
-    def infers_form_of_labels(self) -> bool:
-        """Whether the cells of a table may show what form it has; see :mod:`cocon.datasets.labels.reader`."""
-        return not self.legacy_labels
-
-    @property
-    def splits_by_label_sets(self) -> bool:
-        """Whether all labels of a clip decide its role, and not only the rarest one."""
-        return not self.legacy_labels
 
     @property
     def idle(self) -> dict[str, str]:

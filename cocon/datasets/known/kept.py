@@ -75,7 +75,7 @@ def with_kept_split_of_sets(settings: FolderDataset, videos: Sequence[Video], gr
     Known groups keep their side, unless none was tested or one has got clips of both. Where the table is not
     ``grouped`` and no whole recording can be tested, single ranges are.
     """
-    sides = {} if any(video.span for video in videos) else _former_sides(settings, videos)
+    sides = _former_sides(settings, videos)
     if {TEST} not in sides.values() or {TRAIN, TEST} in sides.values():
         sides = {}
     tested = {group for group, roles in sides.items() if TEST in roles}
@@ -95,7 +95,7 @@ def _former_sides(settings: FolderDataset, videos: Sequence[Video]) -> dict[str,
         former = recognised.get(video.path)
         use = known.missing.get(path_from(settings.videos, video.path)) or (former.use if former else None)
         if use and use.labels and use.role in (TRAIN, TEST):
-            sides[video.group].add(use.role)
+            sides[video.group].update({TRAIN, TEST}.intersection(use.roles))  # its ranges may be on both
         elif use and not use.labels and use.role == UNUSED:  # only its lack of a label kept it from the test
             sides[video.group].add(TEST)
     return sides

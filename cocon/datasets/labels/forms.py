@@ -163,22 +163,18 @@ def _hint_on_titles(names: Sequence[str]) -> str:
     return hint
 
 
-def name_numbers_of_list(
-    table: Table, folders: Sequence[Path], columns: Columns, *, infers_form: bool
-) -> None:
+def name_numbers_of_list(table: Table, folders: Sequence[Path], columns: Columns) -> None:
     """Tell the labels in the lists of MMAction2 from the numbers of frames that may stand before them.
 
     Args:
         table: a list without a header, whose lines are read as a name, perhaps a count, and a label.
         folders: where its videos may lie.
         columns: what the user says about the separator.
-        infers_form: whether several numbers after a name without suffix may also be labels or a range.
-            Otherwise the first of them always counts frames.
     """
     if table.columns != ["video", "label"]:
         return
     lines = [line.split() for line in read_lines(table.path) if line.strip()]
-    has_ids = infers_form and all(_is_id_and_numbers(line) for line in lines)
+    has_ids = all(_is_id_and_numbers(line) for line in lines)
     lengths = set(map(len, lines))
     lines_in_order = iter(lines)
     if has_ids and (min(lengths) == 2 or (columns.separator and _names_file(lines[0][0], folders))):

@@ -54,20 +54,17 @@ class LabelReader:
         classes: those of the model, in the order of a matrix's columns; none for a training.
         noted: how the table of the model's training was read. It counts where ``columns`` is silent, as far
             as a table has such columns.
-        infers_form: whether the cells may show that a list has several labels or ranges, that a column with
-            a usual title is one of the classes, or that a label is a list.
     """
 
     columns: Columns = field(default_factory=Columns)
     several: bool | None = None
     classes: Sequence[str] = ()
     noted: Columns = field(default_factory=Columns)
-    infers_form: bool = True
 
     @classmethod
     def of_dataset(cls, settings: FolderDataset) -> Self:
         """Return the reader of a data set's table."""
-        return cls(settings.columns, settings.is_multi_label, infers_form=settings.infers_form_of_labels)
+        return cls(settings.columns, settings.is_multi_label)
 
     @classmethod
     def of_fit(cls, columns: Columns) -> Self:
@@ -84,9 +81,7 @@ class LabelReader:
             DatasetError: the file is no table, a named column is missing, or several may be meant.
         """
         columns = self.columns.model_copy(update={"separator": self.columns_for([]).separator})
-        with open_videos(
-            path, folders, columns, also=[*also, *self.noted.names], infers_form=self.infers_form
-        ) as table:
+        with open_videos(path, folders, columns, also=[*also, *self.noted.names]) as table:
             if "video" not in table.columns:
                 for video in named(table.columns, [self.noted.video]).values():
                     table.rename(video, "video")
@@ -96,7 +91,7 @@ class LabelReader:
             elif self.classes:
                 name_labels_of_model(table, self.classes)
             else:
-                name_usual_labels(table, infers_form=self.infers_form)
+                name_usual_labels(table)
             yield table
 
     def columns_for(self, titles: Sequence[str]) -> Columns:
@@ -128,7 +123,7 @@ class LabelReader:
             if not label or label in EMPTY:
                 continue
             where = f"{table.place_of(line).rpartition(', ')[2].capitalize()} of {table.path.name}"
-            items = items_of(label) if self.infers_form else None
+            items = items_of(label)
             if label in combined or (items and len(items) > 1 and not _REMARK.fullmatch(label)):
                 return f"{where} has several labels"
             if (label == NONE and table.sources) or items == []:

@@ -20,12 +20,7 @@ _TITLES_OF_LABELS = ("label", "labels", "label name", "class", "class name", "ca
 
 @contextlib.contextmanager
 def open_videos(
-    path: Path,
-    folders: Sequence[Path],
-    columns: Columns,
-    *,
-    also: Collection[str] = (),
-    infers_form: bool = True,
+    path: Path, folders: Sequence[Path], columns: Columns, *, also: Collection[str] = ()
 ) -> Iterator[Table]:
     """Open a table of clips, and call its column of videos "video" if it has one.
 
@@ -34,7 +29,6 @@ def open_videos(
         folders: where its videos may lie.
         columns: the columns that the user has named.
         also: further titles by which its header is found.
-        infers_form: see :func:`name_numbers_of_list`.
 
     Raises:
         DatasetError: the file is no table, or lacks a column that the user has named.
@@ -42,7 +36,7 @@ def open_videos(
     with open_clips(path, dict.fromkeys(also, ()) | dict(known_names(columns)), folders, columns) as opened:
         table = opened
         if opened.is_list:
-            name_numbers_of_list(table, folders, columns, infers_form=infers_form)
+            name_numbers_of_list(table, folders, columns)
         elif of_ids := list_of_ids(opened, folders):
             table = of_ids
         elif not name_by_titles(table, columns) and not named(table.columns, columns.names):
@@ -65,10 +59,8 @@ def name_asked_labels(table: Table, columns: Columns) -> None:
         table.rename(asked[columns.label[0]], "label")
 
 
-def name_usual_labels(table: Table, *, infers_form: bool) -> None:
+def name_usual_labels(table: Table) -> None:
     """Make the column "label" of one with a usual title, or of a column for each class, if there is any.
-
-    Without ``infers_form``, a usual title always wins.
 
     Raises:
         DatasetError: several columns may be meant, or that of a class has a stray value.
@@ -76,7 +68,7 @@ def name_usual_labels(table: Table, *, infers_form: bool) -> None:
     if "label" in table.columns:
         return
     has_videos = "video" in table.columns
-    may_be_class = has_videos and infers_form and not named(table.columns, _TITLES_OF_LABELS)
+    may_be_class = has_videos and not named(table.columns, _TITLES_OF_LABELS)
     classes = class_columns(table, is_strict=False) if may_be_class else []
     # Beside a single other column of 0 and 1, it more likely holds two classes, and the other a remark.
     is_among_classes = len(classes) > 2 and not usual_column(table, "label", but=classes)

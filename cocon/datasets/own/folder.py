@@ -87,7 +87,7 @@ def list_videos(settings: FolderDataset) -> list[Video]:
         return videos
     if not settings.is_multi_label:
         return with_dealt_roles(settings, videos, "group" in columns)
-    if settings.splits_by_label_sets and not settings.folds:
+    if not settings.folds:
         return with_kept_split_of_sets(settings, videos, "group" in columns)
     strata = rarest_labels([video.label for video in videos])
     stand_ins = [replace(video, label=label) for video, label in zip(videos, strata, strict=True)]

@@ -8,9 +8,10 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from itertools import compress
 from pathlib import Path, PurePosixPath
+from typing import Self
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.columns import EMPTY
+from cocon.datasets.columns import COLUMNS, EMPTY, rows_of
 from cocon.datasets.labels.held_out import groups_to_hold_out
 from cocon.datasets.labels.sets import labels_in, rarest_labels
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
@@ -20,6 +21,7 @@ from cocon.files import write_csv
 from cocon.files.absent_videos import is_absent
 from cocon.files.videos import left_out_in_words, video_id, videos_below
 from cocon.signals.recordings import signal_at, signals_below
+from cocon.text.tables import open_table
 
 _DIGITS = re.compile(r"(\d+)")
 #: One group in this many is tested.
@@ -103,13 +105,30 @@ class FolderTable:
 
     def write(self, path: Path) -> None:
         """Write the CSV file, with the columns video, label, split, group and, of ranges, start and end."""
-        columns = ["video", "label", "split", "group"]
-        rows = [{column: getattr(row, column) for column in columns} for row in self.rows]
+        rows = self._cells()
+        write_csv(path, rows, list(rows[0]))
+
+    def with_split_in(self, path: Path) -> Self:
+        """Return the table with the split of a written one, if that has the same clips, labels and groups."""
+        try:
+            with open_table(path, COLUMNS) as table:
+                written = [cells for _, cells in rows_of(table, literal=True)]
+        except (DatasetError, OSError):
+            return self
+        roles = [cells.pop("split", None) for cells in written]
+        own = [{column: cells[column] for column in cells if column != "split"} for cells in self._cells()]
+        if written != own or not set(roles) <= {TRAIN, TEST, UNUSED}:
+            return self
+        rows = (replace(row, split=role or UNUSED) for row, role in zip(self.rows, roles, strict=True))
+        return replace(self, rows=tuple(rows))
+
+    def _cells(self) -> list[dict[str, str]]:
+        rows = [{column: getattr(row, column) for column in COLUMNS} for row in self.rows]
         if any(row.span for row in self.rows):
             for cells, row in zip(rows, self.rows, strict=True):
                 start, end = row.span or ("", "")
-                cells |= {"start": start, "end": "" if end == math.inf else end}
-        write_csv(path, rows, list(rows[0]))
+                cells |= {"start": str(start), "end": "" if end == math.inf else str(end)}
+        return rows
 
     def understood(self, folder: Path) -> str:
         """Describe in one line how the folder was read."""
@@ -210,15 +229,12 @@ def _table_of_places(
     return replace(table, rows=tuple(rows), split_by_folders=are_split)
 
 
-def table_from_videos(
-    videos: Sequence[Video], *, multi_label: bool = False, by_label_sets: bool = True
-) -> tuple[Path, FolderTable]:
+def table_from_videos(videos: Sequence[Video], *, multi_label: bool = False) -> tuple[Path, FolderTable]:
     """Split videos that have their labels, as :func:`table_from_folder` splits a folder by content.
 
     Args:
         videos: the videos in any order. A ``group`` that is empty or equals the id is ignored.
         multi_label: whether their labels are cells of :mod:`cocon.datasets.labels.sets`.
-        by_label_sets: whether all labels of such a video decide its role, and not only the rarest one.
 
     Returns:
         The absolute folder that all of them are below, and their table.
@@ -244,12 +260,10 @@ def table_from_videos(
     # Ranges of one file would look like copies of each other.
     are_whole_files = not any(video.span for video in videos)
     table = _build_table(folder, files, labels, groups, split, by_content=are_whole_files, rare_classes=True)
-    if multi_label and by_label_sets:
+    if multi_label:
         roles = deal_label_sets([row.group for row in table.rows], cells)
         dealt = (replace(row, split=role) for row, role in zip(table.rows, roles, strict=True))
-        table = replace(table, rows=tuple(dealt))
-    if multi_label:
-        table = replace(table, labels=tuple(labels_in(*cells)), without_test=())
+        table = replace(table, rows=tuple(dealt), labels=tuple(labels_in(*cells)), without_test=())
     rows = (
         replace(row, label=video.label, span=video.span)
         for row, video in zip(table.rows, videos, strict=True)

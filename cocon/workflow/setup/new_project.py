@@ -85,16 +85,14 @@ def start_project(
     """
     views = views or GivenViews()
     results = settings.parent / config.results / name
-    reads_current_labels = is_chosen("labels", results)
     if isinstance(videos, Path):
         folder = videos
         generated_table = None
         is_signals = holds_signals(folder, table, views)
     else:
         multi_label = bool(Columns().changed_by(columns).separator)
-        folder, generated_table = table_from_videos(
-            videos, multi_label=multi_label, by_label_sets=reads_current_labels
-        )
+        folder, generated_table = table_from_videos(videos, multi_label=multi_label)
+        generated_table = generated_table.with_split_in(settings.with_suffix(".csv"))
         is_signals = False
     if is_signals and published_models:
         raise ConfigError(f"pretrained models need videos, and {folder} has only tracks or sensors")
@@ -118,8 +116,6 @@ def start_project(
         subjects=subjects,
         names_recipe=bool(recipe),
     )
-    if user_gave_table and not reads_current_labels:
-        new.choose_for_dataset("The results are of an earlier release.", legacy_labels=True)
     if writes_table and isinstance(videos, Path) and not (motifs or views.views or results.exists()):
         refuse_joined_clips(folder)
     # These choices can fail. They come before anything is written, so that corrected options still count.

@@ -213,7 +213,6 @@ def test_tables_with_further_columns_are_joined(
     ("text", "files", "keys", "expected"),
     [
         ("a 3 12\nb 3", ["a.mp4", "b.mp4"], {}, {"a": "3 12", "b": "3"}),
-        ("a 3 12\nb 3", ["a.mp4", "b.mp4"], {"legacy_labels": True}, {"a": "12", "b": "3"}),
         ("a 3 12\nb 3 5", ["a.mp4", "b.mp4"], {"columns": {"separator": "space"}}, {"a": "12;3", "b": "3;5"}),
         ("a 3\nb 9 3,7,9", ["a.mp4", "b.mp4"], {}, {"a": "3", "b": "3;7;9"}),
         ("a 3,7\nb 3,9", ["a 3.mp4", "b 3.mp4"], {}, {"a 3": "7", "b 3": "9"}),

@@ -1,6 +1,7 @@
 """Tables that give a clip several labels, and others that could be misread."""
 
 import random
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -14,11 +15,13 @@ from cocon.datasets.labels.counts import classes_by_split
 from cocon.datasets.labels.doubts import doubtful_labels, notes_on_reading
 from cocon.datasets.labels.sets import NONE, labels_in
 from cocon.datasets.labels.values import label_sets_per_video
-from cocon.datasets.own.folder_table import deal_label_sets, table_from_videos
+from cocon.datasets.manifest import Video, write_manifest
+from cocon.datasets.own.folder_table import FolderTable, deal_label_sets, table_from_videos
 from cocon.datasets.own.table_survey import sign_of_several_labels
 from cocon.datasets.own.unobeyed import refuse_unobeyed
 from cocon.datasets.registry import list_videos
 from cocon.errors import ConfigError, DatasetError
+from cocon.video import Span
 
 CHARADES = """id,subject,scene,actions,length
 a,S1,Hall,c092 11.90 21.20;c147 0.00 12.60,24.8
@@ -112,7 +115,7 @@ def test_contradictions_are_refused(tmp_path: Path, table: str, message: str) ->
         labels(dataset(tmp_path, table, multi_label=True))
 
 
-@pytest.mark.parametrize(("keys", "count"), [({}, 9), ({"legacy_labels": True}, 12), ({"folds": 3}, 12)])
+@pytest.mark.parametrize(("keys", "count"), [({}, 9), ({"folds": 3}, 12)])
 def test_labels_are_tested_although_no_combination_recurs(
     tmp_path: Path, keys: dict[str, Any], count: int
 ) -> None:
@@ -145,10 +148,35 @@ def test_known_groups_keep_their_side() -> None:
     assert [group for group, role in zip("abcdefgh", roles, strict=True) if role == "test"] == ["a", "f"]
 
 
+@pytest.mark.parametrize("span", [None, Span(0.1, 2.0)])
+def test_a_fit_of_the_same_clips_keeps_its_split(tmp_path: Path, span: Span | None) -> None:
+    def table_of(cell: str) -> FolderTable:
+        videos = [Video(name, tmp_path / f"{name}.mp4", cell, f"p{name}", {}, span=span) for name in "abcd"]
+        return table_from_videos(videos, multi_label=True)[1]
+
+    written = tmp_path / "fit.csv"
+    dealt = table_of("=x;y")
+    assert dealt.with_split_in(written) == dealt
+    stored = replace(dealt, rows=(replace(dealt.rows[0], split="test"), *dealt.rows[1:]))
+    stored.write(written)
+    assert dealt.with_split_in(written) == stored != dealt
+    assert table_of("x;z").with_split_in(written) == table_of("x;z")
+
+
+def test_ranges_keep_the_side_of_their_recording(tmp_path: Path) -> None:
+    rows = [(f"{name}.mp4,x;y,{start},{start + 1}", name in "ab") for name in "abcd" for start in (0, 1)]
+    with_split = "\n".join(f"{row},{'test' if is_tested else 'train'}" for row, is_tested in rows)
+    keys = {"multi_label": True, "known_files": tmp_path / "known_files.json"}
+    former = dataset(tmp_path, f"video,label,start,end,split\n{with_split}", **keys)
+    (former.videos / "d.mp4").write_text("d")
+    write_manifest(tmp_path / "manifest.csv", list_videos(former))
+    today = dataset(tmp_path, "\n".join(["video,label,start,end", *(row for row, _ in rows)]), **keys)
+    assert [video.splits["1"] == "test" for video in list_videos(today)] == [tested for _, tested in rows]
+
+
 def test_a_class_that_is_called_like_the_column_of_labels(tmp_path: Path) -> None:
     table = "video,speech,gesture,laugh\na.mp4,1,0,0\nb.mp4,0,1,0\nc.mp4,0,0,1"
     assert labels(dataset(tmp_path, table)) == ["speech", "gesture", "laugh"]
-    assert labels(dataset(tmp_path, table, legacy_labels=True)) == ["0", "1", "0"]
     assert labels(dataset(tmp_path, table.replace("gesture", "class"))) == ["0", "1", "0"]
 
 
