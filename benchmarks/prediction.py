@@ -39,7 +39,7 @@ from cocon.inference.views.extraction import Machine
 from cocon.inference.views.onnx_encoder import OnnxEncoder
 from cocon.video import open_video
 from view_extractors.base import EARLY_SIDE, Resources, instants_for, network_key, work_of
-from view_extractors.registry import extractor_of
+from view_extractors.registry import trained_extractor
 
 _REPEATS = 3
 
@@ -52,7 +52,9 @@ class BareWork:
         views = model.labeller.views
         parameters = {view: config.extraction[view] for view in stored_views(views, config.clip)}
         self._decoding = next(iter(parameters.values()))
-        self._extractors = [extractor_of(view, settings_of(view, keys)) for view, keys in parameters.items()]
+        self._extractors = [
+            trained_extractor(view, settings_of(view, keys)) for view, keys in parameters.items()
+        ]
         resources = Resources(1, "cpu")
         for extractor in self._extractors:
             extractor.prepare(resources)

@@ -83,9 +83,6 @@ SAYS_LEGACY = {
     "cocon/config/ignored.py",  # names a user's key in a message
     "cocon/datasets/own/levels.py",  # a key of the file of known clips
     "cocon/workflow/setup/new_project.py",  # writes a user's key
-    "cocon/workflow/stages/extraction.py",  # passes a flag of the extractors
-    "view_extractors/cli.py",  # that flag
-    "view_extractors/pipeline/run.py",  # a public argument, and its key in shards
 }
 
 

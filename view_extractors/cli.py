@@ -192,8 +192,6 @@ def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
     for key in ("skip_unchanged", "scale_early", "fill_gaps", "cut_borders"):
         about = Extraction.model_fields[key].description
         parser.add_argument(f"--{key.replace('_', '-')}", action="store_true", help=about)
-    # For projects that keep the defaults of their release.
-    parser.add_argument("--legacy-borders", action=argparse.BooleanOptionalAction, help=argparse.SUPPRESS)
     machine = parser.add_argument_group("machine").add_argument
     machine(
         "--threads",
@@ -299,7 +297,6 @@ def _extract(options: argparse.Namespace, networks: dict[Any, SharedNetwork]) ->
             ahead=options.ahead,
             networks=networks,
             spans={key: row.span for key, row in rows.items() if row.span},
-            legacy_borders=options.legacy_borders,
             **{key: getattr(options, key) for key in DECODING},
         )
     if options.speeds:

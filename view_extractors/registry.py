@@ -7,7 +7,7 @@ from pkgutil import resolve_name
 from cocon.config.load import parse_settings
 from cocon.config.schema import ViewExtraction
 from cocon.config.schema.extraction import section_of_view
-from cocon.config.schema.published import PublishedSettings
+from cocon.config.schema.published import NetworkVariant, PublishedSettings, TrainedSettings
 from cocon.errors import CoConError
 from cocon.files.hub import model_files
 from cocon.installation import PKG_RESOURCES, how_to_install
@@ -65,6 +65,32 @@ def extractor_class(view: str, backend: str | None = None) -> type[Extractor]:
     return extractor_type
 
 
+def _extractor_of_model(settings: PublishedSettings, variant: NetworkVariant) -> Extractor:
+    if is_student(settings.model):
+        return StudentPictures(settings)
+    if model_files(settings.model).is_video_encoder:
+        return PublishedVideo(settings, variant)
+    return Published(settings, variant)
+
+
+def published_extractor(settings: str) -> Extractor:
+    """Return the extractor of a pretrained model, given the JSON of :class:`TrainedSettings`."""
+    trained = parse_settings(settings, TrainedSettings)
+    return _extractor_of_model(trained, trained.variant)
+
+
+def trained_extractor(view: str, settings: str) -> Extractor:
+    """Return the extractor of a saved model's view, given :func:`cocon.export.parameters.settings_of`.
+
+    That of a pretrained model keeps the view's name if its folder has another.
+    """
+    if not view_named(view).is_pretrained:
+        return extractor_of(view, settings)
+    extractor = published_extractor(settings)
+    extractor.view = view
+    return extractor
+
+
 def extractor_of(view: str, settings: str) -> Extractor:
     """Return the extractor of a view with the settings given on the command line.
 
@@ -80,10 +106,7 @@ def extractor_of(view: str, settings: str) -> Extractor:
         if view in PINNED and "model" not in published.model_fields_set:
             published = published.model_copy(update={"model": view})
         if view in (PUBLISHED, view_name(published.model)):
-            if is_student(published.model):
-                return StudentPictures(published)
-            is_video_encoder = model_files(published.model).is_video_encoder
-            return PublishedVideo(published) if is_video_encoder else Published(published)
+            return _extractor_of_model(published, NetworkVariant())
     backends_of(view)  # raises an error for an unknown view
     section = parse_settings(settings, section_of(view))
     return extractor_class(view, getattr(section, "backend", None))(section)

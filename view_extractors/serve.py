@@ -23,20 +23,18 @@ from cocon.config.schema.persons import MovenetParameters
 from cocon.files import assets
 from cocon.machine.exit_status import explain
 from cocon.registry.plugins import load_plugins
-from cocon.registry.published_models import PUBLISHED
-from cocon.registry.views import view_named
 from cocon.shards.codecs import pack_lightly
 from cocon.text.messages import set_up
 from cocon.video import Span
 from cocon.video.reading import Reading
 from cocon.video.subject import Subject
-from view_extractors.base import Extractor, Output, Resources
+from view_extractors.base import Output, Resources
 from view_extractors.mask.motion import MotionMask
 from view_extractors.networks.movenet import MoveNet
 from view_extractors.pipeline.progress import Progress, Summary
 from view_extractors.pipeline.run import extract
 from view_extractors.precomputed import Precomputed
-from view_extractors.registry import extractor_of
+from view_extractors.registry import trained_extractor
 
 
 class _Forwarder(logging.Handler):
@@ -130,17 +128,10 @@ def _detect_persons(request: Mapping[str, Any]) -> None:
     np.save(request["candidates"], detector.candidates(np.load(request["frames"])))
 
 
-def _extractor(view: str, settings: str) -> Extractor:
-    """Return the extractor of a view. That of a pretrained model keeps its name if its folder has another."""
-    if not view_named(view).is_pretrained:
-        return extractor_of(view, settings)
-    extractor = extractor_of(PUBLISHED, settings)
-    extractor.view = view
-    return extractor
-
-
 def _extract(request: Mapping[str, Any], networks: dict[Any, Any], progress: Progress) -> None:
-    outputs = [Output(_extractor(view, settings), Path(path)) for view, settings, path in request["outputs"]]
+    outputs = [
+        Output(trained_extractor(view, settings), Path(path)) for view, settings, path in request["outputs"]
+    ]
     for extractor in (output.extractor for output in outputs):
         if isinstance(extractor, Precomputed):
             folders = request["precomputed"][extractor.view]

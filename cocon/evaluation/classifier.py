@@ -31,7 +31,7 @@ from cocon.registry.views import view_named
 from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters
 from cocon.shards.writer import VERSIONS, differing
-from cocon.training.network_file import NEWEST_FORMAT, built_with, read_network, settings_in, write_network
+from cocon.training.network_file import built_with, read_network, settings_in, write_network
 
 log = logging.getLogger(__name__)
 _KIND = "classifier"
@@ -69,8 +69,6 @@ class ClassifierInfo:
 def save_classifier(path: Path, classifier: Classifier, info: ClassifierInfo) -> None:
     """Write a classifier with all metadata needed to use it, atomically."""
     document = TypeAdapter(ClassifierInfo).dump_python(info, mode="json")
-    if info.as_authors:
-        document["format"] = NEWEST_FORMAT
     write_network(path, classifier, _KIND, {"view": info.task.view, **document})
 
 

@@ -45,7 +45,7 @@ from cocon.training.log import Reporter, Row, write_log
 from cocon.training.loggers import Loggers, Run
 from cocon.training.loop import Loop, RunContext
 from cocon.training.muon import Muon
-from cocon.training.network_file import changed_normalisation, load_network
+from cocon.training.network_file import load_network, normalisations
 from cocon.training.parameter_groups import parameter_groups
 from cocon.training.schedule import Schedule, depends_on_length
 from cocon.training.seeds import derived_seed
@@ -405,7 +405,7 @@ def _description(
         "version": STAGES["finetune"],
         "finetune": {"like": job.protocol, **training_settings(job.section)},
         **clip_settings(clip, [job.view], without={"predicted_blocks"}),
-        **changed_normalisation([job.view]),
+        **normalisations([job.view]),
         **read_with({job.view: shards.shards}),
         **({} if job.settings.mirror else {"mirror": False}),  # a stored description leaves the default out
         **({"balance_classes": True} if job.settings.balance_classes else {}),

@@ -11,6 +11,7 @@ from cocon.config.schema import Clip, Network, PositiveInt, Section
 from cocon.errors import CheckpointError
 from cocon.export.folder import FolderFormat
 from cocon.export.observed import ObservedConfig
+from cocon.migrations.exports import upgraded_export
 from cocon.registry.encoders import TCN_UNITS
 from cocon.registry.parts import missing_part
 from cocon.registry.views import view_named
@@ -19,8 +20,7 @@ from cocon.training.source_code import extraction_code, warn_of_changed_plugins
 NAME = "config.json"
 CARD = "README.md"
 FORMAT: Final = "cocon-encoder"
-#: The latest version. An export gets the lowest one that can hold it, see :func:`version_of`.
-VERSION = 3
+VERSION = 4
 FOLDER = FolderFormat(
     file=NAME,
     format=FORMAT,
@@ -63,7 +63,7 @@ class EncoderConfig(Section):
     """The whole of ``config.json``; ``clip.crop`` has the exported views and no others."""
 
     format: Literal["cocon-encoder"] = Field(FORMAT, description="what identifies the file")
-    version: PositiveInt = Field(1, description="number of the format's version")
+    version: PositiveInt = Field(VERSION, description="number of the format's version")
     pretraining: str = Field(description="random, stage1 or the preset of the loss")
     dataset: str = Field(description="name of the training data; empty: not told")
     embedding: Pooling = Field(description="which features an embedding is")
@@ -81,13 +81,6 @@ class EncoderConfig(Section):
         return TCN_UNITS * network.width if view_named(view).is_signal_of_recording else network.features
 
 
-def version_of(*, has_observed_views: bool, cuts_borders: bool) -> int:
-    """Return the format version of an export, so that no earlier release misreads it."""
-    if cuts_borders:
-        return 3
-    return 2 if has_observed_views else 1
-
-
 def read_config(folder: Path) -> EncoderConfig:
     """Read and check the configuration in the folder of an exported encoder.
 
@@ -97,7 +90,7 @@ def read_config(folder: Path) -> EncoderConfig:
     """
     folder = Path(folder)
     path = folder / NAME
-    config = FOLDER.validated(folder, FOLDER.read(folder), EncoderConfig)
+    config = FOLDER.validated(folder, upgraded_export(FOLDER.read(folder)), EncoderConfig)
     for view, exported in config.views.items():
         if not (view_named(view).is_picture or view_named(view).is_observed):
             raise missing_part(folder, "view", view)

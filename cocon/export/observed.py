@@ -16,7 +16,7 @@ class ObservedConfig(Section):
         description="recordings: there are no videos"
     )
     rate: float | None = Field(description="that the training was given for files without times, Hz")
-    naming: Naming | None = Field(None, description="how its files were named; None up to release 0.12.0")
+    naming: Naming | None = Field(None, description="how its files were named; None if that is unknown")
 
 
 class ObservedSettings(Section):

@@ -9,18 +9,13 @@ from pydantic import ValidationError
 
 from cocon.config.problems import name_missing_part
 from cocon.config.schema.extraction import section_of_view
-from cocon.config.schema.published import UNSTORED_SETTINGS, PublishedSettings
+from cocon.config.schema.published import NetworkVariant, TrainedSettings
 from cocon.errors import CheckpointError
 from cocon.files.checked import in_short
 from cocon.registry.views import view_named
 from cocon.versions import extraction_version
 
 log = logging.getLogger(__name__)
-
-
-def cuts_borders(extraction: Mapping[str, Mapping[str, Any]]) -> bool:
-    """Return whether borders are cut off for any view, given the parameters of each view's shards."""
-    return any(parameters.get("cut_borders") for parameters in extraction.values())
 
 
 def settings_of(view: str, parameters: Mapping[str, Any]) -> str:
@@ -30,11 +25,12 @@ def settings_of(view: str, parameters: Mapping[str, Any]) -> str:
         CheckpointError: the parameters have a setting or a later backend version that this program lacks.
     """
     is_pretrained = view_named(view).is_pretrained
-    section = PublishedSettings if is_pretrained else section_of_view(view)
+    section = TrainedSettings if is_pretrained else section_of_view(view)
     names = {entry.alias or name for name, entry in section.model_fields.items()}
     names.update(section.added_keys())
     if is_pretrained and "weights" in parameters:
-        parameters = {**UNSTORED_SETTINGS, **parameters}
+        variant = {key: parameters.get(key, False) for key in NetworkVariant.model_fields}
+        parameters = {**parameters, "variant": variant}
     try:
         settings = section.model_validate({key: parameters[key] for key in names & parameters.keys()})
     except ValidationError as error:
@@ -45,7 +41,7 @@ def settings_of(view: str, parameters: Mapping[str, Any]) -> str:
         ) from error
     if is_pretrained:  # the hash of its weights is compared after the extraction
         return json.dumps(settings.in_use())
-    if "short_side" not in parameters:  # which every view has; other keys may be newer than the shards
+    if "short_side" not in parameters:  # which every view has
         raise CheckpointError(
             f"the extraction settings of {view} are incomplete: short_side is missing",
             "extract it again with this version",

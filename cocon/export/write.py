@@ -18,11 +18,10 @@ from cocon.export.config import (
     ExportedView,
     Normalisation,
     Pooling,
-    version_of,
 )
 from cocon.export.embedder import Embedder, metadata
 from cocon.export.observed import ObservedSettings
-from cocon.export.parameters import cuts_borders, settings_of
+from cocon.export.parameters import settings_of
 from cocon.files import sha256_of, write_json, write_text
 from cocon.files.folders import replaced_folder
 from cocon.losses.cocon import canonical_order
@@ -128,7 +127,6 @@ def export(
                 training={key: info.extra[key] for key in _TRAINING_KEYS if key in info.extra},
             )
         config = EncoderConfig(
-            version=version_of(has_observed_views=bool(origins), cuts_borders=cuts_borders(extraction)),
             observed=origins,
             untrimmed=observed.untrimmed or any(view_named(view).is_signal_of_recording for view in views),
             pretraining=pretraining,
@@ -140,8 +138,7 @@ def export(
             accuracy=[result.row() for result in results if result.task.pretraining == pretraining],
             exported_with=versions | extraction_code(extraction),
         )
-        unused = set() if origins else {"observed", "untrimmed"}  # earlier releases refuse unknown keys
-        write_json(folder / NAME, config.model_dump(mode="json", by_alias=True, exclude=unused))
+        write_json(folder / NAME, config.model_dump(mode="json", by_alias=True))
         write_text(folder / CARD, model_card(config, results, output.name, licence, left_out))
     return config
 

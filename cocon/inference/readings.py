@@ -33,7 +33,7 @@ def split_frame_rate(config: ModelConfig, given: GivenViews) -> tuple[float | No
 def reading_for(config: ModelConfig, given: GivenViews, camera: str = MAIN_CAMERA) -> Reading:
     """Return the decoder options with which a model reads the videos of one camera."""
     views = by_origin(config.extraction).get(camera)
-    as_trained = Reading.of(config.extraction_as_read[views[0]]) if views else Reading()
+    as_trained = Reading.of(config.extraction[views[0]]) if views else Reading()
     main_rate, _ = split_frame_rate(config, given)
     if camera == MAIN_CAMERA:
         return replace(as_trained, rate=main_rate or as_trained.rate)

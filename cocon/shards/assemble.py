@@ -284,7 +284,7 @@ def _build_tables(
         for name, type_ in COLUMNS.items():
             values = [getattr(row, name) for row in rows]
             if name.startswith("border_") and not any(values):
-                continue  # such a shard keeps the bytes, and so the hash, that earlier releases gave it
+                continue  # these columns are optional
             if type_ == "S":
                 values = [value.encode("utf-8", "surrogateescape") for value in values]
             file[f"videos/{name}"] = np.array(values, type_)

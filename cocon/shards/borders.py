@@ -3,7 +3,6 @@
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from cocon.config.schema.extraction import has_sampled_borders
 from cocon.registry.views import by_origin
 from cocon.shards.format import VideoInfo
 from cocon.shards.ranges import chunk_of
@@ -12,10 +11,6 @@ from cocon.text.words import counted
 
 #: So many regions are named.
 _SHOWN = 3
-_UNCHECKED = (
-    "They were judged on 12 frames of each file, as in release 0.17.0, so somebody may be cut off; "
-    "a run with --new-defaults corrects that."
-)
 
 
 def what_was_cut(rows: Iterable[VideoInfo]) -> str:
@@ -43,8 +38,5 @@ def cuts_by_camera(shards: Mapping[str, Sequence[Shard]]) -> Iterator[str]:
     cut_views = [view for view, of_view in shards.items() if of_view[0].parameters.get("cut_borders")]
     for camera, (view, *_) in by_origin(cut_views).items():
         text = what_was_cut(row for shard in shards[view] for row in shard.videos.values())
-        if not text:
-            continue
-        if has_sampled_borders(shards[view][0].parameters):
-            text += f" {_UNCHECKED}"
-        yield f"{camera}: {text}" if camera else text
+        if text:
+            yield f"{camera}: {text}" if camera else text

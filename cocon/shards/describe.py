@@ -51,7 +51,7 @@ def description_lines(shard: Shard) -> Iterator[str]:
     yield printable(shard.path)
     yield f"  view        {printable(shard.view)}, coded as {shard.codec}"
     yield f"  videos      {count_statuses(rows)}"
-    unchecked = ", frames without checksums" if shard.version == 2 else ""
+    unchecked = "" if shard.has_checksums else ", frames without checksums"
     yield f"  format      version {shard.version}{unchecked}"
     yield f"  made from   {_sources(rows)}"
     if shard.codec == "samples":

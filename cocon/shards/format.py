@@ -24,7 +24,7 @@ from cocon.errors import ShardError
 FORMAT = "cocon-shard"
 VERSION = 3
 READABLE = (2, 3)
-"""Version 2 has neither checksums of frames nor the columns about the source files."""
+""":mod:`cocon.migrations.shards` knows how they differ."""
 
 Codec = Literal["jpeg", "dct", "delta", "keypoints", "embedding", "samples"]
 Status = Literal["ok", "repaired", "skipped"]

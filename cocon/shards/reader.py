@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property, lru_cache, partial
 from itertools import accumulate, chain, groupby
 from pathlib import Path
-from typing import Any, Protocol, Self, TypeVar, get_args
+from typing import Protocol, Self, TypeVar, get_args
 
 import h5py
 import numpy as np
@@ -25,6 +25,7 @@ from xxhash import xxh64_intdigest
 
 from cocon import system
 from cocon.errors import ShardError
+from cocon.migrations.shards import contents_of
 from cocon.registry.backends import FROM_FILES
 from cocon.registry.views import MOBILENET, PHOTOGRAPH, view_named
 from cocon.shards.codecs import decode_into, render_heatmaps, with_nobody_counted
@@ -68,10 +69,15 @@ def close_files() -> None:
 class Shard:
     """The reader of one shard. It keeps the tables in memory, and can be pickled and forked.
 
+    Attributes:
+        parameters: the settings of its extraction.
+        has_checksums: whether each frame has one.
+        is_outdated: whether a correction has changed what these settings give. No new shard takes its frames.
+
     Raises:
         ShardError: when the file is missing or cannot be read, is no shard, of another version, truncated, or
-            its tables are damaged. Damaged frames are found when they are read (in version 2 by
-            :func:`cocon.shards.reader.verify` only).
+            its tables are damaged. Damaged frames are found when they are read, or without ``has_checksums``
+            by :func:`cocon.shards.reader.verify` only.
     """
 
     def __init__(self, path: Path) -> None:
@@ -89,7 +95,7 @@ class Shard:
     def _read_tables(self, file: h5py.File, header: ShardHeader) -> None:
         """Read everything but the frames; refuse what is inconsistent or refers to data outside the file."""
         texts = [file.attrs[name] for name in ("format", "view", "codec", "parameters")]
-        # Version 2 has strings of variable length, which h5py returns decoded.
+        # h5py decodes a string only if its length is variable.
         format_, view, codec, parameters = (
             text.decode() if isinstance(text, bytes) else str(text) for text in texts
         )
@@ -106,7 +112,8 @@ class Shard:
             raise ValueError("its parameters are not a mapping")
         rows = read_rows(file, header)
         offsets = read_column(file, "frames/offsets", "<i8", header)
-        checksums = read_column(file, "frames/xxh64", "<u8", header) if header.version > 2 else None
+        contents = contents_of(header.version, settings, rows)
+        checksums = read_column(file, "frames/xxh64", "<u8", header) if contents.has_checksums else None
         frames = sum(row.frames for row in rows)
         if len(offsets) != frames + 1 or (checksums is not None and len(checksums) != frames):
             raise ValueError("the offsets or checksums do not fit the frames")
@@ -116,13 +123,26 @@ class Shard:
             rows = with_nobody_counted(rows, view, codec, offsets, checksums)
         self.view: str = view
         self.codec: str = codec
-        self.parameters: dict[str, Any] = settings
+        self.parameters = contents.parameters
+        self.has_checksums = contents.has_checksums
+        self.is_outdated = contents.is_outdated
+        self._has_sources = contents.has_sources
         self.videos = {row.id: row for row in rows}
         first_frames = accumulate((row.frames for row in rows), initial=0)
         self._first_frame = dict(zip(self.videos, first_frames, strict=False))
         self._starts = offsets + header.position  # where each frame begins in the file, and the last ends
         self._checksums = checksums
         self._times = read_times(file, header, rows)
+
+    def is_made_from(self, video_id: str, source: FileState) -> bool:
+        """Return whether a video was extracted from a file in this state.
+
+        A shard that does not describe its files counts as made from any that is older than itself.
+        """
+        if self._has_sources:
+            return self.videos[video_id].source.same_state(source)
+        *_, written = self._identity
+        return source.modified < written
 
     def _info(self, video_id: str) -> VideoInfo:
         info = self.videos.get(video_id)
@@ -330,8 +350,7 @@ class ShardSet:
             videos: all videos of the data set.
 
         Raises:
-            ShardError: a video is on one side only, or the two sides specify different files. Shards of
-                version 2 do not specify files.
+            ShardError: a video is on one side only, or the two sides specify different files.
         """
         listed = {video.id: video.source for video in videos}
         rows = self.videos

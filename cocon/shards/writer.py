@@ -19,6 +19,7 @@ from cocon.config.schema import Extraction
 from cocon.errors import CoConError, ShardError
 from cocon.files import atomic_path, file_lock, fingerprint, no_room, read_json, write_json, write_text
 from cocon.files.file_managers import is_hidden
+from cocon.migrations.shards import upgrade_work_folder, upgraded_work_settings
 from cocon.registry.views import view_named
 from cocon.shards.assemble import VideoSpool, assemble, read_index
 from cocon.shards.format import UNKNOWN, VERSION, Codec, FileState, VideoInfo, VideoRecord
@@ -121,9 +122,7 @@ class ShardWriter:
 
     def _resume(self) -> dict[str, VideoInfo]:
         """Return the valid rows in the work folder. If it was made with other settings, empty it."""
-        former_work = work_folder(previous_shard(self.path))  # of an interrupted pass, up to release 0.14.0
-        if former_work.is_dir() and not self.work.exists():
-            former_work.rename(self.work)
+        upgrade_work_folder(self.work, self._settings, self._sources)
         row_files = sorted(path for path in (self.work / _ROWS).glob("*") if not is_hidden(path.name))
         rows = [VideoInfo(**read_json(row)) for row in row_files]
         if not self._has_same_settings(rows):
@@ -154,30 +153,12 @@ class ShardWriter:
 
     def _has_same_settings(self, rows: Sequence[VideoInfo]) -> bool:
         """Return whether the work folder was made with this writer's settings."""
-        settings = self.work / _SETTINGS
-        if not settings.exists():
-            return self._migrate_old_work_folder(rows)
-        return self._settings_hash(read_json(settings)) == self._settings_hash(self._settings)
+        path = self.work / _SETTINGS
+        stored = upgraded_work_settings(read_json(path), rows) if path.exists() else None
+        return stored is not None and self._settings_hash(stored) == self._settings_hash(self._settings)
 
     def _settings_hash(self, settings: dict[str, Any]) -> str:
         return fingerprint(settings | {"parameters": essential(self.view, settings["parameters"])})
-
-    def _migrate_old_work_folder(self, rows: Sequence[VideoInfo]) -> bool:
-        """Convert a work folder of 0.2.0, which numbers its videos. Return whether its settings fit."""
-        key = self.work / "key"
-        expected_key = fingerprint(
-            [VERSION, self.view, self.codec, self.parameters, list(self._sources.items())]
-        )
-        if not key.exists() or key.read_text() != expected_key:
-            return False
-        numbers = {video_id: f"{number:06d}" for number, video_id in enumerate(self.video_ids)}
-        for row in rows:
-            for folder in (_DATA, _ROWS):  # the row last: without it the video is extracted again
-                with contextlib.suppress(FileNotFoundError):
-                    (self.work / folder / numbers[row.id]).replace(self._file(folder, row.id))
-        write_text(self.work / _SETTINGS, json.dumps(self._settings))
-        key.unlink()
-        return True
 
     def _reuse_finished_videos(self) -> None:
         """Copy the videos of the existing or previous shard that have the same settings and source files."""
@@ -188,18 +169,14 @@ class ShardWriter:
         with contextlib.suppress(ShardError, ValueError):  # what is damaged is extracted again
             old = Shard(old_path)
             different = differing(self.view, self.parameters, old.parameters) - {*VERSIONS}
-            if old.view != self.view or old.codec not in self._codecs or different:
+            if old.view != self.view or old.codec not in self._codecs or different or old.is_outdated:
                 return
-            shard_time = old_path.stat().st_mtime_ns
             for video_id in pending:
                 row = old.videos.get(video_id)
                 source = self._sources[video_id]
                 if not row or not row.usable or row.source_sha256 != source.sha256:
                     continue
-                # Format 2 does not record source files. They count as unchanged if they predate the shard.
-                is_unchanged = (
-                    row.source.same_state(source) if row.source.known else source.modified < shard_time
-                )
+                is_unchanged = old.is_made_from(video_id, source)
                 if is_unchanged and self._is_ahead:
                     self._rows[video_id] = row
                 elif is_unchanged:
@@ -335,7 +312,7 @@ def _fill(
 def essential(view: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
     """Return a view's parameters that differ from the configuration's defaults, by dotted key.
 
-    Leaving out defaults makes an older shard comparable with one that has keys which were added later.
+    Leaving out defaults keeps a shard valid when its backend gains a setting.
     """
     section = getattr(Extraction(), view_named(view).like, None) if view_named(view).is_picture else None
     defaults = flat(section.model_dump(mode="json", by_alias=True)) if section else {}

@@ -23,6 +23,7 @@ from cocon.config.schema.clip import STORED
 from cocon.errors import CheckpointError
 from cocon.files import atomic_path
 from cocon.files.checked import CHECKSUM, as_type, checksum, in_short, parse_object, reading
+from cocon.migrations.networks import upgraded_network
 from cocon.models.encoder import encoder_class
 from cocon.models.network import ViewNetwork, build_network
 from cocon.models.plugin import PluginEncoder, rebuilding
@@ -44,17 +45,8 @@ CHOSEN_BY = {
 PLUGIN = "plugin"
 _ENCODER = "encoder"
 _METADATA = "cocon"
-_FORMAT = 1
-#: A classifier with ``as_authors`` has this format, since a reader of format 1 would normalise its features.
-NEWEST_FORMAT = 2
+_FORMAT = 2
 _SHOWN = 5
-#: mean and deviation of the views in networks whose files do not record them
-_UNRECORDED = {
-    "rgb": {"mean": [0.485, 0.456, 0.406], "std": [0.229, 0.224, 0.225]},
-    "flow": {"mean": [128 / 255] * 2, "std": [127 / 255] * 2},
-    "mask": {"mean": [0.0], "std": [1.0]},
-    "pose": {"mean": [0.0] * 17, "std": [1.0] * 17},
-}
 SectionT = TypeVar("SectionT", bound=BaseModel)
 ModuleT = TypeVar("ModuleT", bound=nn.Module)
 
@@ -179,11 +171,9 @@ def _normalisation(view: str) -> dict[str, list[float]]:
     return {"mean": list(view_named(view).mean), "std": list(view_named(view).std)}
 
 
-def changed_normalisation(views: Iterable[str]) -> dict[str, Any]:
-    """Return, for a run's description, the normalisations that differ from the original ones."""
-    current = {view: _normalisation(view) for view in views}
-    changed = {view: values for view, values in current.items() if values != _UNRECORDED.get(view, values)}
-    return {"normalisation": changed} if changed else {}
+def normalisations(views: Iterable[str]) -> dict[str, Any]:
+    """Return the entry of a run's description that has the normalisation of each view."""
+    return {"normalisation": {view: _normalisation(view) for view in views}}
 
 
 def to_bytes(tensors: Mapping[str, Tensor], document: Mapping[str, Any]) -> bytes:
@@ -235,7 +225,7 @@ def read_network(path: Path, kind: str, hint: str) -> tuple[dict[str, Any], dict
     load_plugins()
     text, tensors = read_tensors(path, hint)
     with reading(path, f"readable {kind}", CheckpointError, missing="", damaged=AGAIN):
-        document = parse_object(text)
+        document = upgraded_network(parse_object(text))
     stored_kind = document.pop("kind", "file of an unknown kind")
     version = document.pop("format", 0)
     if stored_kind != kind:
@@ -244,7 +234,7 @@ def read_network(path: Path, kind: str, hint: str) -> tuple[dict[str, Any], dict
             f"not {_with_article(kind)}",
             "encoders are in pretrain/<pretraining>/, classifiers in evaluation/<pretraining>/<view>/",
         )
-    if not isinstance(version, int) or version > NEWEST_FORMAT:
+    if not isinstance(version, int) or version > _FORMAT:
         raise CheckpointError(
             f"{path} is not {_with_article(kind)} that this version can read", "use a later version"
         )
@@ -252,7 +242,7 @@ def read_network(path: Path, kind: str, hint: str) -> tuple[dict[str, Any], dict
     if not isinstance(view, str) or not view_named(view).channels:
         raise missing_part(path, "view", view)
     ours = _normalisation(view)
-    theirs = document.pop("normalisation", _UNRECORDED.get(view, ours))
+    theirs = document.pop("normalisation", ours)
     if theirs != ours:
         raise CheckpointError(
             f"{path} was trained with another normalisation of the view '{view}' than "

@@ -41,9 +41,9 @@ from cocon.training.loggers import Loggers, Run
 from cocon.training.loop import Callback, RunContext
 from cocon.training.network_file import (
     CHOSEN_BY,
-    changed_normalisation,
     check_weights,
     load_network,
+    normalisations,
     save_encoder,
 )
 from cocon.training.observed_views import ObservedViews
@@ -426,7 +426,7 @@ def _description(
         "version": STAGES["pretrain"],
         **settings,
         **pooling(job.settings, job.preset, job.views),
-        **changed_normalisation(job.views),
+        **normalisations(job.views),
         **read_with({view: shard_set.shards for view, shard_set in shards.items()}),
         "seed": job.seed,
         **process_settings(job.settings.pretraining, job.stage, world.size),

@@ -18,6 +18,7 @@ from cocon.config.keys_read import differences
 from cocon.errors import CheckpointError, CoConError
 from cocon.files import atomic_path, file_lock, fingerprint
 from cocon.files.checked import as_type, reading
+from cocon.migrations.networks import upgraded_description
 from cocon.system import copy_file
 from cocon.text.terminal import printable
 from cocon.training.provenance import provenance
@@ -216,6 +217,7 @@ class RunState:
 
     def _changes(self, theirs: Mapping[str, Any]) -> list[str]:
         """Return lines ``key: theirs -> ours`` for what differs; none if this run can continue theirs."""
+        theirs = upgraded_description(theirs, self.description)
         changed = differences(theirs, self.description, self.usual, complete=True)
         if changed.keys() <= self._length_keys:
             return []

@@ -58,8 +58,6 @@ CASES = {
     ],
     "extraction": [
         ({"flow": {"tvl1": {"preset": "fast"}}}, {}),
-        ({"legacy_borders": True}, {"legacy_borders": "cut_borders is false"}),
-        ({"legacy_borders": True, "cut_borders": True}, {}),
         (
             {"flow": {"backend": "dis", "tvl1": {"scales": 3}, "dis": {"preset": "fast"}}},
             {"flow.tvl1": "backend is dis"},

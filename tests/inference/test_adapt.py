@@ -74,7 +74,6 @@ def test_a_folder_is_told_once_to_adapt_and_that_helps(capfd: Capture) -> None:
     assert [(result.label, result.reason) for result in results] == [(name, "") for name in CLASSES]
     assert contents("model") == first_model
     assert not list(Path().glob(".adapted*"))
-    assert read_config(Path("adapted")).version == 10
     card = Path("adapted/README.md").read_text(encoding="utf-8")
     assert "## Adapted to ward\n\nThis model was adapted to 9 clips, none of them labelled." in card
     assert "All figures below are of another place" in card

@@ -65,7 +65,6 @@ def rows_of(path: Path, *columns: str) -> list[tuple[str, ...]]:
 
 def test_the_run_reports_each_label(fitted: cocon.VideoClassifier) -> None:
     results = fitted.folder_.parent
-    assert read_json(fitted.folder_ / "model.json")["version"] == 11
     assert rows_of(results / "summary.csv", "label", "n", "f1") == [
         ("<red>", "2", "1.0"),
         ("warm", "4", "1.0"),

@@ -13,7 +13,7 @@ from cocon.errors import CheckpointError
 from cocon.registry.encoders import ENCODERS
 from cocon.registry.views import REGISTRY, VIEWS
 from cocon.training.initialise import InitSettings, initial_network, write_initial_encoders
-from cocon.training.network_file import changed_normalisation, load_network, save_encoder
+from cocon.training.network_file import load_network, save_encoder
 from tests.damage import flips, mutants, refused
 from tests.models.agreement import assert_same_weights
 
@@ -186,12 +186,8 @@ def test_the_normalisation_of_the_view_is_that_of_the_training(
     unrecorded = path.with_name("unrecorded.safetensors")
     save_file(load_file(path), unrecorded, {"cocon": json.dumps(document)})
     load_network(unrecorded)
-    assert changed_normalisation(VIEWS) == {}
 
     monkeypatch.setitem(REGISTRY, "flow", replace(VIEWS["flow"], std=(0.5, 0.5)))
-    assert changed_normalisation(VIEWS) == {
-        "normalisation": {"flow": {"mean": [128 / 255] * 2, "std": [0.5] * 2}}
-    }
     for trained in (path, unrecorded):
         with pytest.raises(CheckpointError, match="another normalisation of the view 'flow'"):
             load_network(trained)

@@ -97,21 +97,11 @@ def test_what_was_cut_is_said(tmp_path, videos, visited, caplog):
     assert list(cuts_by_camera({"rgb": [shard]})) == [sentence]
 
 
-def test_a_shard_of_release_0_17_keeps_its_frames_with_a_warning(tmp_path, videos, visited, caplog):
-    former = extracted(visited, tmp_path, legacy_borders=True, progress=ConsoleProgress())
-    assert "legacy_borders" not in former.parameters, "that release has stored no such key"
-    assert "visited has something in borders that are cut off" in caplog.text
-    assert "somebody may be cut off" in next(cuts_by_camera({"rgb": [former]}))
-    assert extracted(visited | videos, tmp_path).videos["visited"].borders == (8, 32)
-    assert extracted(visited, tmp_path, legacy_borders=False).videos["visited"].borders == (0, 0)
-
-
-@pytest.mark.parametrize(("legacy", "corner"), [(False, (0, 0)), (True, (8, 32))])
-def test_a_prediction_judges_borders_as_its_training_did(tmp_path, videos, visited, legacy, corner):
-    parameters = extracted(videos, tmp_path, legacy_borders=legacy).parameters
+def test_a_prediction_keeps_borders_that_are_not_empty(tmp_path, videos, visited):
+    parameters = extracted(videos, tmp_path).parameters
     with closing(Extractor(Machine("cpu", 1))) as extractor:
         (new,), shards = next(extractor.batches(videos_from([visited["visited"]]), {"rgb": parameters}, 1))
-        assert shards["rgb"].videos[new.id].borders == corner
+        assert shards["rgb"].videos[new.id].borders == (0, 0)
 
 
 def test_the_jobs_of_a_long_recording_share_one_check(tmp_path, videos, visited, monkeypatch):

@@ -27,7 +27,7 @@ from view_extractors.cli import main
 from view_extractors.published import int8
 from view_extractors.published.inputs import Inputs
 from view_extractors.published.networks import embed_texts
-from view_extractors.registry import extractor_of
+from view_extractors.registry import extractor_of, published_extractor
 
 pytestmark = pytest.mark.usefixtures("torch_threads")
 
@@ -128,14 +128,14 @@ def test_in_int8_the_first_layers_stay_exact(models: dict[str, str], kind: str) 
 
     files = model_files(models[kind])
 
-    def rounded_outputs(rounds_first_layers: bool) -> str:
+    def rounded_outputs(exact_first_layers: bool) -> str:
         graph = onnx.load_from_string(
-            int8.converted(files, Inputs.of(files), rounds_first_layers=rounds_first_layers)
+            int8.converted(files, Inputs.of(files), exact_first_layers=exact_first_layers)
         ).graph
         return " ".join(node.output[0] for node in graph.node if node.op_type == "DynamicQuantizeMatMul")
 
-    assert ".0/" in rounded_outputs(rounds_first_layers=True)
-    assert ".0/" not in rounded_outputs(rounds_first_layers=False)
+    assert ".0/" in rounded_outputs(exact_first_layers=False)
+    assert ".0/" not in rounded_outputs(exact_first_layers=True)
 
 
 @pytest.mark.hub
@@ -194,7 +194,9 @@ def test_int8_leaves_nothing_in_an_empty_home(models: dict[str, str], tmp_path: 
     (home := tmp_path / "home").mkdir()
     files = model_files(models["dinov2"])
     int8.converted(files, Inputs.of(files))
-    settings = json.dumps({"model": models["dinov2"], "precision": "int8", "own_processor": False})
+    settings = json.dumps(
+        {"model": models["dinov2"], "precision": "int8", "variant": {"own_processor": False}}
+    )
     command = [sys.executable, "-m", "view_extractors.published", "prepare", settings]
     subprocess.run(command, env={"HOME": str(home), "COCON_CACHE": str(cache_folder())}, check=True)
     assert not list(home.rglob("*"))
@@ -202,7 +204,7 @@ def test_int8_leaves_nothing_in_an_empty_home(models: dict[str, str], tmp_path: 
 
 def pixels(frame: np.ndarray, settings: str) -> tuple[np.ndarray, dict[str, Any]]:
     """What the network gets for a frame, and the parameters of the shard."""
-    extractor: Any = extractor_of("published", settings)
+    extractor: Any = published_extractor(settings)
     extractor.prepare(Resources(1, "cpu"))
     extractor._encode = lambda frames_TCHW: frames_TCHW
     extractor.start(*frame.shape[:2])

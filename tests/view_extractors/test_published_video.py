@@ -26,10 +26,11 @@ from view_extractors.published import video_networks
 from view_extractors.published.clip_queue import ClipQueue
 from view_extractors.published.int8_linear import Int8Linear, has_int8
 from view_extractors.published.video_inputs import video_inputs
-from view_extractors.registry import extractor_of
+from view_extractors.registry import extractor_of, published_extractor, trained_extractor
 
 Models = Callable[[str], str]
 FRAMES = list(np.random.default_rng(0).integers(0, 256, (24, SIZE, SIZE, 3), np.uint8))
+ALL_ROUNDED = {"exact_first_layers": False}
 
 
 @pytest.fixture(autouse=True)
@@ -46,7 +47,7 @@ def models(tmp_path_factory: pytest.TempPathFactory) -> Models:
 
 
 def vectors(frames: Sequence[np.ndarray], model: str, **settings: object) -> np.ndarray:
-    extractor = extractor_of("published", json.dumps({"model": model, "precision": "float32", **settings}))
+    extractor = published_extractor(json.dumps({"model": model, "precision": "float32", **settings}))
     extractor.prepare(Resources(1, "cpu"))
     extractor.fps = 10
     extractor.start(*frames[0].shape[:2])
@@ -85,7 +86,7 @@ def test_each_frame_has_the_mean_token_of_its_time_step_by_transformers(models: 
     settings = {"frames": 8, "layer": 3} if kind == "vjepa2" else {}
     ours = vectors(FRAMES, models(kind), video=settings)
     np.testing.assert_allclose(ours, theirs.repeat(24 // len(theirs), 0), atol=1e-4)
-    rounded = vectors(FRAMES, models(kind), video=settings, precision="int8", legacy_networks=True)
+    rounded = vectors(FRAMES, models(kind), video=settings, precision="int8", variant=ALL_ROUNDED)
     assert cosines(rounded, ours).min() > 0.99
 
 
@@ -101,7 +102,7 @@ def test_in_int8_the_first_layers_stay_exact(
         rounded = vectors(FRAMES, models(kind), video=video, precision="int8", **settings)
         return float(np.abs(rounded - vectors(FRAMES, models(kind), video=video)).max())
 
-    assert error(1) < 1e-5 < min(error(2), error(1, legacy_networks=True))
+    assert error(1) < 1e-5 < min(error(2), error(1, variant=ALL_ROUNDED))
 
 
 def test_a_fine_tuned_videomae_gets_the_norm_of_its_classifier(tmp_path: Path) -> None:
@@ -115,16 +116,22 @@ def test_a_fine_tuned_videomae_gets_the_norm_of_its_classifier(tmp_path: Path) -
     plain = by_step("videomae", classifier.videomae(as_input(FRAMES[1::3])).last_hidden_state)
     normalised = classifier.fc_norm(torch.from_numpy(plain))
     np.testing.assert_allclose(vectors(FRAMES, folder)[:: 24 // len(plain)], normalised, atol=1e-3)
-    legacy = vectors(FRAMES, folder, legacy_networks=True)
-    np.testing.assert_allclose(legacy[:: 24 // len(plain)], plain, atol=1e-4)
+    without_norm = vectors(FRAMES, folder, variant={"pooled_norm": False})
+    np.testing.assert_allclose(without_norm[:: 24 // len(plain)], plain, atol=1e-4)
 
 
-@pytest.mark.parametrize("legacy", [False, True])
-def test_new_videos_are_rounded_as_the_stored_ones(models: Models, legacy: bool) -> None:
-    settings = {"model": models("vjepa2"), "legacy_networks": legacy}
-    parameters = extractor_of("published", json.dumps(settings)).parameters
-    assert ("legacy_networks" in parameters) != legacy, "release 0.13.0 has stored no such key"
-    assert json.loads(settings_of("tiny_vjepa2", parameters))["legacy_networks"] == legacy
+@pytest.mark.parametrize("is_exact", [False, True])
+def test_new_videos_are_rounded_as_the_stored_ones(models: Models, is_exact: bool) -> None:
+    settings = {"model": models("vjepa2"), "variant": {"exact_first_layers": is_exact}}
+    parameters = published_extractor(json.dumps(settings)).parameters
+    again: Any = trained_extractor("tiny_vjepa2", settings_of("tiny_vjepa2", parameters))
+    assert again.variant.exact_first_layers == is_exact
+    assert again.parameters == parameters
+
+
+def test_the_variant_of_a_network_is_no_setting(models: Models) -> None:
+    with pytest.raises(ConfigError, match="variant"):
+        extractor_of("published", json.dumps({"model": models("vjepa2"), "variant": ALL_ROUNDED}))
 
 
 @pytest.mark.parametrize("kind", ["vjepa2", "videomae", "timesformer", "vivit"])
@@ -247,7 +254,7 @@ def test_a_shard_names_its_settings_and_its_features_know_the_order_of_time(
 ) -> None:
     shard = extracted(write(tmp_path / "a.mp4", moving(24)), models("vjepa2"), "cpu", "float16")
     assert shard.parameters["video"] == {"frames": 16, "size": SIZE, "layer": 2}
-    again = extractor_of(shard.view, settings_of(shard.view, shard.parameters))
+    again = trained_extractor(shard.view, settings_of(shard.view, shard.parameters))
     assert again.parameters.items() <= shard.parameters.items()
     clip = Clip(blocks=8, frames_per_block=3, stride=1)
     features_WD = frozen_windows(shard.view, ShardSet([shard.path]), "a", clip, mirror=True)

@@ -363,7 +363,6 @@ def test_each_key_by_itself_changes_a_result(project: Finished, monkeypatch: pyt
 @pytest.mark.parametrize(
     ("path", "beside"),
     [
-        ("extraction.legacy_borders", {"extraction.cut_borders": True}),
         ("pretraining.decoupled_weight_decay", {"pretraining.optimiser": "muon"}),
         ("pretraining.stage2.min_epochs", {"pretraining.stage2.steps": 9}),
         ("evaluation.finetune.min_epochs", {"evaluation.finetune.steps": 9}),

@@ -38,12 +38,6 @@ class Advice:
                 "repeated frames, between which the flow is zero", _SET_REFERENCE_FPS
             ].append(video_id)
 
-    def add_cut_off(self, video_id: str) -> None:
-        """Record that a video has lost borders which are empty only in the frames that were sampled."""
-        finding = "something in borders that are cut off as in release 0.17.0, and it may be a person"
-        remedy = "to keep it, extract into a new file, or run the project with `cocon run --new-defaults`"
-        self._videos_by_finding[finding, remedy].append(video_id)
-
     def sentences(self) -> list[str]:
         """Return one sentence per kind of finding."""
         sentences = []

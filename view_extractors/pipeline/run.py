@@ -13,7 +13,7 @@ from typing import Any
 
 import cv2
 
-from cocon.config.schema.extraction import DECODING, has_sampled_borders
+from cocon.config.schema.extraction import DECODING
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import CoConError, ShardError
 from cocon.files import VIDEO_SUFFIXES, check_output, no_room, sha256_of, videos_below
@@ -117,7 +117,6 @@ def extract(
     scale_early: bool = False,
     fill_gaps: bool = False,
     cut_borders: bool = False,
-    legacy_borders: bool | None = None,
     spans: Mapping[str, Span] | None = None,
     networks: dict[Any, SharedNetwork] | None = None,
     zoom: Callable[[Path], float] | None = None,
@@ -155,7 +154,6 @@ def extract(
             their own, so that no shard depends on which others are written with it.
         fill_gaps: where a camera has dropped frames, repeat the one before.
         cut_borders: of a video with empty borders, such as black bars, store the region between them.
-        legacy_borders: judge them on a few frames, as release 0.17.0 did; None: if an output was cut so.
         spans: by id, the range of its file that a video is; without one it is the whole file.
         networks: keeps the networks of this call, for later calls with the same dictionary and resources.
         zoom: gives the factor of all sizes in px for a file, such as 2 for a camera at twice the distance.
@@ -178,14 +176,12 @@ def extract(
     outdated = []
     states = {path: FileState.of(path) for path in set(videos.values())}
     sources = {key: _with_range(states[path], key, spans.get(key)) for key, path in videos.items()}
-    if legacy_borders is None:
-        legacy_borders = cut_borders and any(map(_has_sampled_borders, outputs))
     decoding_options = Decoding(
-        fps, brighten, as_displayed, skip_unchanged, scale_early, fill_gaps, cut_borders, legacy_borders, zoom
+        fps, brighten, as_displayed, skip_unchanged, scale_early, fill_gaps, cut_borders, zoom
     )
     decoding = {key: getattr(decoding_options, key) for key in DECODING if getattr(decoding_options, key)}
-    if cut_borders and not legacy_borders:
-        decoding["legacy_borders"] = False
+    if cut_borders:
+        decoding["empty_borders"] = True  # the rule by which they are cut
     decoding |= current_reading().parameters()
     for output in outputs:
         if _up_to_date(output, _sources_of(output, videos, sources), checksums, decoding):
@@ -236,13 +232,6 @@ def extract(
             summary.borders = what_was_cut(rows)
     progress.finish(summary)
     return summary
-
-
-def _has_sampled_borders(output: Output) -> bool:
-    try:
-        return has_sampled_borders(Shard(output.path).parameters)
-    except (OSError, ShardError):
-        return False
 
 
 def _sources_of(
@@ -296,7 +285,6 @@ def _up_to_date(
 ) -> bool:
     """Return whether an intact shard already holds these videos, unchanged and with these settings."""
     try:
-        written = output.path.stat().st_mtime_ns
         rows = verify(output.path)
         shard = Shard(output.path)
     except (OSError, ShardError):
@@ -304,12 +292,10 @@ def _up_to_date(
     view = output.extractor.view
     parameters = output.extractor.parameters | decoding
     same = shard.view == view and essential(view, shard.parameters) == essential(view, parameters)
-    if not same or [row.id for row in rows] != list(sources):
+    if not same or shard.is_outdated or [row.id for row in rows] != list(sources):
         return False
-    if shard.version == 2:  # it does not record which files it was made from
-        return max((source.modified for source in sources.values()), default=0) < written
     for row in rows:
         listed = checksums.get(row.id, row.source_sha256)
-        if not row.source.same_state(sources[row.id]) or row.source_sha256 not in ("", listed):
+        if not shard.is_made_from(row.id, sources[row.id]) or row.source_sha256 not in ("", listed):
             return False
     return True

@@ -21,7 +21,6 @@ from cocon.shards import ShardWriter
 from cocon.shards.assemble import VideoSpool
 from cocon.shards.writer import MISSING
 from cocon.video import Footage, Instant, Region, Span, VideoError, VideoMissingError, VideoReader, open_video
-from cocon.video.borders import without_borders
 from cocon.video.decoder import share_kept
 from cocon.video.footage import decoding_key
 from cocon.video.motion import Repeats
@@ -58,10 +57,7 @@ _BATCH_BYTES = 64 << 20
 
 
 class Decoding(NamedTuple):
-    """The options of the decoding, as described in :func:`view_extractors.pipeline.run.extract`.
-
-    With ``samples_borders``, borders are judged on a few frames of a file, and not on all.
-    """
+    """The options of the decoding, as described in :func:`view_extractors.pipeline.run.extract`."""
 
     fps: float
     brighten: bool
@@ -70,7 +66,6 @@ class Decoding(NamedTuple):
     scale_early: bool
     fill_gaps: bool
     cut_borders: bool
-    samples_borders: bool = False
     zoom: Callable[[Path], float] | None = None
 
 
@@ -308,10 +303,7 @@ class Stages:
         """Make the region between the borders the video, so that every view treats it as any other region."""
         if item.region:
             return
-        checked = without_empty_borders(item.path)
-        item.path = without_borders(item.path, check_all=False) if self.decoding.samples_borders else checked
-        if item.path != checked:
-            self._advice.add_cut_off(item.id)
+        item.path = without_empty_borders(item.path)
         if picture := Footage.of(item.path).region:
             item.borders = (picture.x, picture.y)
 

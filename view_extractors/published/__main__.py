@@ -13,23 +13,20 @@ import numpy as np
 
 from cocon.files.hub import model_files
 from cocon.machine.exit_status import run
-from cocon.registry.published_models import PUBLISHED
 from view_extractors.base import Resources
 from view_extractors.published.extractor import Published
 from view_extractors.published.int8 import converted_path
-from view_extractors.registry import extractor_of
+from view_extractors.registry import published_extractor
 
 
 def _command() -> None:
     match sys.argv[1:]:
         case ["prepare", settings, *folders]:
-            extractor = extractor_of(PUBLISHED, settings)
+            extractor = published_extractor(settings)
             extractor.prepare(Resources(device="cpu"))
             if folders and isinstance(extractor, Published) and extractor.precision == "int8":
                 path = converted_path(
-                    extractor.files,
-                    extractor.inputs,
-                    rounds_first_layers=extractor.settings.rounds_first_layers,
+                    extractor.files, extractor.inputs, exact_first_layers=extractor.variant.exact_first_layers
                 )
                 shutil.copyfile(path, Path(folders[0], path.name))
         case ["text", source, output]:

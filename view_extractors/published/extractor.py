@@ -6,7 +6,7 @@ from typing import Any
 import cv2
 import numpy as np
 
-from cocon.config.schema.published import PublishedSettings
+from cocon.config.schema.published import NetworkVariant, PublishedSettings
 from cocon.errors import AssetError
 from cocon.files import fingerprint
 from cocon.files.hub import LEFT_OUT, ModelFiles
@@ -24,12 +24,12 @@ _encoders: dict[tuple[str, tuple[int, int], str, bool, Resources], Encoder] = {}
 
 
 def _encoder(
-    files: ModelFiles, inputs: Inputs, precision: str, rounds_first_layers: bool, resources: Resources
+    files: ModelFiles, inputs: Inputs, precision: str, exact_first_layers: bool, resources: Resources
 ) -> Encoder:
     """Return the model's encoder, which is loaded on the first call."""
-    key = (files.checksum, inputs.size, precision, rounds_first_layers, resources)
+    key = (files.checksum, inputs.size, precision, exact_first_layers, resources)
     if key not in _encoders and precision == "int8":
-        _encoders[key] = _int8_encoder(files, inputs, resources.threads, rounds_first_layers)
+        _encoders[key] = _int8_encoder(files, inputs, resources.threads, exact_first_layers)
     elif key not in _encoders:
         from view_extractors.published.networks import torch_encoder
 
@@ -37,10 +37,10 @@ def _encoder(
     return _encoders[key]
 
 
-def _int8_encoder(files: ModelFiles, inputs: Inputs, threads: int, rounds_first_layers: bool) -> Encoder:
+def _int8_encoder(files: ModelFiles, inputs: Inputs, threads: int, exact_first_layers: bool) -> Encoder:
     """Load the converted network, and raise AssetError if there is none and it cannot be made here."""
     try:
-        return int8_encoder(files, inputs, threads, rounds_first_layers=rounds_first_layers)
+        return int8_encoder(files, inputs, threads, exact_first_layers=exact_first_layers)
     except (AssetError, ModuleNotFoundError) as error:
         if not is_installed("onnxruntime"):
             raise
@@ -66,10 +66,10 @@ class Published(SegmentExtractor):
         AssetError: see :func:`cocon.files.hub.model_files`.
     """
 
-    def __init__(self, settings: PublishedSettings) -> None:
-        super().__init__(settings)
+    def __init__(self, settings: PublishedSettings, variant: NetworkVariant) -> None:
+        super().__init__(settings, variant)
         # The pinned models state all that their processors do, and so load without transformers.
-        self.own_processor = settings.own_processor and self.files.source not in PINNED
+        self.own_processor = variant.own_processor and self.files.source not in PINNED
         self.inputs = Inputs.of(self.files, own_processor=self.own_processor)
         usual = "int8" if self.files.source in PINNED else "float32"
         self.precision = usual if settings.precision == "auto" else settings.precision
@@ -78,6 +78,7 @@ class Published(SegmentExtractor):
     @property
     def parameters(self) -> dict[str, Any]:
         """The settings as they were resolved, and the checksum of the model."""
+        has_exact_layers = self.precision == "int8" and self.variant.exact_first_layers
         processor = {"own_processor": True, "processor": fingerprint(self.files.image_processor)}
         return {
             "model": self.files.source,
@@ -86,7 +87,7 @@ class Published(SegmentExtractor):
             "weights": self.files.checksum,
             **(processor if self.own_processor else {}),
             **({"halve_short": True} if self.settings.halve_short else {}),
-            **(self.settings.network_parameters if self.precision == "int8" else {}),
+            **({"exact_first_layers": True} if has_exact_layers else {}),
             "backend": self.backend,
             "opencv": cv2.__version__,
         }
@@ -95,7 +96,7 @@ class Published(SegmentExtractor):
         """Load the network."""
         super().prepare(resources)
         self._encode = _encoder(
-            self.files, self.inputs, self.precision, self.settings.rounds_first_layers, resources
+            self.files, self.inputs, self.precision, self.variant.exact_first_layers, resources
         )
         self._pixels: Pixels = self.inputs.normalised
         if self.own_processor:

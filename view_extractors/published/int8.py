@@ -42,7 +42,7 @@ _CHECKSUM_BYTES = 8
 
 
 def int8_encoder(
-    files: ModelFiles, inputs: Inputs, threads: int, *, rounds_first_layers: bool = False
+    files: ModelFiles, inputs: Inputs, threads: int, *, exact_first_layers: bool = True
 ) -> Callable[[np.ndarray], np.ndarray]:
     """Return a function that maps one normalised image or clip (T, 3, H, W) to vectors (T, D).
 
@@ -50,26 +50,26 @@ def int8_encoder(
         files: the model's downloaded files.
         inputs: the model's input format.
         threads: the number of CPU threads.
-        rounds_first_layers: whether the first layers are rounded too; see :data:`EXACT_LAYERS`.
+        exact_first_layers: whether the first layers stay in float32; see :data:`EXACT_LAYERS`.
     """
-    session = cpu_session(converted(files, inputs, rounds_first_layers=rounds_first_layers), threads)
+    session = cpu_session(converted(files, inputs, exact_first_layers=exact_first_layers), threads)
     return lambda frames_TCHW: session.run(None, {"frames": frames_TCHW})[0]
 
 
-def converted_path(files: ModelFiles, inputs: Inputs, *, rounds_first_layers: bool = False) -> Path:
+def converted_path(files: ModelFiles, inputs: Inputs, *, exact_first_layers: bool = True) -> Path:
     """Return the file of the int8 network in the cache. The arguments are those of :func:`int8_encoder`."""
     # The checksum leaves out processor_config.json, which can state the size.
     size = "-{}x{}".format(*inputs.size) if "processor_config.json" in files.files else ""
-    conversion = _CONVERSION_OF_ALL_LAYERS if rounds_first_layers else _CONVERSION
+    conversion = _CONVERSION if exact_first_layers else _CONVERSION_OF_ALL_LAYERS
     return cache_folder() / "published" / f"{files.checksum}{size}.int8-{conversion}"
 
 
-def converted(files: ModelFiles, inputs: Inputs, *, rounds_first_layers: bool = False) -> bytes:
+def converted(files: ModelFiles, inputs: Inputs, *, exact_first_layers: bool = True) -> bytes:
     """Return the int8 network in ONNX format, from beside the model's files or from the cache.
 
     A missing or damaged one is converted first.
     """
-    path = converted_path(files, inputs, rounds_first_layers=rounds_first_layers)
+    path = converted_path(files, inputs, exact_first_layers=exact_first_layers)
     if network := _read(Path(files.folder, path.name)) or _read(path):
         return network
     with cache_lock(path.name):
@@ -78,7 +78,7 @@ def converted(files: ModelFiles, inputs: Inputs, *, rounds_first_layers: bool = 
         log.info("converting %s to int8; this happens once", files.source)
         model = _exported(files, inputs)
         architecture = files.document("config.json").get("model_type", "")
-        exact_layers = 0 if rounds_first_layers else _FEWER_EXACT_LAYERS.get(architecture, EXACT_LAYERS)
+        exact_layers = _FEWER_EXACT_LAYERS.get(architecture, EXACT_LAYERS) if exact_first_layers else 0
         quantise(model, exact_layers=exact_layers)
         network = bytes(model.SerializeToString())
         with atomic_path(path) as temporary:

@@ -8,7 +8,7 @@ from typing import Any
 import cv2
 import numpy as np
 
-from cocon.config.schema.published import PublishedSettings
+from cocon.config.schema.published import NetworkVariant, PublishedSettings
 from cocon.files.hub import model_files
 from cocon.registry.published_models import PUBLISHED, view_name
 from cocon.shards.format import frame_seconds
@@ -28,6 +28,7 @@ class SegmentExtractor(Extractor):
     """Cuts a video into segments of 2.4 s, which a subclass embeds. A tail of under 1.2 s joins the last.
 
     Attributes:
+        variant: how the network computes.
         inputs: the model's input format.
         precision: the value of the setting, as the shards record it.
 
@@ -41,8 +42,9 @@ class SegmentExtractor(Extractor):
     inputs: Inputs
     precision: str
 
-    def __init__(self, settings: PublishedSettings) -> None:
+    def __init__(self, settings: PublishedSettings, variant: NetworkVariant) -> None:
         super().__init__(settings)
+        self.variant = variant
         self.view = view_name(settings.model)
         self.files = model_files(settings.model)
 

@@ -7,7 +7,7 @@ from typing import Any
 import cv2
 import numpy as np
 
-from cocon.config.schema.published import PublishedSettings
+from cocon.config.schema.published import NetworkVariant, PublishedSettings
 from cocon.files import fingerprint
 from cocon.files.hub import ModelFiles
 from view_extractors.base import Pending, Resources
@@ -29,8 +29,8 @@ class PublishedVideo(SegmentExtractor):
 
     inputs: VideoInputs
 
-    def __init__(self, settings: PublishedSettings) -> None:
-        super().__init__(settings)
+    def __init__(self, settings: PublishedSettings, variant: NetworkVariant) -> None:
+        super().__init__(settings, variant)
         self.inputs = video_inputs(self.files, settings.video)
         # Each machine resolves `auto` by itself, so a model from a GPU also predicts quickly on a laptop.
         self.precision = "auto" if settings.precision == "float16" else settings.precision
@@ -40,7 +40,9 @@ class PublishedVideo(SegmentExtractor):
         """The settings as they were resolved, and the checksum of the model."""
         height, width = self.inputs.size
         size = height if height == width else 0  # only a model's own size may be oblong
-        depends_on_switches = self.precision != "float32" or self.inputs.architecture == "videomae"
+        may_round = self.precision != "float32"
+        # Outside float32 every network names the norm, so that its parameters need no look at its files.
+        may_have_norm = may_round or self.inputs.architecture == "videomae"
         return {
             "model": self.files.source,
             "video": {"frames": self.inputs.frames, "size": size, "layer": self.inputs.layer},
@@ -48,7 +50,8 @@ class PublishedVideo(SegmentExtractor):
             "weights": self.files.checksum,
             "processor": fingerprint(self.files.video_processor),
             "halve_short": self.settings.halve_short,
-            **(self.settings.network_parameters if depends_on_switches else {}),
+            **({"exact_first_layers": True} if may_round and self.variant.exact_first_layers else {}),
+            **({"pooled_norm": True} if may_have_norm and self.variant.pooled_norm else {}),
             "backend": self.backend,
             "opencv": cv2.__version__,
         }
@@ -56,14 +59,7 @@ class PublishedVideo(SegmentExtractor):
     def prepare(self, resources: Resources) -> None:
         """Load the network."""
         super().prepare(resources)
-        self._encode = _encoder(
-            self.files,
-            self.inputs,
-            self.precision,
-            resources,
-            rounds_first_layers=self.settings.rounds_first_layers,
-            has_pooled_norm=self.settings.has_pooled_norm,
-        )
+        self._encode = _encoder(self.files, self.inputs, self.precision, resources, self.variant)
 
     def embed(self, segment: Sequence[np.ndarray], is_halved: bool) -> list[Any]:
         """Encode a segment, and return the vector of each of its frames, which may be pending."""
@@ -82,32 +78,19 @@ class PublishedVideo(SegmentExtractor):
 
 
 #: a process that extracts several times, as the one behind a loaded model does, loads each network once
-_encoders: dict[tuple[str, VideoInputs, str, Resources, bool, bool], Encoder] = {}
+_encoders: dict[tuple[str, VideoInputs, str, Resources, NetworkVariant], Encoder] = {}
 
 
 def _encoder(
-    files: ModelFiles,
-    inputs: VideoInputs,
-    precision: str,
-    resources: Resources,
-    *,
-    rounds_first_layers: bool,
-    has_pooled_norm: bool,
+    files: ModelFiles, inputs: VideoInputs, precision: str, resources: Resources, variant: NetworkVariant
 ) -> Encoder:
     """Return the model's encoder, which is loaded on the first call."""
     from view_extractors.published.clip_queue import ClipQueue
     from view_extractors.published.video_networks import VideoNetwork
 
-    key = (files.checksum, inputs, precision, resources, rounds_first_layers, has_pooled_norm)
+    key = (files.checksum, inputs, precision, resources, variant)
     if key not in _encoders:
-        network = VideoNetwork(
-            files,
-            inputs,
-            precision,
-            resources,
-            rounds_first_layers=rounds_first_layers,
-            has_pooled_norm=has_pooled_norm,
-        )
+        network = VideoNetwork(files, inputs, precision, resources, variant)
         if is_gpu(network.device):
             _encoders[key] = ClipQueue(network).submit
         else:

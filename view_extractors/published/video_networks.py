@@ -15,6 +15,7 @@ import torch.nn.functional as F
 from safetensors import safe_open
 from torch import Tensor, nn
 
+from cocon.config.schema.published import NetworkVariant
 from cocon.files.hub import ModelFiles
 from view_extractors.base import Resources
 from view_extractors.networks.devices import is_gpu, stacked_on, torch_device
@@ -211,8 +212,7 @@ class VideoNetwork:
         inputs: what it is shown, and how deep it runs.
         precision: ``auto``, ``int8`` (on the CPU) or ``float32``.
         resources: the device, and the threads of a CPU.
-        rounds_first_layers: whether int8 applies to the first layers too.
-        has_pooled_norm: see :class:`ClipEncoder`.
+        variant: how it computes; None: as for new shards.
 
     Raises:
         CoConError: the model cannot be loaded, or a GPU is requested and cannot be used.
@@ -224,10 +224,9 @@ class VideoNetwork:
         inputs: VideoInputs,
         precision: str,
         resources: Resources,
-        *,
-        rounds_first_layers: bool = False,
-        has_pooled_norm: bool = True,
+        variant: NetworkVariant | None = None,
     ) -> None:
+        variant = variant or NetworkVariant()
         if precision == "int8":
             resources = Resources(resources.threads, "cpu")
         self.device = torch_device(resources, "published")
@@ -236,9 +235,9 @@ class VideoNetwork:
         self._source = files.source
         self._mean_C11 = 255 * torch.tensor(inputs.mean).view(3, 1, 1).to(self.device)
         self._std_C11 = 255 * torch.tensor(inputs.std).view(3, 1, 1).to(self.device)
-        encoder = ClipEncoder(files, inputs, has_pooled_norm=has_pooled_norm)
+        encoder = ClipEncoder(files, inputs, has_pooled_norm=variant.pooled_norm)
         if self.arithmetic == torch.int8:
-            exact_layers = 0 if rounds_first_layers else EXACT_LAYERS
+            exact_layers = EXACT_LAYERS if variant.exact_first_layers else 0
             quantise_linear_layers(encoder, spared=encoder.first_layers(exact_layers))
         else:
             for module in encoder.modules():

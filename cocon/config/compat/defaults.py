@@ -40,13 +40,10 @@ FORMER: dict[str, Values] = {
         "extraction.pose.backend": "blazepose",
     },
     "0.2.0": {"extraction.mask.selfie.movenet.score": 0.2, "extraction.pose.movenet.score": 0.2},
-    "0.5.0": {"extraction.published.own_processor": False},
     "0.7.0": {"evaluation.keep_views": False},
     "0.9.0": {**WITHOUT_GLOBAL_BATCH},
     "0.12.0": {"evaluation.finetune.as_authors": False, "evaluation.finetune.milestones": [0.5, 0.7, 0.9]},
-    "0.13.0": {"extraction.published.legacy_networks": True},
     "0.14.0": {"evaluation.legacy_classifier": True},
-    "0.17.0": {"extraction.legacy_borders": True},
     "0.18.0": {
         "evaluation.finetune_dpc.milestones": [60 / 300, 80 / 300, 100 / 300],
         "evaluation.finetune_memdpc.milestones": [0.6, 0.8],
@@ -156,8 +153,6 @@ def unrecorded(release: str) -> Values:
         "evaluation.keep_views": False,
         "evaluation.legacy_classifier": True,
         "evaluation.finetune.as_authors": False,
-        "extraction.published.legacy_networks": True,
-        "extraction.legacy_borders": True,
     }
     return defaults_of(recipe_of_release(release)) | before_keys | WITHOUT_GLOBAL_BATCH
 
@@ -173,10 +168,6 @@ def kept_keys(config: Config, dataset: str) -> dict[str, tuple[Any, Any]]:
         del values["evaluation.legacy_classifier"]
     if not config.datasets[dataset].own or not config.views_of(dataset):
         del values["extraction.cut_borders"]
-    if "extraction.cut_borders" not in values or not kept["extraction.cut_borders"]:
-        del values["extraction.legacy_borders"]
-    if not config.published_views_of(dataset):
-        del values["extraction.published.legacy_networks"]
     used = {*today["evaluation.protocols"], *(["finetune"] if dataset in config.paper else [])}
     unused = tuple(f"evaluation.{protocol}." for protocol in protocols_on(FRAMES) if protocol not in used)
     values = {key: pair for key, pair in values.items() if not key.startswith(unused)}
@@ -185,13 +176,6 @@ def kept_keys(config: Config, dataset: str) -> dict[str, tuple[Any, Any]]:
 
 def kept_faults(config: Config, dataset: str) -> Iterator[str]:
     """Yield a sentence on each known fault that a data set keeps, so that its views stay consistent."""
-    published = config.recipe_of(dataset).extraction.published
-    is_rounded = published.legacy_networks and published.precision in ("auto", "int8")
-    if is_rounded and config.published_views_of(dataset):
-        yield (
-            "its pretrained models are rounded to int8 as in release 0.13.0, which distorts their features "
-            "on plain backgrounds and between black bars"
-        )
     section = config.datasets[dataset]
     if section.legacy_skeletons and any(map(_has_skeletons, section.observed.values())):
         yield (

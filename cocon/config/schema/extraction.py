@@ -19,17 +19,9 @@ MAX_FAILED_FRACTION = 0.05
 DECODING = ("fps", "brighten", "as_displayed", "skip_unchanged", "scale_early", "fill_gaps", "cut_borders")
 
 
-def has_sampled_borders(parameters: Mapping[str, Any]) -> bool:
-    """Return whether a shard's borders were judged on a few frames. Release 0.17.0 did, and stored no key."""
-    return bool(parameters.get("cut_borders") and parameters.get("legacy_borders", True))
-
-
 def decoding_of(parameters: Mapping[str, Any]) -> dict[str, Any]:
     """Return the settings of all views that a shard with these parameters was extracted with."""
-    decoding = {key: parameters.get(key, Extraction.model_fields[key].default) for key in DECODING}
-    if decoding["cut_borders"]:
-        decoding["legacy_borders"] = has_sampled_borders(parameters)
-    return decoding
+    return {key: parameters.get(key, Extraction.model_fields[key].default) for key in DECODING}
 
 
 def _with_own_environment() -> list[str]:
@@ -59,7 +51,7 @@ class RgbExtraction(ViewExtraction):
 class Extraction(Extensible):
     """How the views are made from videos; one sub-section per view."""
 
-    deprecated: ClassVar[frozenset[str]] = frozenset({"max_failed_fraction", "legacy_borders"})
+    deprecated: ClassVar[frozenset[str]] = frozenset({"max_failed_fraction"})
 
     brighten: bool = Field(
         False, description="amplify dark frames, up to 16 times, before any view is extracted"
@@ -88,11 +80,6 @@ class Extraction(Extensible):
         description="borders that are empty in every frame, such as black bars, are cut off your own videos "
         "before any view is extracted",
     )
-    legacy_borders: bool = Field(
-        False,
-        description="cut_borders judges on 12 frames of a file, as in release 0.17.0, which can cut off "
-        "somebody",
-    )
     fps: float = Field(
         0.0,
         ge=0,
@@ -120,16 +107,6 @@ class Extraction(Extensible):
         if "short_side" in section.model_fields_set:
             return section
         return section.model_copy(update={"short_side": self.rgb.short_side})
-
-    @property
-    def samples_borders(self) -> bool:
-        """Whether borders are judged on a few frames of a file, and not on all."""
-        return self.legacy_borders
-
-    @property
-    def idle(self) -> dict[str, str]:
-        """The former rule for borders, where none are cut."""
-        return {} if self.cut_borders else {"legacy_borders": "cut_borders is false"}
 
     def in_use(self, views: Iterable[str]) -> dict[str, Any]:
         """Return the settings that the shards of these views depend on, as a JSON document."""

@@ -1,13 +1,10 @@
 """How pretrained models are run on videos."""
 
-from typing import ClassVar, Literal
+from typing import Literal
 
 from pydantic import Field
 
 from cocon.config.schema.base import PositiveInt, Section, ViewExtraction
-
-#: The settings of a shard that lacks these keys. Shards store them only if they have the other value.
-UNSTORED_SETTINGS = {"own_processor": False, "legacy_networks": True}
 
 
 class VideoEncoding(Section):
@@ -32,8 +29,6 @@ class VideoEncoding(Section):
 class PublishedExtraction(ViewExtraction):
     """Embeddings of a pretrained model: an image or video encoder of transformers."""
 
-    deprecated: ClassVar[frozenset[str]] = frozenset({"legacy_networks", "own_processor"})
-
     frames: PositiveInt = Field(2, description="frames that an image encoder sees per 2.4 s; X-CLIP sees 8")
     precision: Literal["auto", "int8", "float16", "float32"] = Field(
         "auto",
@@ -44,32 +39,7 @@ class PublishedExtraction(ViewExtraction):
     halve_short: bool = Field(
         False, description="the model sees half as many frames if a video lasts 1.6 s or less"
     )
-    own_processor: bool = Field(
-        True,
-        description="an image encoder other than dinov2 gets its pixel values from its image processor in "
-        "transformers; false: from the mean and std of preprocessor_config.json, or else ImageNet's",
-    )
-    legacy_networks: bool = Field(
-        False,
-        description="the models run as in release 0.13.0: in int8 also their first layers are rounded, and a "
-        "fine-tuned VideoMAE lacks its last norm",
-    )
     video: VideoEncoding = VideoEncoding()
-
-    @property
-    def rounds_first_layers(self) -> bool:
-        """Whether int8 applies to the first layers too."""
-        return self.legacy_networks
-
-    @property
-    def has_pooled_norm(self) -> bool:
-        """Whether a fine-tuned VideoMAE ends with the norm of its classifier."""
-        return not self.legacy_networks
-
-    @property
-    def network_parameters(self) -> dict[str, bool]:
-        """The parameters by which a shard tells how its first layers and its last norm were computed."""
-        return {} if self.legacy_networks else {"legacy_networks": False}
 
 
 class PublishedSettings(PublishedExtraction):
@@ -81,3 +51,25 @@ class PublishedSettings(PublishedExtraction):
         description="xclip, dinov2, vjepa2, mobilenet, owner/name or owner/name@revision on the Hugging Face "
         "Hub, or a folder",
     )
+
+
+class NetworkVariant(Section):
+    """How a pretrained network computes. These are no settings: new shards are made with the defaults.
+
+    The parameters of a shard name those that are on and matter to its network. A saved model has these
+    parameters, and extracts new videos with the very network that it was trained on.
+    """
+
+    exact_first_layers: bool = Field(True, description="int8 leaves the first layers in float32")
+    pooled_norm: bool = Field(True, description="a fine-tuned VideoMAE ends with the norm of its classifier")
+    own_processor: bool = Field(
+        True,
+        description="an image encoder gets its pixel values from its image processor in transformers; "
+        "false: from the mean and std of preprocessor_config.json, or else ImageNet's",
+    )
+
+
+class TrainedSettings(PublishedSettings):
+    """How a saved model runs a pretrained one."""
+
+    variant: NetworkVariant = NetworkVariant()

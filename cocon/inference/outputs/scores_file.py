@@ -15,14 +15,13 @@ from cocon.inference.events import StepScores
 from cocon.inference.outputs.result import Result
 from cocon.inference.persons.person import Person
 from cocon.inference.timeline import MultiLabelScores, WindowScores
+from cocon.migrations.scores import upgraded_video
 from cocon.timelines.prediction.scores import Scores
 from cocon.video import Span
 from cocon.video.reading import READING, Reading
 
 FORMAT = "cocon-scores"
-VERSION = 1
-#: The version of files with several labels per video, which earlier releases would misread.
-_MULTI_LABEL_VERSION = 2
+VERSION = 2
 _KINDS: dict[str, type[Scores]] = {kind.kind: kind for kind in (WindowScores, MultiLabelScores, StepScores)}
 
 
@@ -54,7 +53,6 @@ def to_arrays(results: Sequence[Result], timeline: bool) -> dict[str, np.ndarray
     """
     arrays: dict[str, np.ndarray] = {}
     videos = []
-    version = VERSION
     for number, result in enumerate(results):
         video: dict[str, Any] = {"video": result.video, "path": str(result.path), "reason": result.reason}
         video["scores"] = list(result.scores.items())  # as keys, labels would lose their type
@@ -62,7 +60,6 @@ def to_arrays(results: Sequence[Result], timeline: bool) -> dict[str, np.ndarray
         video["file_size"] = result.file_size
         video["model"] = result.model_fingerprint
         if result.is_multi_label:
-            version = _MULTI_LABEL_VERSION
             video["label_thresholds"] = list(result.label_thresholds.items())
         if person := result.person:
             video["person"] = {"number": person.number, "span": person.span}
@@ -80,7 +77,7 @@ def to_arrays(results: Sequence[Result], timeline: bool) -> dict[str, np.ndarray
         if result.reading:
             video[READING] = asdict(result.reading)
         videos.append(video)
-    document = {"format": FORMAT, "version": version, "timeline": timeline, "videos": videos}
+    document = {"format": FORMAT, "version": VERSION, "timeline": timeline, "videos": videos}
     return arrays | {"results": np.array(json.dumps(document, default=str))}
 
 
@@ -91,10 +88,10 @@ def from_arrays(arrays: Mapping[str, np.ndarray]) -> tuple[list[Result], bool]:
     user.
     """
     document = parse_object(str(arrays["results"]))
-    if document["format"] != FORMAT or document["version"] not in (VERSION, _MULTI_LABEL_VERSION):
+    if document["format"] != FORMAT or not 0 < document["version"] <= VERSION:
         raise ValueError("it is a different kind of file, or from a later release")
     results = []
-    for number, video in enumerate(document["videos"]):
+    for number, video in enumerate(map(upgraded_video, document["videos"])):
         over_time = None
         if "kind" in video:
             kind = _KINDS[video["kind"]]
@@ -106,7 +103,7 @@ def from_arrays(arrays: Mapping[str, np.ndarray]) -> tuple[list[Result], bool]:
             over_time = kind(**values | {name: arrays[f"{number}.{name}"] for name in names})
         scores = {label: float(score) for label, score in video["scores"]}
         path = Path(video["path"])
-        cells = dict(video.get("cells", {}))
+        cells = dict(video["cells"])
         read_as = Reading.of(video) if READING in video else None
         person = None
         if "person" in video:
@@ -123,9 +120,9 @@ def from_arrays(arrays: Mapping[str, np.ndarray]) -> tuple[list[Result], bool]:
                 cells=cells,
                 person=person,
                 reading=read_as,
-                file_size=int(video.get("file_size", 0)),
+                file_size=int(video["file_size"]),
                 label_thresholds=dict(video.get("label_thresholds", ())),
-                model_fingerprint=str(video.get("model", "")),
+                model_fingerprint=str(video["model"]),
             )
         )
     return results, bool(document["timeline"])

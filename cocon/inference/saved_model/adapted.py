@@ -19,7 +19,6 @@ from cocon.inference.saved_model.config import (
     UNADAPTED,
     Adaptation,
     ModelConfig,
-    version_of,
     write_config,
 )
 from cocon.inference.saved_model.learned import Learned
@@ -89,7 +88,6 @@ def write_adapted(
             path for path in folder.iterdir() if path.name in config.files or path.name.startswith(UNADAPTED)
         ]
         changes = {
-            "version": version_of(config.views, of_recordings=model.untrimmed, is_adapted=True),
             "adaptation": adaptation,
             "files": {path.name: sha256_of(path) for path in sorted(paths)},
         }

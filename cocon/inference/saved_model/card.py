@@ -5,14 +5,12 @@ from statistics import mean
 from typing import Any
 
 from cocon.classifiers.costs import COST_IN_WORDS, DELIVERED, FAST, cost_of
-from cocon.config.schema.extraction import has_sampled_borders
 from cocon.evaluation.by_class import ByClass
 from cocon.evaluation.class_tables import class_note, class_table, threshold_note, threshold_table
 from cocon.evaluation.headline import Headline
 from cocon.evaluation.metrics import TRADEOFFS, Result
 from cocon.evaluation.summary import Summary
 from cocon.export.card import labels_used
-from cocon.export.parameters import cuts_borders
 from cocon.features.clips.selection import stored_views
 from cocon.inference.saved_model.config import Finetuned, ModelConfig
 from cocon.inference.saved_model.networks import Network, networks_of
@@ -256,11 +254,9 @@ def _requirements(
 
 def _borders(config: ModelConfig, cuts: Sequence[str]) -> str:
     """Return the section on the borders that a model cuts off videos, or nothing if it reads whole frames."""
-    if not cuts_borders(config.extraction):
+    if not any(parameters.get("cut_borders") for parameters in config.extraction.values()):
         return ""
-    is_sampled = any(map(has_sampled_borders, config.extraction.values()))
-    condition = "nothing moves in them in 12 of its frames" if is_sampled else "they are empty in every frame"
-    rule = f"It cuts borders, such as black bars, off a new video if {condition}."
+    rule = "It cuts borders, such as black bars, off a new video if they are empty in every frame."
     paragraphs = ["## Borders", rule, *map(_text, cuts or ["No video of its project was cut."])]
     return "".join(f"\n{paragraph}\n" for paragraph in paragraphs)
 

@@ -1,12 +1,11 @@
 """``model.json``: the settings of a model and the checksums of its other files."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final, Literal
 
 from pydantic import Field
 
-from cocon.config.compat.releases import number
 from cocon.config.schema import Clip, Columns, PositiveInt, Section
 from cocon.config.schema.observed import ObservedName
 from cocon.datasets.labels.reader import LabelReader
@@ -15,12 +14,12 @@ from cocon.export.folder import FolderFormat
 from cocon.export.observed import ObservedConfig
 from cocon.files import fingerprint, write_json
 from cocon.files.folders import unmixed
+from cocon.migrations.models import upgraded_model
 from cocon.registry.backends import FROM_FILES
 from cocon.registry.parts import missing_part
 from cocon.registry.published_models import is_of_student
 from cocon.registry.views import by_origin, view_named
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
-from cocon.video.reading import FIRST_SERIES, READING
 from cocon.video.subject import Subject
 
 NAME = "model.json"
@@ -31,7 +30,7 @@ SIMILARITY = "similarity.npz"
 OBSERVED_SIMILARITY = "similarity_observed.npz"
 #: What the training data was like.
 REFERENCE = "reference.json"
-#: The hashes of the footage whose labels it has learned. Models before 0.14.0 lack it.
+#: The hashes of the footage whose labels it has learned. A model may lack it.
 LEARNED = "learned.json"
 #: The classifier of cheaper views. A model has it only if they are nearly as accurate.
 FAST_CLASSIFIER = "classifier_fast.npz"
@@ -40,8 +39,7 @@ STUDENT = "mobilenet.onnx"
 #: An adapted model keeps each file that it has changed, with this in front of its name.
 UNADAPTED = "unadapted_"
 FORMAT: Final = "cocon-model"
-#: The latest format version. A model gets the lowest one that can hold it, see :func:`version_of`.
-VERSION = 11
+VERSION = 12
 COPY_AGAIN = "copy the whole folder again, or delete it and run `cocon run` in its project"
 FOLDER = FolderFormat(
     NAME, FORMAT, VERSION, "a", "model", "`cocon run VIDEOS` writes one to results/<name>/model", COPY_AGAIN
@@ -77,7 +75,7 @@ class ModelConfig(Section):
     """The whole of ``model.json``."""
 
     format: Literal["cocon-model"] = Field(FORMAT, description="what identifies the file")
-    version: PositiveInt = Field(1, description="number of the format's version")
+    version: PositiveInt = Field(VERSION, description="number of the format's version")
     dataset: str = Field(description="name of the training data")
     pretraining: str = Field(description="random, stage1 or the preset of the loss")
     classes: tuple[str, ...] = Field(description="in the order of the probabilities; empty: no classifier")
@@ -124,18 +122,6 @@ class ModelConfig(Section):
         return self.adaptation.model if self.adaptation else self.checksum
 
     @property
-    def extraction_as_read(self) -> dict[str, dict[str, Any]]:
-        """``extraction``, with the series of pictures that the shards of earlier releases do not note."""
-        is_earlier = number(self.made_with.get("cocon", "0")) < number("0.12.0")
-        if not is_earlier and self.table.get("series") != FIRST_SERIES:
-            return self.extraction
-        extraction = dict(self.extraction)
-        for view in by_origin(extraction).get("", ()):
-            reading = extraction[view].get(READING, {}) | {"series": FIRST_SERIES}
-            extraction[view] = extraction[view] | {READING: reading}
-        return extraction
-
-    @property
     def precomputed(self) -> list[str]:
         """The views whose pictures have to be given with new videos."""
         return [view for view, keys in self.extraction.items() if keys.get("backend") == FROM_FILES]
@@ -170,36 +156,6 @@ class ModelConfig(Section):
         }
 
 
-def version_of(
-    views: Iterable[str],
-    *,
-    of_recordings: bool,
-    has_namings: bool = False,
-    has_heads: bool = False,
-    is_finetuned: bool = False,
-    has_student: bool = False,
-    has_encoders: bool = True,
-    calibrates_labels: bool = False,
-    cuts_borders: bool = False,
-    is_adapted: bool = False,
-    is_multi_label: bool = False,
-) -> int:
-    """Return the format version of a model with these ``views``, so that no earlier release misreads it."""
-    if is_multi_label:
-        return 11
-    if cuts_borders or is_adapted:
-        return 10
-    if has_student or calibrates_labels or not has_encoders:
-        return 9
-    if is_finetuned:
-        return 8
-    if has_heads or has_namings:
-        return 7
-    if of_recordings or any(view_named(view).origin for view in views):
-        return 6
-    return 1
-
-
 def encoder_file(view: str) -> str:
     """Return the file name of a trained view's weights."""
     return f"{view}.safetensors"
@@ -217,13 +173,7 @@ def observed_file(name: str) -> str:
 
 def write_config(folder: Path, config: ModelConfig) -> None:
     """Write ``model.json`` with its checksum."""
-    # Earlier releases refuse unknown keys.
-    later_keys = ("table", "subject", "observed", "finetuned", "adaptation", "multi_label")
-    left_out = {"checksum", *(key for key in later_keys if not getattr(config, key))}
-    document = config.model_dump(mode="json", by_alias=True, exclude=left_out)
-    for view in document.get("observed", {}).values():
-        if view["naming"] is None:  # format 6 has no such key
-            del view["naming"]
+    document = config.model_dump(mode="json", by_alias=True, exclude={"checksum"}) | {"version": VERSION}
     write_json(folder / NAME, document | {"checksum": fingerprint(document)})
 
 
@@ -238,7 +188,7 @@ def read_config(folder: Path) -> ModelConfig:
     document = FOLDER.read(folder)
     if document.get("checksum") != fingerprint({k: v for k, v in document.items() if k != "checksum"}):
         raise CheckpointError(f"{path} is damaged or was edited: its checksum is wrong", COPY_AGAIN)
-    config = FOLDER.validated(folder, document, ModelConfig)
+    config = FOLDER.validated(folder, upgraded_model(document), ModelConfig)
     for view, parameters in config.extraction.items():
         if "short_side" in parameters and not view_named(view).is_picture:  # only pictures have that key
             raise missing_part(folder, "view", view)

@@ -117,7 +117,7 @@ class Model:
             reference = Reference.model_validate_json(self._files.path(REFERENCE).read_bytes())
         self.features = FeatureExtractor(
             config.clip,
-            config.extraction_as_read,
+            config.extraction,
             encoders,
             config.mirror,
             machine,

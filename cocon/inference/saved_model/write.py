@@ -17,7 +17,7 @@ from cocon.classifiers.clips.model import Examples, fit_weighted
 from cocon.classifiers.clips.multi_label import fit_multi_label
 from cocon.classifiers.clips.novelty import Novelty
 from cocon.config.schema import Clip, Linear, PositiveInt, Retrieval
-from cocon.config.schema.evaluation import NO_HEADS, ClassifierSwitches, EnsembleViews
+from cocon.config.schema.evaluation import ClassifierSwitches, EnsembleViews
 from cocon.datasets.labelled_split import dataset_name
 from cocon.datasets.labels.sets import labels_in
 from cocon.datasets.manifest import Video, read_manifest, splits_of
@@ -26,7 +26,6 @@ from cocon.evaluation.fusion import fit_classifier, fit_similarity, read_teacher
 from cocon.evaluation.retrieval import fit_scaler
 from cocon.evaluation.summary import read_results, read_summary
 from cocon.export.observed import ObservedSettings
-from cocon.export.parameters import cuts_borders
 from cocon.features.clips.table import Features, in_all, read_features
 from cocon.files import fingerprint, sha256_of, write_text
 from cocon.files.file_managers import entries_of
@@ -46,7 +45,6 @@ from cocon.inference.saved_model.config import (
     classifier_file,
     encoder_file,
     observed_file,
-    version_of,
     write_config,
 )
 from cocon.inference.saved_model.finetuned import describe_classifiers
@@ -214,18 +212,6 @@ def write_model(
             novelty = Novelty() if step_result else examples.novelty_of(classifier, tables)
             np.savez(folder / name, allow_pickle=False, **classifier.arrays(), **novelty.arrays())
         config = ModelConfig(
-            version=version_of(
-                ingredients.views,
-                of_recordings=bool(step_result or settings.observed),
-                has_namings=bool(settings.namings),
-                has_heads=settings.heads != NO_HEADS,
-                is_finetuned=bool(tuned),
-                has_student=bool(ingredients.student),
-                has_encoders=bool(ingredients.infos),
-                calibrates_labels=balanced and bool(classifiers),
-                cuts_borders=cuts_borders(ingredients.extraction),
-                is_multi_label=is_multi_label,
-            ),
             dataset=dataset_name(manifest),
             pretraining=ingredients.pretraining,
             classes=classes,

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Self, cast
 import numpy as np
 
 from cocon.config.schema import Clip
-from cocon.config.schema.extraction import has_sampled_borders
 from cocon.data.framing import share_shards_of_box
 from cocon.data.reader import read_windows
 from cocon.data.signal_clips import SignalClips, open_view
@@ -194,7 +193,7 @@ class FeatureExtractor:
     def _of_given_frames(self, video: GivenFrames, views: Collection[str], clip: Clip) -> Windows:
         """Return the windows of frames in memory, in the views of the student."""
         if self.extraction[MOBILENET].get("cut_borders"):
-            video = video.without_borders(check_all=not has_sampled_borders(self.extraction[MOBILENET]))
+            video = video.without_borders()
         pictures, times = stored_pictures(video, self.extraction[MOBILENET])
         frames_F2 = frame_times(times)
         features = self._by_student(pictures, views, clip)

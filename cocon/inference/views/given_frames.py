@@ -49,9 +49,9 @@ class GivenFrames(Video):
     fps: float = 0.0
     cache: FrameCache = field(default_factory=FrameCache)
 
-    def without_borders(self, *, check_all: bool = True) -> Self:
+    def without_borders(self) -> Self:
         """Return the video between its constant borders, without copying any frame."""
-        region = picture_in(self.pictures, check_all=check_all)
+        region = picture_in(self.pictures)
         if region is None:
             return self
         x, y, width, height = region

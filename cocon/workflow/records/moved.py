@@ -47,7 +47,7 @@ def hand_over_frames(
         if row and row.source.same_state(sources[video.id]):
             continue
         for shard, stored_id in stored.get(contents.today(video, origin), ()):
-            if differing(former.view, former.parameters, shard.parameters):
+            if shard.is_outdated or differing(former.view, former.parameters, shard.parameters):
                 continue
             if not contents.differs_between_samples(video, stored_id, shard.videos[stored_id].source, origin):
                 stored_places[video.id] = shard, stored_id

@@ -237,9 +237,6 @@ def extraction_options(project: Project, dataset: str, view: str) -> dict[str, A
     origin = view_named(view).origin
     return {
         **{key: getattr(section, key) or None for key in DECODING},
-        # Without either option, a shard that exists would keep the rule that it was cut by.
-        "legacy_borders": section.cut_borders and section.samples_borders,
-        "no_legacy_borders": section.cut_borders and not section.samples_borders,
         **reading_options(project, dataset, origin),
         "max_failed_fraction": config.max_failed_fraction(dataset),
         "device": device_of(project, dataset, view),

@@ -113,7 +113,7 @@ def test_the_delivered_model_learns_from_all_labels_and_its_card_has_the_held_ou
 
     assert "## Borders" not in card
     config = read_config(folder)
-    cut = config.extraction["rgb"] | {"cut_borders": True, "legacy_borders": False}
+    cut = config.extraction["rgb"] | {"cut_borders": True}
     cutting = config.model_copy(update={"extraction": config.extraction | {"rgb": cut}})
     card = model_card(cutting, [], {}, None, cuts=["Borders were cut off 1 video."])
     assert "if they are empty in every frame.\n\nBorders were cut off 1 video.\n" in card
@@ -270,7 +270,7 @@ def edited(folder: Path, checksum: bool, **changes: object) -> None:
 @pytest.mark.parametrize(
     ("damage", "message"),
     [
-        (lambda f: edited(f, False, version=12), r"later release of cocon \(format 12, this one reads 11\)"),
+        (lambda f: edited(f, False, version=13), r"later release of cocon \(format 13, this one reads 12\)"),
         (lambda f: edited(f, True, sound=True), "later release of cocon .*sound"),
         (lambda f: edited(f, False, classes=CLASSES[::-1]), "model.json is damaged or was edited"),
         (lambda f: edited(f, False, format="other"), "is not a model of cocon"),

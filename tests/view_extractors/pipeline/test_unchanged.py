@@ -112,7 +112,7 @@ def test_a_published_model_does_not_see_a_still_picture_again(tmp_path, monkeypa
         return frames_TCHW.mean((2, 3))
 
     monkeypatch.setattr(published, "_encoder", lambda *_: encode)
-    settings = json.dumps({"model": str(tiny_model(tmp_path / "m")), "own_processor": False})
+    settings = json.dumps({"model": str(tiny_model(tmp_path / "m"))})
     video = write(tmp_path / "a.mp4", moving(1) * 300)
     command = ["published", video, "--settings", settings, "--output", tmp_path / "m.h5", "--skip-unchanged"]
     assert main(list(map(str, command))) == 0

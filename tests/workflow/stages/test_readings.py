@@ -138,10 +138,3 @@ def test_only_a_new_project_of_own_videos_cuts_borders():
     assert not extraction.extraction_options(project_with(recipe="r18_128"), "clips", "rgb")["cut_borders"]
     keep_release(Path("results/clips"), "0.16.0")
     assert not extraction.extraction_options(project_with(), "clips", "rgb")["cut_borders"]
-
-
-def test_a_project_of_release_0_17_keeps_its_rule_for_borders():
-    assert extraction.extraction_options(project_with(), "clips", "rgb")["no_legacy_borders"]
-    keep_release(Path("results/clips"), "0.17.0")
-    options = extraction.extraction_options(project_with(), "clips", "rgb")
-    assert (options["legacy_borders"], options["no_legacy_borders"]) == (True, False)
