@@ -9,7 +9,7 @@ import yaml
 
 from cocon.errors import ConfigError
 from cocon.files import write_text
-from cocon.text.tables import read_text
+from cocon.text.decoding import read_text
 
 
 def set_value(file: Path, keys: Sequence[str], value: Any) -> bool:

@@ -14,7 +14,7 @@ from typing import Any
 import yaml
 
 from cocon.errors import ConfigError
-from cocon.text.tables import read_text
+from cocon.text.decoding import read_text
 
 #: The largest number of values in a configuration, after aliases are expanded.
 MAX_VALUES = 100_000

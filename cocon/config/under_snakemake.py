@@ -21,7 +21,7 @@ from cocon.config import PROGRAM
 from cocon.config.reading import read_file
 from cocon.errors import CoConError, ConfigError
 from cocon.installation import require_slurm_executor
-from cocon.text.tables import read_text
+from cocon.text.decoding import read_text
 
 #: The options for settings, each with its other name. Of a repeated option, Snakemake keeps only the last.
 _LISTS = {"--configfile": "--configfiles", "--config": "-C"}

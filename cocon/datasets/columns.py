@@ -9,7 +9,8 @@ from cocon.config.schema import Columns
 from cocon.errors import DatasetError
 from cocon.files import from_spreadsheet_cell
 from cocon.files.addresses import without_credentials
-from cocon.text.tables import Names, Table, cell_text
+from cocon.text.headers import Names
+from cocon.text.tables import Table, cell_text
 from cocon.text.words import look_alike
 
 #: The known columns, each with the other names that people give it.

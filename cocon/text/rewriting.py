@@ -1,6 +1,5 @@
 """Changes the rows of a table that a person has saved, and keeps all else as it is."""
 
-import codecs
 import csv
 import io
 import re
@@ -10,7 +9,8 @@ from itertools import chain, pairwise
 from pathlib import Path
 
 from cocon.errors import DatasetError, OutputError
-from cocon.text.tables import Dialect, Table, open_sheets
+from cocon.text.dialects import Dialect
+from cocon.text.tables import Table, open_sheets
 from cocon.text.words import from_windows_1252, has_no_decoded_letters
 
 _LINE_END = re.compile(r"\r\n|\r|\n")
@@ -30,7 +30,6 @@ class SavedTable:
         self._table = table
         self._dialect = table.dialect or Dialect()
         content = table.path.read_bytes() if table.dialect else b""
-        self._has_mark = content.startswith(codecs.BOM_UTF8)
         self._text = content.decode(self._dialect.encoding, "surrogateescape")
         cells_by_line = dict(table.rows())
         self.rows = list(cells_by_line.values())
@@ -69,9 +68,8 @@ class SavedTable:
 
         encoding = self._dialect.encoding
         # Excel takes UTF-8 without a byte order mark for another encoding.
-        has_first_letters = has_letters and has_no_decoded_letters(self._text)
-        if encoding == "utf-8-sig" and not (self._has_mark or has_first_letters):
-            encoding = "utf-8"
+        if encoding == "utf-8" and has_letters and has_no_decoded_letters(self._text):
+            encoding = "utf-8-sig"
         try:
             content = text.encode(encoding, "surrogateescape")
         except UnicodeEncodeError:  # UTF-16 cannot hold a file name that is not Unicode

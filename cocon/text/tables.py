@@ -7,126 +7,36 @@ Errors name the file, the line and the cause. Most callers need only :func:`open
         rows = [cells for _, cells in table.rows()]
 """
 
-import codecs
 import contextlib
-import csv
 import difflib
 import logging
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
-from itertools import chain, dropwhile, islice
+from itertools import chain, dropwhile
 from pathlib import Path
-from string import digits, whitespace
-from typing import Any, NamedTuple, TextIO
 
-from cocon.errors import CoConError, DatasetError
+from cocon.errors import DatasetError
+from cocon.text.decoding import encoding_of, first_bytes, read_text
+from cocon.text.dialects import SEPARATORS, CsvFile, Dialect, Rows
+from cocon.text.headers import Header, Names, find_header, rate_by_names, rate_by_words, unquoted
 from cocon.text.json_rows import JSON_SUFFIXES, json_rows
+from cocon.text.lists import is_list, list_rows
 from cocon.text.messages import log_once
 from cocon.text.words import counted, from_latin_1, look_alike
 from cocon.text.workbooks import Uncalculated, read_sheets
 
 log = logging.getLogger(__name__)
 
-Rows = Iterator[tuple[int, list[str]]]
-"""The rows of a table, each as its line number and its cells."""
+_Sheets = dict[str, list[tuple[int, list[str]]]]
+"""The rows of each sheet of a workbook, by its name. A single sheet, or JSON, has the empty name."""
 
-Names = Mapping[str, Sequence[str]]
-"""The columns that a caller knows, each with its synonyms."""
-
-_Readers = Sequence[tuple[str, Callable[[], Rows]]]
-"""The ways to read a file (CSV dialects or sheets), each as a description and a function that reads rows."""
-
-_BYTE_ORDER_MARKS = {
-    codecs.BOM_UTF32_LE: "utf-32",  # before UTF-16, whose mark it begins with
-    codecs.BOM_UTF32_BE: "utf-32",
-    codecs.BOM_UTF16_LE: "utf-16",
-    codecs.BOM_UTF16_BE: "utf-16",
-}
 _ZIP = b"PK\3\4"
-_OLD_EXCEL = b"\xd0\xcf\x11\xe0"
-_SEPARATORS = {",": "", ";": "separated by ';'", "\t": "separated by tabs", "|": "separated by '|'"}
-#: The description of each dialect, by separator and whether spaces after it are skipped. On a tie, the first
-#: dialect wins.
-_CSV_DIALECTS = {
-    (separator, blanks): how for separator, how in _SEPARATORS.items() for blanks in (False, True)
-}
-_SNIFFED_BYTES = 4096
-#: The header is looked for in this many rows, since an export may have titles above it.
-_FIRST_ROWS = 20
-#: Split lists are separated by spaces, but a spreadsheet saves them with other separators and quotes.
-_LIST_DELIMITERS = whitespace + ',;"'
-#: Lines of lists without a header: ``clip.mp4 0``, or a folder of frames, perhaps their number, and a class.
-_FILE_AND_LABEL = re.compile(r"(.+?\.[A-Za-z]\w{1,3}) +([^\s,;|.][^\t,;|.]*)")
-_FILE_AND_LABELS = re.compile(r"([^\t,;|]+?\.[A-Za-z]\w{1,3}) +([^\s,;|.][^\t.]*)")
-#: IsoGD's lists have a colour video, a depth video and a class.
-_TWO_FILES_AND_LABEL = re.compile(r"([^\s,;|]+\.[A-Za-z]\w{1,3}) +([^\s,;|]+\.[A-Za-z]\w{1,3}) +(\w+)")
-#: The name of the middle column of such a list.
+#: The name of the middle column of a list that has two videos in each line.
 SECOND_VIDEO_COLUMN = "second video"
-_FOLDER_AND_LABEL = re.compile(r"([^\s,;|]+)(?: +\d+)? +(\d+(?: +\d+)*)")
-#: Matches the usual suffixes of videos, which occur in data and not in titles.
-_VIDEO_SUFFIX = re.compile(r"\w\.(mp4|avi|mov|mkv|webm|m4v|mpe?g|wmv|mts)\b", re.IGNORECASE)
 #: Matches errors such as ``#N/A`` and ``#DIV/0!`` in any language, and the ``####`` of a narrow column.
 _SPREADSHEET_ERROR = re.compile(r"#([A-ZА-Я]/[A-ZА-Я]!?|NV|[¡¿]?[^\W\d_a-z]+(/0)?[!?]|###+)")
-
-
-def read_text(path: Path, error: type[CoConError] = DatasetError) -> str:
-    """Read a text file in UTF-8, UTF-16 or UTF-32, without its byte order mark.
-
-    Raises:
-        CoConError: the file has another encoding, or is not text. ``error`` is the class that is raised.
-    """
-    content = path.read_bytes()
-    encoding = _detect_encoding(path, content[:_SNIFFED_BYTES], error)
-    try:
-        return content.decode(encoding)
-    except UnicodeDecodeError as fault:
-        line = content.count(b"\n", 0, fault.start) + 1
-        raise error(f"{path}, line {line}: a character is not in UTF-8", "save it as UTF-8") from None
-
-
-def read_lines(path: Path) -> Iterator[str]:
-    """Yield the lines of a text file, which may also be in Latin-1, without their line breaks.
-
-    Raises:
-        DatasetError: the file is no text.
-    """
-    with path.open("rb") as raw:
-        encoding = _detect_encoding(path, raw.read(_SNIFFED_BYTES), DatasetError)
-    errors = "surrogateescape" if encoding == "utf-8-sig" else "replace"
-    with path.open(encoding=encoding, errors=errors) as file:
-        for line in file:
-            yield from_latin_1(line.removesuffix("\n"))
-
-
-def read_list(path: Path) -> Iterator[tuple[int, str, str]]:
-    """Yield each entry of an official split list: line number, video name, and trailing digits if any.
-
-    Raises:
-        DatasetError: the file is in another encoding, or no text.
-    """
-    for line, text in enumerate(read_text(path).splitlines(), start=1):
-        entry = text.strip(_LIST_DELIMITERS)
-        name = entry.rstrip(digits)
-        if not name.endswith(tuple(_LIST_DELIMITERS)):  # the digits belong to the name
-            name = entry
-        if entry:
-            yield line, name.rstrip(_LIST_DELIMITERS).replace("\\", "/"), entry[len(name) :]
-
-
-class Dialect(NamedTuple):
-    """How a CSV file is written.
-
-    Attributes:
-        encoding: its codec; ``utf-8-sig`` also without a byte order mark.
-        separator: the character between two cells.
-        skips_spaces: whether spaces after a separator are no part of the cell.
-    """
-
-    encoding: str = "utf-8-sig"
-    separator: str = ","
-    skips_spaces: bool = False
 
 
 class Table:
@@ -150,7 +60,7 @@ class Table:
     def __init__(
         self, path: Path, names: Names, line: int, columns: list[str], rows: Rows, form: str = ""
     ) -> None:
-        header = list(map(_unquoted, columns))
+        header = list(map(unquoted, columns))
         self.path = path
         self.place = str(path)
         self.titles = header
@@ -281,7 +191,7 @@ class Table:
         self.sources += [column.title() if column == name else column for column in sources]
 
     def _by_column(self, row: Sequence[str]) -> dict[str, str]:
-        cells = map(cell_text, map(_unquoted, row) if self.has_quoted_cells else row)
+        cells = map(cell_text, map(unquoted, row) if self.has_quoted_cells else row)
         return dict.fromkeys(self.columns, "") | dict(zip(self.columns, cells, strict=False))
 
     def read_only(self, columns: Collection[str]) -> None:
@@ -332,7 +242,7 @@ class Table:
                     )
                 del row[width:]
             count += 1
-            yield line, list(map(_unquoted, row)) if self.has_quoted_cells else row
+            yield line, list(map(unquoted, row)) if self.has_quoted_cells else row
         self._row_count = count
 
     def say(self) -> None:
@@ -363,13 +273,13 @@ class Sheet:
         path: the file.
         name: the sheet's name, or empty unless the file has several sheets.
         rows: a function that reads all non-empty rows.
-        forms: the ways to read it: one for a workbook's sheet, and one per dialect for CSV.
+        csv_file: the open file, if it is CSV.
     """
 
     path: Path
     name: str
     rows: Callable[[], Rows]
-    forms: _Readers
+    csv_file: CsvFile | None = None
 
     @property
     def place(self) -> str:
@@ -378,14 +288,16 @@ class Sheet:
 
     def table(self, names: Names) -> Table:
         """Find the table in this sheet, as :func:`open_table` does in a file."""
-        table = _best_table(self.path, names, self.forms)
+        if self.csv_file:
+            return _csv_table(self.csv_file, names)
+        table = _sheet_table(self.path, {self.name: list(self.rows())}, names)
         table.place = self.place
         return table
 
     def lines(self) -> int:
         """Return the number of lines of a CSV file, including empty ones. For a workbook, return 0."""
         with contextlib.suppress(DatasetError):
-            return len(read_text(self.path).splitlines()) if len(self.forms) > 1 else 0
+            return len(read_text(self.path).splitlines()) if self.csv_file else 0
         return 0
 
 
@@ -405,8 +317,8 @@ def open_table(path: Path, names: Names) -> Iterator[Table]:
         DatasetError: the file is no table, openpyxl is missing, several sheets may be meant, or a known
             column is there twice.
     """
-    with _open_readers(path) as (forms, _):
-        table = _best_table(path, names, forms)
+    with _opened(path) as file:
+        table = _csv_table(file, names) if isinstance(file, CsvFile) else _sheet_table(path, file, names)
         yield table
         table.say()
 
@@ -420,234 +332,83 @@ def open_sheets(path: Path) -> Iterator[list[Sheet]]:
     Raises:
         DatasetError: the file is no table, or openpyxl is missing.
     """
-
-    def most_words_in_a_row(read: Callable[[], Rows]) -> tuple[int, int]:
-        best = 0, 0
-        with contextlib.suppress(DatasetError):  # raised again when all rows are read
-            for _, row in islice(read(), _FIRST_ROWS):
-                if any(cell.strip().count("\t") > 1 for cell in row):
-                    continue  # the real separator is the tab
-                word_count = sum(cell.lower() != cell.upper() for cell in row)
-                best = max(best, (word_count, len(row)))
-        return best
-
-    with _open_readers(path) as (forms, sheets):
-        if sheets:
-            yield [Sheet(path, name, form[1], [form]) for name, form in zip(sheets, forms, strict=True)]
+    with _opened(path) as file:
+        if isinstance(file, CsvFile):
+            yield [Sheet(path, "", partial(file.rows, file.find_dialect(rate_by_words)), file)]
         else:
-            best_reader = max((read for _, read in forms), key=most_words_in_a_row)
-            yield [Sheet(path, "", best_reader, forms)]
+            yield [Sheet(path, name, partial(iter, rows)) for name, rows in file.items()]
 
 
 @contextlib.contextmanager
-def _open_readers(path: Path) -> Iterator[tuple[_Readers, list[str]]]:
-    """Open a file, and yield the ways to read it and the names of its sheets (none for CSV)."""
-    with path.open("rb") as raw:
-        start = raw.read(_SNIFFED_BYTES)
+def _opened(path: Path) -> Iterator[CsvFile | _Sheets]:
+    start = first_bytes(path)
     if start.startswith(_ZIP):
-        sheets = _sheets(path)
-        yield [(_in_sheet(name), partial(iter, rows)) for name, rows in sheets.items()], list(sheets)
-        return
-    if path.suffix.lower() in JSON_SUFFIXES:
-        yield [("", partial(iter, json_rows(path, read_text(path))))], [""]
-        return
-    encoding = _detect_encoding(path, start, DatasetError)
-    with path.open(newline="", encoding=encoding, errors="surrogateescape") as handle:
-        readers = [
-            (description, _CsvReader(path, handle, Dialect(encoding, *form)))
-            for form, description in _CSV_DIALECTS.items()
-        ]
-        yield readers, []
+        sheets = {name: rows for name, rows in read_sheets(path).items() if rows}
+        yield sheets if len(sheets) > 1 else {"": next(iter(sheets.values()), [])}
+    elif path.suffix.lower() in JSON_SUFFIXES:
+        yield {"": json_rows(path, read_text(path))}
+    else:
+        with path.open(newline="", encoding=encoding_of(path, start), errors="surrogateescape") as handle:
+            yield CsvFile(path, handle)
 
 
-@dataclass(frozen=True)
-class _CsvReader:
-    """Reads the rows of an open file from its start, in one dialect."""
-
-    path: Path
-    handle: TextIO
-    dialect: Dialect
-
-    def __call__(self) -> Rows:
-        _, separator, skips_spaces = self.dialect
-        self.handle.seek(0)
-        reader = csv.reader(self.handle, delimiter=separator, skipinitialspace=skips_spaces, strict=True)
-        yield from _rows(self.path, reader)
-
-
-def _unquoted(cell: str) -> str:
-    """Strip the whitespace and one pair of quotation marks around a cell."""
-    text = cell.strip()
-    return text[1:-1] if len(text) > 1 and text[0] == text[-1] == '"' else text
-
-
-def _detect_encoding(path: Path, start: bytes, error: type[CoConError]) -> str:
-    """Guess the encoding of a file from its first bytes, ``start``."""
-    for mark, encoding in _BYTE_ORDER_MARKS.items():
-        if start.startswith(mark):
-            return encoding
-    # In UTF-16, every other byte of ASCII text is zero.
-    zeros = start[::2].count(0), start[1::2].count(0)
-    if start.startswith(_OLD_EXCEL):
-        raise error(
-            f"{path} is an Excel workbook in the old format, or has a password", "save it as CSV in UTF-8"
-        )
-    if max(zeros) <= len(start) // 16:
-        return "utf-8-sig"
-    if min(zeros):
-        raise error(f"{path} is not a text file", "save it as text in UTF-8")
-    return "utf-16-be" if zeros[0] else "utf-16-le"
-
-
-class _Header(NamedTuple):
-    """A row that may hold the names of the columns.
-
-    Attributes:
-        score: higher for a likelier header. It consists of the number of known names, the number of filled
-            cells if no name is known, and minus the number of cells that begin with a space.
-        line: the row's line number.
-        columns: its cells.
-        is_regular: whether all the first rows of a CSV file have as many cells, and more than one.
-    """
-
-    score: tuple[int, int, int]
-    line: int
-    columns: list[str]
-    is_regular: bool = False
-
-    @property
-    def has_several_known_names(self) -> bool:
-        return self.score[0] > 1
-
-    @property
-    def rank(self) -> tuple[bool, tuple[int, int, int]]:
-        """Higher for a likelier dialect. Split at the lists in its cells, a row may look like a header."""
-        return self.is_regular, self.score
-
-
-def _best_table(path: Path, names: Names, forms: _Readers) -> Table:
-    """Return the table of the dialect or sheet that has the most known columns."""
-    candidates = [(_find_header(read, names), description, read) for description, read in forms]
-    best, description, read = max(candidates, key=lambda candidate: candidate[0].rank)
-    tied = {other for header, other, _ in candidates if header.rank == best.rank} - {description}
-    if tied and best.has_several_known_names:
-        raise DatasetError(
-            f"{path} has several tables: {' and '.join([description, *sorted(tied)])}",
-            "delete all but one of them",
-        )
-    dialect = read.dialect if isinstance(read, _CsvReader) else None
-    if dialect and not best.score[0] and {"video", "label"} <= names.keys() and _is_list(path):
-        return _list_table(path, names)
-    rows = dropwhile(lambda row: row[0] <= best.line, read())
-    table = Table(path, names, best.line, best.columns, rows, description)
+def _csv_table(file: CsvFile, names: Names) -> Table:
+    """Return the table in the dialect that has the most known columns."""
+    dialect = file.find_dialect(partial(rate_by_names, names=names))
+    headers = {
+        _separated_by(separator): find_header(file.rows(dialect._replace(separator=separator)), names)
+        for separator in SEPARATORS
+    }
+    form = _separated_by(dialect.separator)
+    if not headers[form].known_names and {"video", "label"} <= names.keys() and is_list(file.path):
+        return _list_table(file.path, names)
+    if not headers[form].is_regular:
+        _refuse_equal_tables(file.path, headers, form)
+    note = "" if dialect.separator == "," else form
+    table = _table_below(file.path, names, headers[form], file.rows(dialect), note)
     table.dialect = dialect
-    for header, other, _ in candidates:
-        is_other_sheet = other != description and other not in _CSV_DIALECTS.values()
-        if is_other_sheet and header.has_several_known_names:
-            table.notes.append(f"the table {other} is not read")
     return table
 
 
-def _list_entry(text: str) -> re.Match[str] | None:
-    patterns = _TWO_FILES_AND_LABEL, _FILE_AND_LABEL, _FILE_AND_LABELS, _FOLDER_AND_LABEL
-    return next(filter(None, (pattern.fullmatch(text) for pattern in patterns)), None)
+def _sheet_table(path: Path, sheets: _Sheets, names: Names) -> Table:
+    """Return the table in the sheet that has the most known columns."""
+    rows = {_in_sheet(name): sheet for name, sheet in sheets.items()}
+    headers = {form: find_header(iter(rows[form]), names) for form in rows}
+    best = max(headers, key=lambda form: headers[form].score)
+    _refuse_equal_tables(path, headers, best)
+    table = _table_below(path, names, headers[best], iter(rows[best]), best)
+    for form, header in headers.items():
+        if form != best and header.known_names > 1:
+            table.notes.append(f"the table {form} is not read")
+    return table
 
 
-def _is_list(path: Path) -> bool:
-    """Return whether a text begins as the lists of SlowFast, V-JEPA and MMAction2, which have no header."""
-    lines = list(islice(filter(None, map(str.strip, read_lines(path))), 2))
-    return bool(lines) and all(map(_list_entry, lines))
+def _refuse_equal_tables(path: Path, headers: Mapping[str, Header], chosen: str) -> None:
+    """Raise a DatasetError if another sheet or separator has as good a header as the chosen one."""
+    equal = [form for form, header in headers.items() if header.score == headers[chosen].score]
+    if len(equal) > 1 and headers[chosen].known_names > 1:
+        raise DatasetError(f"{path} has several tables: {' and '.join(equal)}", "delete all but one of them")
+
+
+def _table_below(path: Path, names: Names, header: Header, rows: Rows, form: str) -> Table:
+    below = dropwhile(lambda row: row[0] <= header.line, rows)
+    return Table(path, names, header.line, header.columns, below, form)
 
 
 def _list_table(path: Path, names: Names) -> Table:
-    _, first_row = next(_list_rows(path))
+    _, first_row = next(list_rows(path))
     columns = ["video", "label"]
     description = "each a video and its label"
     if len(first_row) > 2:
         columns.insert(1, SECOND_VIDEO_COLUMN)
         description = "each a video, a second video (for --view NAME=FOLDER) and their label"
-    table = Table(path, names, 0, columns, _list_rows(path), description)
+    table = Table(path, names, 0, columns, list_rows(path), description)
     table.is_list = True
     return table
 
 
-def _list_rows(path: Path) -> Rows:
-    """Yield the video and the label in each line of such a list."""
-    width = 0
-    for line, text in enumerate(map(str.strip, read_lines(path)), start=1):
-        entry = _list_entry(text)
-        if entry and width in (0, len(entry.groups())):
-            width = len(entry.groups())
-            yield line, list(entry.groups())
-        elif text:
-            raise DatasetError(
-                f"{path}, line {line}: '{text[:100]}' is not a video, a space and a label",
-                "write it like the first line",
-            )
-
-
-def _find_header(read: Callable[[], Rows], names: Names) -> _Header:
-    """Return the likeliest header among the first rows."""
-    canonical_names = {
-        look_alike(spelling): name for name, synonyms in names.items() for spelling in (name, *synonyms)
-    }
-    first_rows = []
-    is_whole_csv = False
-    with contextlib.suppress(DatasetError):  # raised again when all rows are read
-        for line_and_row in islice(read(), _FIRST_ROWS):
-            first_rows.append(line_and_row)
-        is_whole_csv = isinstance(read, _CsvReader)
-    best = _Header(score=(0, 0, 0), line=1, columns=[])
-    for line, row in first_rows:
-        known_count = len({canonical_names.get(look_alike(_unquoted(cell))) for cell in row} - {None})
-        if _begins_with_video(row):
-            known_count = 0  # labels may be called like columns
-        if not known_count and _begins_with_video(best.columns):
-            continue  # the rows of data have begun
-        # One title may be empty, as that of pandas' index is.
-        filled_cells = 0 if known_count else sum(map(bool, row[1:])) + 1
-        indented_cells = sum(cell[:1].isspace() for cell in row)
-        score = (known_count, filled_cells, -indented_cells)
-        if score > best.score:
-            best = _Header(score, line, row)
-    widths = {len(row) for _, row in first_rows}
-    return best._replace(is_regular=is_whole_csv and len(widths) == 1 and widths != {1})
-
-
-def _begins_with_video(row: Sequence[str]) -> bool:
-    return bool(row and _VIDEO_SUFFIX.search(row[0]))
-
-
-def _rows(path: Path, reader: Any) -> Rows:
-    """Yield the non-empty rows of a CSV reader, each with the line on which it begins."""
-    line = 1
-    try:
-        for row in reader:
-            if row and (row[0].strip() or "".join(row).strip()):
-                yield line, row
-            line = reader.line_num + 1
-    except UnicodeDecodeError:
-        raise DatasetError(
-            f"{path}, line {line}: a character is cut off", "save it as CSV in UTF-8"
-        ) from None
-    except csv.Error as error:
-        fault = str(error)
-        hint = "correct the line"
-        if "unexpected end" in fault:
-            fault = "a quotation mark is never closed"
-            hint = "close it, or write it twice if it is part of the text"
-        elif "field limit" in fault:
-            fault = f"a cell has more than {csv.field_size_limit():,} characters"
-            hint = "a quotation mark that is not closed makes such a cell"
-        raise DatasetError(f"{path}, line {line}: {fault}", hint) from None
-
-
-def _sheets(path: Path) -> dict[str, list[tuple[int, list[str]]]]:
-    """Return the rows of a workbook's non-empty sheets by name. A single sheet gets the empty name."""
-    sheets = {name: rows for name, rows in read_sheets(path).items() if rows}
-    if len(sheets) > 1:
-        return sheets
-    return {"": next(iter(sheets.values()), [])}
+def _separated_by(separator: str) -> str:
+    return "separated by tabs" if separator == "\t" else f"separated by '{separator}'"
 
 
 def _in_sheet(name: str) -> str:

@@ -8,7 +8,9 @@ from pathlib import Path
 import pytest
 
 from cocon.errors import ConfigError, DatasetError
-from cocon.text.tables import open_table, read_list, read_text
+from cocon.text.decoding import read_text
+from cocon.text.lists import read_list
+from cocon.text.tables import open_sheets, open_table
 from cocon.text.words import look_alike
 
 NAMES = {"a": (), "b": ("other b", "beta")}
@@ -74,6 +76,7 @@ def test_every_ordinary_form_gives_the_same_rows(
         (b"a,c\n1,2\n", r"has no column 'b'; line 1 is: a,c"),
         (b"a,bb\n1,2\n", r"has no column 'b'; rename the column 'bb'"),
         (b"a,beta,other b\n1,2\n", r"has no column 'b'; 'beta' or 'other b' may be meant"),
+        (b"a;b\n1;2\na,b\n3,4\n", "has several tables: separated by ';' and separated by ','"),
         (b"a,b,A\n", "has 2 columns 'a'"),
         (b"a,b\n\n1,2,3\n", "line 3: 3 cells, but the table has 2 columns"),
         (b'a,b\n1,"2\n3,4\n', "line 2: a quotation mark is never closed"),
@@ -90,6 +93,21 @@ def test_what_is_no_such_table_is_said(tmp_path: Path, content: bytes, sentence:
     with pytest.raises(DatasetError, match=sentence) as error:
         rows_of(tmp_path / "t.csv")
     assert error.value.hint
+
+
+@pytest.mark.parametrize(
+    ("line", "cells"),
+    [
+        ("x.mp4,walk;run", ["x.mp4", "walk;run"]),
+        ("x.mp4\twalk;run", ["x.mp4", "walk;run"]),
+        ("x.mp4;walk;1,5", ["x.mp4", "walk", "1,5"]),
+    ],
+)
+def test_a_separator_within_cells_is_text(tmp_path: Path, line: str, cells: list[str]) -> None:
+    (tmp_path / "t.csv").write_text(line)
+    with open_sheets(tmp_path / "t.csv") as (sheet,):
+        assert list(sheet.rows()) == [(1, cells)]
+        assert sheet.table(NAMES).columns == cells
 
 
 def test_a_workbook_is_read_from_the_sheet_with_the_table(

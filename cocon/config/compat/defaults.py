@@ -25,7 +25,7 @@ from cocon.config.schema.observed import ObservedView
 from cocon.errors import ConfigError
 from cocon.registry.protocols import FRAMES, protocols_on
 from cocon.registry.views import SIGNAL
-from cocon.text.tables import read_text
+from cocon.text.decoding import read_text
 from cocon.versions import __version__
 
 #: Settings by dotted key.

@@ -14,7 +14,8 @@ from cocon.datasets.columns import known_names, named, usual_column
 from cocon.errors import DatasetError
 from cocon.files import from_spreadsheet_cell
 from cocon.files.videos import videos_below
-from cocon.text.tables import Names, Table, cell_text, open_sheets, open_table
+from cocon.text.headers import Names
+from cocon.text.tables import Table, cell_text, open_sheets, open_table
 
 _TIMES = ("time_start", "time_end")
 _CUT_NAME = re.compile(r"(.+)_(\d+)_(\d+)")

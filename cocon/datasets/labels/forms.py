@@ -12,7 +12,8 @@ from cocon.datasets.labels.sets import SEPARATOR, cell_of
 from cocon.datasets.manifest import role_of
 from cocon.errors import DatasetError
 from cocon.files.videos import VIDEO_SUFFIXES
-from cocon.text.tables import Table, read_lines
+from cocon.text.decoding import read_lines
+from cocon.text.tables import Table
 
 _OF_CHARADES = {"id", "subject", "scene", "actions"}
 _REMARKS_OF_CHARADES = ("quality", "relevance", "verified", "script", "objects", "descriptions", "length")

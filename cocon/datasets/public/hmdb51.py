@@ -9,7 +9,7 @@ from cocon.datasets.public.letter_case import find_in_any_case
 from cocon.datasets.published import Archive, Download, Extent, Official, Part, Source
 from cocon.errors import DatasetError
 from cocon.files.download import Pin
-from cocon.text.tables import read_list
+from cocon.text.lists import read_list
 
 SPLITS = ("1", "2", "3")
 ROLE_OF_FLAG = {"0": UNUSED, "1": TRAIN, "2": TEST}

@@ -13,7 +13,8 @@ from cocon.datasets.manifest import TEST, TRAIN, Video
 from cocon.datasets.published import Archive, Download, Extent, Official, Part, Source
 from cocon.errors import DatasetError
 from cocon.shards.format import UNKNOWN
-from cocon.text.tables import cell_text, check_text, open_table, read_text
+from cocon.text.decoding import read_text
+from cocon.text.tables import cell_text, check_text, open_table
 
 _ADVICE = (
     "get them with `cocon run get_{name}` (about 380 GB), or put the clips anywhere below {videos}; "

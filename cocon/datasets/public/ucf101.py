@@ -10,7 +10,7 @@ from cocon.datasets.published import Archive, Download, Extent, Official, Part, 
 from cocon.errors import DatasetError
 from cocon.files import VIDEO_SUFFIXES
 from cocon.files.download import Pin
-from cocon.text.tables import read_list
+from cocon.text.lists import read_list
 
 SPLITS = ("1", "2", "3")
 _ADVICE = (

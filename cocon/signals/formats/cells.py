@@ -10,6 +10,8 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic_core import from_json
 
+#: The separator that stands for any run of whitespace.
+BLANKS = " "
 _MISSING = re.compile(r"|n/?a|<na>|null|none|-+|\?|\.|#\S+", re.I)
 _CLOCK = re.compile(r"[\d\s./T-]*(days? )?\d+:\d\d.*|[\d.]+ ?m?s")
 _WITH_THOUSANDS = re.compile(r"-?\d{1,3}((,\d{3})+\.|(\.\d{3})+,)\d+")
@@ -17,12 +19,12 @@ _WITH_THOUSANDS = re.compile(r"-?\d{1,3}((,\d{3})+\.|(\.\d{3})+,)\d+")
 _PLAIN_DIGITS = str.maketrans(",\u2212", ".-", "\xa0\u202f")
 
 
-def split_cells(line: str, separator: str | None) -> list[str]:
-    """Return the cells of a line without their quotation marks. The separator None stands for blanks."""
-    cells = line.split(separator)
+def split_cells(line: str, separator: str) -> list[str]:
+    """Return the cells of a line without their quotation marks."""
+    cells = line.split(None if separator == BLANKS else separator)
     if '"' in line:
         with contextlib.suppress(csv.Error):
-            cells = next(csv.reader([line], delimiter=separator or " ", skipinitialspace=True))
+            cells = next(csv.reader([line], delimiter=separator, skipinitialspace=True))
     return [cell.strip().strip('"') for cell in cells]
 
 

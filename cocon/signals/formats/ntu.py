@@ -16,7 +16,7 @@ from cocon.signals.formats.fragments import joined_tracks
 from cocon.signals.formats.limits import check_shape
 from cocon.signals.formats.points import keypoints
 from cocon.signals.signal import Signal
-from cocon.text.tables import read_lines
+from cocon.text.decoding import read_lines
 
 _SIDES = ("left", "right")
 _JOINTS = (

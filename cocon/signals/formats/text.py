@@ -11,15 +11,15 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cocon.errors import DatasetError
-from cocon.signals.formats.cells import parse_number, parse_numbers, split_cells
+from cocon.signals.formats.cells import BLANKS, parse_number, parse_numbers, split_cells
 from cocon.signals.formats.columns import Columns, words
-from cocon.signals.formats.dialect import Dialect, find_dialect, find_rows
 from cocon.signals.formats.header import column_names
+from cocon.signals.formats.layout import Layout, find_layout, find_rows
 from cocon.signals.formats.limits import check_shape
 from cocon.signals.formats.lines import Lines
 from cocon.signals.formats.thousands import doubts_about_thousands
 from cocon.signals.options import DEFAULT_OPTIONS, ReadOptions
-from cocon.text.tables import read_lines
+from cocon.text.decoding import read_lines
 
 #: So many cells are parsed at once, which keeps them in the processor's cache.
 _CELLS_PER_BLOCK = 10_000
@@ -64,22 +64,22 @@ def parse_columns(path: Path, text: Iterable[str], options: ReadOptions) -> Colu
         lines = Lines(text, storage)
         if not lines:
             raise DatasetError(f"{path} is empty", _HINT)
-        dialect = find_dialect(lines)
-        rows = find_rows(lines, dialect)
+        layout = find_layout(lines)
+        rows = find_rows(lines, layout)
         if not rows:
             raise DatasetError(f"{path} has no table of numbers", _HINT)
-        check_shape(path, len(rows), dialect.width)
-        header = [split_cells(line.lstrip("#%/ "), dialect.separator) for line in lines.between(0, rows[0])]
-        names, individuals = column_names(header, dialect.width, dialect.values)
+        check_shape(path, len(rows), layout.width)
+        header = [split_cells(line.lstrip("#%/ "), layout.separator) for line in lines.between(0, rows[0])]
+        names, individuals = column_names(header, layout.width, layout.values)
         _refuse_events(path, names, options)
-        if not any(names) and _numbers_the_columns(lines.between(rows[0], rows[0] + 2), dialect):
+        if not any(names) and _numbers_the_columns(lines.between(rows[0], rows[0] + 2), layout):
             rows = rows[1:]
         if len(rows) > 1 and _TOTAL.match(lines[rows[-1]]) and options.keeps_only_measurements:
             rows = rows[:-1]
-        numbers_NC = np.empty((len(rows), dialect.width), np.float32, order="F")
+        numbers_NC = np.empty((len(rows), layout.width), np.float32, order="F")
         columns = Columns(path, names, numbers_NC, individuals=individuals, options=options)
-        columns.details.doubts += doubts_about_thousands(lines, rows, dialect)
-        return _fill(columns, lines, rows, dialect)
+        columns.details.doubts += doubts_about_thousands(lines, rows, layout)
+        return _fill(columns, lines, rows, layout)
 
 
 def _refuse_events(path: Path, names: Sequence[str], options: ReadOptions) -> None:
@@ -89,17 +89,17 @@ def _refuse_events(path: Path, names: Sequence[str], options: ReadOptions) -> No
         raise DatasetError(f"{path} is a table of events, not of samples", "move it out of this folder")
 
 
-def _numbers_the_columns(lines: Sequence[str], dialect: Dialect) -> bool:
+def _numbers_the_columns(lines: Sequence[str], layout: Layout) -> bool:
     """Return whether the first of two lines is 0,1,2, as pandas writes above columns without names."""
-    cells = list(filter(None, split_cells(lines[0], dialect.separator)))
+    cells = list(filter(None, split_cells(lines[0], layout.separator)))
     return len(cells) > 1 and cells == list(map(str, range(len(cells)))) and "." in lines[-1]
 
 
-def _fill(columns: Columns, lines: Lines, rows: range, dialect: Dialect) -> Columns:
+def _fill(columns: Columns, lines: Lines, rows: range, layout: Layout) -> Columns:
     """Parse the rows, block by block, into a table that so far has only its names."""
-    # Labels may be so rare that the dialect's sample has none, so the names count as well.
+    # Labels may be so rare that the layout's sample has none, so the names count as well.
     named_texts = columns.of_role("individual") + columns.of_role("part") + columns.of_role("other")
-    texts: dict[int, list[str]] = {column: [] for column in sorted({*dialect.texts, *named_texts})}
+    texts: dict[int, list[str]] = {column: [] for column in sorted({*layout.texts, *named_texts})}
     unnamed = [c for c, name in enumerate(columns.names) if words(name) in ("", "index") and c not in texts]
     clocks = columns.of_role("time") + columns.of_role("frame") + unnamed[:3]
     exact = {column: np.empty(len(rows)) for column in clocks if column not in texts}
@@ -107,18 +107,18 @@ def _fill(columns: Columns, lines: Lines, rows: range, dialect: Dialect) -> Colu
     line_numbers = array("i")
     stray_words: dict[int, dict[int, str]] = {}
 
-    rows_per_block = 1 + _CELLS_PER_BLOCK // dialect.width
+    rows_per_block = 1 + _CELLS_PER_BLOCK // layout.width
     for start in rows[::rows_per_block]:
         block = lines.between(start, min(start + rows_per_block, rows.stop))
         numbered = dict(zip(lines.numbers[start : start + len(block)], block, strict=True))
         try:
-            numbers_BC, block_texts = _parse_regular_rows(block, dialect, texts)
+            numbers_BC, block_texts = _parse_regular_rows(block, layout, texts)
         except ValueError:
             # Loggers write comments among the rows, and their header again.
             numbered = {
                 n: row for n, row in numbered.items() if row[:2] not in ("# ", "//") and row not in header
             }
-            numbers_BC, block_texts = _parse_any_rows(columns.path, numbered, dialect, texts, stray_words)
+            numbers_BC, block_texts = _parse_any_rows(columns.path, numbered, layout, texts, stray_words)
         if not line_numbers:
             too_large = np.flatnonzero((np.abs(numbers_BC) > _LARGEST_SINGLE).any(0)).tolist()
             exact |= {column: np.empty(len(rows)) for column in too_large}
@@ -147,30 +147,30 @@ def _fill(columns: Columns, lines: Lines, rows: range, dialect: Dialect) -> Colu
     return replace(columns, numbers_NC=numbers_NC, texts=texts, lines=line_numbers, exact=exact)
 
 
-def _parse_regular_rows(rows: Sequence[str], dialect: Dialect, text_columns: Collection[int]) -> _Block:
+def _parse_regular_rows(rows: Sequence[str], layout: Layout, text_columns: Collection[int]) -> _Block:
     """Parse rows of equal length with plain numbers quickly. Raises ValueError for any others."""
-    separator = dialect.separator or " "
-    if not dialect.separator:
+    separator = layout.separator
+    if separator == BLANKS:
         rows = [separator.join(row.split()) for row in rows]
-    if {row.count(separator) for row in rows} != {dialect.width - 1}:
+    if {row.count(separator) for row in rows} != {layout.width - 1}:
         raise ValueError("rows of different lengths")
     text = separator.join(rows)
     texts = {}
     if text_columns:
         cells = text.split(separator)
         for column in text_columns:
-            texts[column] = [cell.strip().strip('"') for cell in cells[column :: dialect.width]]
-            cells[column :: dialect.width] = [""] * len(rows)
+            texts[column] = [cell.strip().strip('"') for cell in cells[column :: layout.width]]
+            cells[column :: layout.width] = [""] * len(rows)
         text = separator.join(cells)
     if separator != ",":
         text = text.replace(",", ".").replace(separator, ",")
-    return parse_numbers(text).reshape(len(rows), dialect.width), texts
+    return parse_numbers(text).reshape(len(rows), layout.width), texts
 
 
 def _parse_any_rows(
     path: Path,
     rows: dict[int, str],
-    dialect: Dialect,
+    layout: Layout,
     text_columns: Collection[int],
     stray_words: dict[int, dict[int, str]],
 ) -> _Block:
@@ -178,16 +178,16 @@ def _parse_any_rows(
 
     Text in a column of numbers is added to ``stray_words``, by its column and its line.
     """
-    numbers_BC = np.full((len(rows), dialect.width), np.nan)
+    numbers_BC = np.full((len(rows), layout.width), np.nan)
     texts = {column: [""] * len(rows) for column in text_columns}
     for row, (line, text) in enumerate(rows.items()):
-        cells = split_cells(text, dialect.separator)
-        if any(cells[dialect.width :]) or (dialect.separator is None and len(cells) < dialect.width):
+        cells = split_cells(text, layout.separator)
+        if any(cells[layout.width :]) or (layout.separator == BLANKS and len(cells) < layout.width):
             raise DatasetError(
-                f"{path}, line {line}: {len(cells)} cells, but the table has {dialect.width} columns",
+                f"{path}, line {line}: {len(cells)} cells, but the table has {layout.width} columns",
                 "correct the line",
             )
-        for column, cell in enumerate(cells[: dialect.width]):
+        for column, cell in enumerate(cells[: layout.width]):
             if column in texts:
                 texts[column][row] = cell
                 continue

@@ -15,7 +15,8 @@ from pathlib import Path
 from cocon.config.schema import Columns
 from cocon.datasets.columns import named
 from cocon.errors import DatasetError
-from cocon.text.tables import Rows, cell_text
+from cocon.text.dialects import Rows
+from cocon.text.tables import cell_text
 from cocon.text.times import parse_time
 from cocon.text.words import listed
 from cocon.timelines.annotations.annotation import Annotation, Context, Export

@@ -13,7 +13,7 @@ from xml.parsers import expat
 
 from cocon.errors import DatasetError
 from cocon.files import write_text
-from cocon.text.tables import read_text
+from cocon.text.decoding import read_text
 
 MAX_BYTES = 100_000_000
 MAX_NESTING = 64

@@ -10,7 +10,8 @@ from cocon.config.schema import Columns
 from cocon.datasets.columns import REMARKS, named, to_type
 from cocon.datasets.time_columns import FRAMES, SECONDS_OF, UNITS, clock_unit, has_pair, is_time, unit_of
 from cocon.errors import DatasetError
-from cocon.text.tables import Rows, Sheet, cell_text
+from cocon.text.dialects import Rows
+from cocon.text.tables import Sheet, cell_text
 from cocon.text.times import parse_time
 from cocon.text.words import listed
 from cocon.timelines.annotations.annotation import Context, Export, NoAnnotationsError

@@ -11,7 +11,7 @@ from cocon import system
 from cocon.datasets.columns import to_type
 from cocon.errors import DatasetError
 from cocon.files import write_text
-from cocon.text.tables import read_text
+from cocon.text.decoding import read_text
 from cocon.text.times import parse_time, timestamp
 from cocon.timelines.annotations.annotation import (
     AUTHOR,
