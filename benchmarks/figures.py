@@ -45,7 +45,7 @@ COLUMNS = (
     *("top-1", "mean", "score", "labels off", "one model", "recall", "precision", "threshold"),
     *("seldom", "advised", "ill advised"),
 )
-_SETTINGS = EnsembleSettings(ensemble_views="weighted", keep_views=True, self_training=True)
+_SETTINGS = EnsembleSettings(ensemble_views="weighted", self_training=True)
 _TASK = Task("simulated", "random", "ensemble", "linear", "1")
 _THRESHOLD = 0.7
 _TEST_SETS = 20

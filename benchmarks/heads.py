@@ -23,7 +23,7 @@ from benchmarks.few_labels import balanced, fold
 from cocon.classifiers.clips.fitted import Similarity
 from cocon.classifiers.clips.scaling import Scaler, with_heads
 from cocon.classifiers.clips.training_set import TrainingSet
-from cocon.config.schema.evaluation import NO_HEADS, ClassifierSwitches
+from cocon.config.schema.evaluation import NO_HEADS
 from cocon.datasets.labelled_split import Split, labelled_split
 from cocon.datasets.manifest import Video, read_manifest, splits_of
 from cocon.features.clips.table import Features, in_all, read_features
@@ -51,9 +51,8 @@ def accuracies(
     def training_set(labelled: Sequence[str], taught_by: Iterable[str] = views) -> TrainingSet:
         labels = {video: split.train[video] for video in labelled}
         unlabelled = [video for video in train if video not in labels]
-        switches = ClassifierSwitches(keep_views=True)
         tables = {view: features[view] for view in taught_by}
-        return TrainingSet(tables, labels, groups, unlabelled, switches, scalers=scalers)
+        return TrainingSet(tables, labels, groups, unlabelled, scalers=scalers)
 
     def top1(training: TrainingSet) -> float:
         p_NC = training.classifier(len(split.classes), training.shares_of(views)).probabilities(x_test)

@@ -1,4 +1,4 @@
-"""The classifier of clips on unequal classes, beside that of release 0.14.0.
+"""The classifier of clips on unequal classes.
 
     python -m benchmarks.rare_classes RESULTS [--draws 12] [--cases NAME ...] [--students VIEW ...]
 
@@ -24,7 +24,6 @@ import numpy as np
 
 from benchmarks.few_labels import fold
 from cocon.classifiers.clips.training_set import TrainingSet
-from cocon.config.schema.evaluation import ClassifierSwitches
 from cocon.datasets.labelled_split import Split, labelled_split
 from cocon.datasets.manifest import read_manifest, splits_of
 from cocon.features.clips.table import Features, in_all
@@ -33,10 +32,6 @@ from cocon.text.terminal import aligned
 
 EVENT_CLIPS = 6
 OTHER_CLIPS = 120
-CLASSIFIERS = {
-    "0.14.0": ClassifierSwitches(keep_views=True, legacy_classifier=True),
-    "now": ClassifierSwitches(keep_views=True),
-}
 
 Figures = dict[str, float]
 
@@ -150,23 +145,19 @@ def figures_of(draw: Draw, answers: Answers) -> Figures:
     return {name: float(figure) for name, figure in figures.items()}
 
 
-def compare(
+def measure(
     draws: Sequence[Draw], features: Mapping[str, Features], groups: Mapping[str, str], student: str = ""
-) -> dict[str, Figures]:
-    """Return each classifier's mean figures in per cent. With a ``student``, the other views only teach."""
+) -> Figures:
+    """Return the classifier's mean figures in per cent. With a ``student``, the other views only teach."""
     used = {student: features[student]} if student else features
     others = {view: table for view, table in features.items() if view not in used}
-    means = {}
-    for title, switches in CLASSIFIERS.items():
-        teachers = {} if switches.legacy_classifier else others
-        answers = []
-        for draw in draws:
-            training = TrainingSet(used, draw.train, groups, draw.unlabelled, switches, teachers=teachers)
-            answers.append(answers_of(draw, training))
-        rows = list(map(figures_of, draws, answers))
-        means[title] = {name: round(100 * mean(row[name] for row in rows), 1) for name in rows[0]}
-        means[title]["worst label"] = round(100 * worst_label(answers), 1)
-    return means
+    answers = []
+    for draw in draws:
+        training = TrainingSet(used, draw.train, groups, draw.unlabelled, teachers=others)
+        answers.append(answers_of(draw, training))
+    rows = list(map(figures_of, draws, answers))
+    means = {name: round(100 * mean(row[name] for row in rows), 1) for name in rows[0]}
+    return means | {"worst label": round(100 * worst_label(answers), 1)}
 
 
 def main(arguments: Sequence[str] | None = None) -> None:
@@ -190,13 +181,12 @@ def main(arguments: Sequence[str] | None = None) -> None:
         draws = [CASES[case](folds[seed % len(folds)], seed) for seed in range(count)]
         return [draw for draw in draws if len(set(draw.test.values())) > 1]
 
-    results = {case: compare(draws_of(case), features, groups) for case in args.cases}
+    results = {case: measure(draws_of(case), features, groups) for case in args.cases}
     for view in args.students:
-        results[f"two_labels, {view}"] = compare(draws_of("two_labels"), features, groups, view)
-    table = [["case", "figure", *CLASSIFIERS]]
+        results[f"two_labels, {view}"] = measure(draws_of("two_labels"), features, groups, view)
+    table = [["case", "figure", "per cent"]]
     for case, means in results.items():
-        for figure in means["now"]:
-            table.append([case, figure, *(str(means[title][figure]) for title in CLASSIFIERS)])
+        table += [[case, figure, str(value)] for figure, value in means.items()]
     print(aligned(table, left=2))
     print(json.dumps(results))
 

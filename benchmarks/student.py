@@ -22,7 +22,7 @@ import numpy as np
 import torch
 
 from benchmarks.few_labels import fold
-from benchmarks.rare_classes import CLASSIFIERS, Draw, answers_of, figures_of, two_labels
+from benchmarks.rare_classes import Draw, answers_of, figures_of, two_labels
 from cocon.classifiers.clips.training_set import TrainingSet
 from cocon.config.schema import Clip
 from cocon.datasets.labelled_split import labelled_split
@@ -65,7 +65,7 @@ def top1(
     draw: Draw, views: Mapping[str, Features], groups: Mapping[str, str], teachers: Mapping[str, Features]
 ) -> float:
     """Return the accuracy of the model's classifier on some views, from 0 to 1."""
-    training = TrainingSet(views, draw.train, groups, draw.unlabelled, CLASSIFIERS["now"], teachers=teachers)
+    training = TrainingSet(views, draw.train, groups, draw.unlabelled, teachers=teachers)
     return figures_of(draw, answers_of(draw, training))["top-1"]
 
 

@@ -1,6 +1,6 @@
-"""Estimates what views cost to extract, and finds the cheapest views that do as well as all of them."""
+"""Estimates what views cost to extract, and which sets of them cost less than all."""
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from itertools import combinations
 
 from cocon.registry.backends import BACKENDS
@@ -68,26 +68,6 @@ def view_sets(views: Sequence[str], framing: str = "whole") -> list[tuple[str, .
             if subset and subset not in subsets:
                 subsets.append(subset)
     return sorted(subsets, key=lambda subset: cost_of(subset, framing))
-
-
-def cheapest_views(
-    views: Sequence[str],
-    score: Callable[[tuple[str, ...]], float],
-    tolerance: float,
-    framing: str = "whole",
-) -> tuple[str, ...]:
-    """Return the cheapest subset of the views that scores at most ``tolerance`` below all of them.
-
-    Args:
-        views: the candidates; the result keeps their order.
-        score: the cross-validated score of some views, higher is better. It is called once for all views,
-            then for sets of rising cost until one is good enough.
-        tolerance: the acceptable loss, in the units of ``score``.
-        framing: see :func:`cost_of`.
-    """
-    *cheaper, all_views = view_sets(views, framing)
-    min_score = score(all_views) - tolerance
-    return next((chosen for chosen in cheaper if score(chosen) >= min_score), all_views)
 
 
 def _required_passes(views: Iterable[str], framing: str) -> set[str]:

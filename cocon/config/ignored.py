@@ -129,16 +129,9 @@ def _unused_recipe_keys(config: Config, name: str) -> Iterator[str]:
     is_mirrored = recipe.clip.pooling == "temporal" or evaluation.skeleton
     if evaluation.learn_direction and not is_mirrored and not f"{prefix}.".startswith(_FOLDER_RECIPES):
         yield f"{prefix}.evaluation.learn_direction is not read: clip.pooling is plain, which mirrors nothing"
-    if "bootstrap" in evaluation.model_fields_set:
-        yield f"{prefix}.evaluation.bootstrap is not read: the intervals need no resampling"
     if evaluation.ensemble_views != "weighted":
-        switches = [key for key in ("cheapest_views", "self_training") if getattr(evaluation, key)]
-        if not has_recordings:
-            switches.append("keep_views")
-        if all(getattr(evaluation.section(name), "head", "") != "probe" for name in evaluation.protocols):
-            switches.append("legacy_classifier")
-        for key in switches:
-            if key in evaluation.model_fields_set:
+        for key in ("cheapest_views", "self_training"):
+            if getattr(evaluation, key) and key in evaluation.model_fields_set:
                 yield f"{prefix}.evaluation.{key} is not read: ensemble_views is {evaluation.ensemble_views}"
     used = set(evaluation.protocols)
     for ablation in config.ablations.values():

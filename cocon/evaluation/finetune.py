@@ -353,7 +353,7 @@ def _trained(job: FinetuneJob, device: torch.device) -> Iterator[Path]:
         rows = trainer.fit()
         if settings.head == "probe" and settings.refit:
             groups = {video.id: video.group for video in videos}
-            refit_head(classifier, clips, shards, settings, device, groups, balanced=balanced)
+            refit_head(classifier, clips, shards, settings, device, groups)
         rows[-1][CONVERGED] = has_converged(settings, rows[-1]["accuracy/train"], labels.values())
         write_log(log, rows)
         followed = common_parameters(shards_of_box(shards, clip.follows).shards) if clip.follows else {}

@@ -13,9 +13,9 @@ from cocon.classifiers.clips.per_view import fit_per_view
 from cocon.classifiers.clips.scaling import with_heads
 from cocon.classifiers.clips.self_training import sample_of
 from cocon.classifiers.clips.training_set import TrainingSet, training_weights
-from cocon.classifiers.clips.view_choice import choose_views
+from cocon.classifiers.clips.view_choice import fast_shares
 from cocon.classifiers.clips.weighting import Shares
-from cocon.classifiers.costs import DELIVERED, cost_of
+from cocon.classifiers.costs import ALL_VIEWS, DELIVERED, FAST, cost_of
 from cocon.config.schema import Linear, Retrieval, Section
 from cocon.config.schema.evaluation import NO_HEADS, ClassifierSwitches
 from cocon.datasets.labelled_split import Split
@@ -122,7 +122,7 @@ def fuse_weighted(
         features: the features of each view.
         settings: the protocol's settings, which decide between retrieval and classification.
         unlabelled: ids of videos for self-training and for heads.
-        switches: say whether views get heads, and whether the classifier may leave some out.
+        switches: say whether views get heads.
         teachers: the features of further views, which help to give a classifier its pseudo-labels.
 
     Raises:
@@ -143,7 +143,7 @@ def fuse_weighted(
 def fuse_cheapest(
     task: Task, split: Split, training: TrainingSet, framing: str
 ) -> tuple[ClassScores, Shares, Mapping[str, Tradeoff]]:
-    """Choose the views by their cost, as a saved model does, and evaluate that choice.
+    """Evaluate the default classifier of a saved model, and the fast one if cheap views qualify for it.
 
     Args:
         task: identifies the result.
@@ -157,14 +157,11 @@ def fuse_cheapest(
     Raises:
         DatasetError: No test video is in all views, or features are not finite.
     """
-    chosen = choose_views(training, framing)
-    scores: dict[str, ClassScores] = {}
-    for name, shares in chosen.items():
-        # The default classifier mostly has all views, and is not fitted again then.
-        twin = next((other for other in scores if chosen[other] == shares), None)
-        scores[name] = scores[twin] if twin else scores_of(task, split, training, shares)
-    tradeoffs = {name: tradeoff_of(scores[name], shares, framing) for name, shares in chosen.items()}
-    return scores[DELIVERED], chosen[DELIVERED], tradeoffs
+    scores = scores_of(task, split, training)
+    tradeoffs = dict.fromkeys((ALL_VIEWS, DELIVERED), tradeoff_of(scores, training.shares, framing))
+    if fast := fast_shares(training, framing):
+        tradeoffs[FAST] = tradeoff_of(scores_of(task, split, training, fast), fast, framing)
+    return scores, training.shares, tradeoffs
 
 
 def tradeoff_of(scores: Scores, shares: Shares, framing: str) -> Tradeoff:

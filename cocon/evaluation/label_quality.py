@@ -72,26 +72,25 @@ def check_labels(
     learned = len(train) + len(known_ids.intersection(unlabelled))
     if len(classifier.held_out) < _NEARLY_ALL * learned:
         return audit
-    balanced = settings.is_balanced
     answers = {
         video: answer_of(probabilities[video], split.train[video], split.classes)
-        for video in _fairly_held_out(split, groups, balanced=balanced)
+        for video in _fairly_held_out(split, groups)
         if video in probabilities
     }
     audit = replace(audit, held_out=answers)
     if not classifier.joint:  # the curve is that of a ridge regression
         return audit
-    curve = learning_curve(split, groups, features, classifier, balanced=balanced)
+    curve = learning_curve(split, groups, features, classifier)
     return replace(audit, learning_curve=curve.points, more_labels_help=curve.is_rising)
 
 
-def _fairly_held_out(split: Split, groups: Mapping[str, str], *, balanced: bool) -> list[str]:
+def _fairly_held_out(split: Split, groups: Mapping[str, str]) -> list[str]:
     """Return the training videos whose fit lacks their whole group, but has enough of their class."""
     labels_N = np.array(list(split.train.values()))
     groups_N = np.unique([groups.get(video) or video for video in split.train], return_inverse=True)[1]
     lost_N = share_of_own_group(labels_N, groups_N)
     kept_N = np.rint((1 - lost_N) * np.bincount(labels_N)[labels_N])
-    used_N = usable_groups(labels_N, groups_N, balanced=balanced)
+    used_N = usable_groups(labels_N, groups_N, balanced=True)
     is_whole_N = np.bincount(used_N)[used_N] == np.bincount(groups_N)[groups_N]
     return list(compress(split.train, is_whole_N & (lost_N <= _MOST_LOST) & (kept_N >= _FEWEST_KEPT)))
 

@@ -38,12 +38,7 @@ class Curve(NamedTuple):
 
 
 def learning_curve(
-    split: Split,
-    groups: Mapping[str, str],
-    features: Mapping[str, Features],
-    classifier: LinearEnsemble,
-    *,
-    balanced: bool,
+    split: Split, groups: Mapping[str, str], features: Mapping[str, Features], classifier: LinearEnsemble
 ) -> Curve:
     """Cross-validate the mean accuracy per class with an eighth, a quarter, half and all of a fold's labels.
 
@@ -54,7 +49,6 @@ def learning_curve(
         groups: the group of each video id.
         features: the features of each view.
         classifier: supplies the weights and scalers of the views.
-        balanced: whether every class counts the same in the classifier.
     """
     ids = list(split.train)
     names = [groups.get(video) or video for video in ids]
@@ -81,7 +75,7 @@ def learning_curve(
             # The videos of a group stay together, since further takes would add less than new videos do.
             order_N = np.argsort(random.permutation(len(ids))[groups_N], kind="stable")
             fitted_R = _first_of_each_class(order_N[~np.isin(order_N, held_out_H)], labels_N, share)
-            predicted_H = _predicted(kernel_NN, labels_N, fitted_R, held_out_H, balanced=balanced)
+            predicted_H = _predicted(kernel_NN, labels_N, fitted_R, held_out_H)
             hits_N[held_out_H] += predicted_H == labels_N[held_out_H]
             sizes.append(len(fitted_R))
             largest = max(largest, int(np.bincount(labels_N[fitted_R]).max()))
@@ -103,19 +97,14 @@ def _first_of_each_class(rows: np.ndarray, labels_N: np.ndarray, share: float) -
 
 
 def _predicted(
-    kernel_NN: np.ndarray,
-    labels_N: np.ndarray,
-    fitted_R: np.ndarray,
-    held_out_H: np.ndarray,
-    *,
-    balanced: bool,
+    kernel_NN: np.ndarray, labels_N: np.ndarray, fitted_R: np.ndarray, held_out_H: np.ndarray
 ) -> np.ndarray:
     """Fit the ridge regression on some rows, and return the predicted classes of others, (H,)."""
     from scipy.linalg import cho_factor, cho_solve  # several times as fast as an inverse
 
     classes_K, numbers_R = np.unique(labels_N[fitted_R], return_inverse=True)
     labels_RK = np.eye(len(classes_K), dtype=np.float32)[numbers_R]
-    targets_RK = balanced_targets(labels_RK) if balanced else labels_RK
+    targets_RK = balanced_targets(labels_RK)
     gram_RR = kernel_NN[np.ix_(fitted_R, fitted_R)]
     gram_RR[np.diag_indices(len(fitted_R))] += PENALTY
     dual_RK = cho_solve(cho_factor(gram_RR.T, overwrite_a=True), targets_RK)

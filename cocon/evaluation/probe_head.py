@@ -13,7 +13,6 @@ from torch.optim.swa_utils import update_bn
 from cocon.classifiers.clips.logistic import fit_logistic
 from cocon.classifiers.clips.training_set import TrainingSet
 from cocon.config.schema import Finetune, Linear
-from cocon.config.schema.evaluation import ClassifierSwitches
 from cocon.evaluation.labelled_clips import LabelledClips, augment_clips
 from cocon.features.clips.encode import apply_to_windows
 from cocon.features.clips.table import Features
@@ -74,8 +73,6 @@ def refit_head(
     settings: Finetune,
     device: torch.device,
     groups: Mapping[str, str],
-    *,
-    balanced: bool = False,
 ) -> None:
     """Replace a trained head by the calibrated ridge regression of the fine-tuned features, in place.
 
@@ -85,8 +82,7 @@ def refit_head(
     """
     x_ND = _training_features(classifier, clips, shards, settings, device)
     features = Features.of_vectors(clips.video_ids, x_ND, clips.view, "fine-tuned", "temporal")
-    switches = ClassifierSwitches.with_balance(balanced)
-    training = TrainingSet({clips.view: features}, clips.labels, groups, switches=switches)
+    training = TrainingSet({clips.view: features}, clips.labels, groups)
     _, scaler, weight_DC, bias_C, _ = training.classifier(classifier.linear.out_features).probes[clips.view]
     # The regression reads rows of length 1. A linear layer can only divide all by their mean length.
     mean_length = np.linalg.norm(scaler.standard(x_ND), axis=1).mean() or 1.0

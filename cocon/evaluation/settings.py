@@ -6,14 +6,13 @@ from typing import TYPE_CHECKING, Annotated
 
 from pydantic import Field, create_model
 
-from cocon.config.schema import Clip, Evaluation, PositiveInt, Relations, Section
+from cocon.config.schema import Clip, Evaluation, Relations, Section
 from cocon.config.schema.base import completed_by
 from cocon.config.schema.evaluation import CHOICE_OF_VIEWS, ClassifierSwitches, EnsembleViews
 from cocon.config.schema.protocols import WithProtocols, sections_of
 from cocon.registry.protocols import FEATURES, FRAMES, protocols_on
 
 _DEFAULT = Evaluation()
-_BOOTSTRAP: PositiveInt = Field(_DEFAULT.bootstrap, description="resamples; not read, but accepted")
 
 
 class FeaturesSettings(Section):
@@ -56,8 +55,6 @@ else:
 class EvaluateSettings(_OnFeatures):
     """Settings of ``cocon evaluate``; only the protocol's section is used."""
 
-    bootstrap: PositiveInt = _BOOTSTRAP
-
 
 class FinetuneSettings(_OnFrames):
     """Settings of ``cocon finetune``; only the protocol's section is used."""
@@ -65,7 +62,6 @@ class FinetuneSettings(_OnFrames):
     clip: Clip | None = Field(None, description="what a window is; as in pretraining when left out")
     mirror: bool = Field(True, description="whether the mirror image of a clip has the same class")
     balance_classes: bool = Field(False, description="whether every class weighs the same in the training")
-    bootstrap: PositiveInt = _BOOTSTRAP
 
 
 class EnsembleSettings(ClassifierSwitches, _OnFeatures):
@@ -76,7 +72,6 @@ class EnsembleSettings(ClassifierSwitches, _OnFeatures):
     )
     ensemble_views: EnsembleViews = Field(_DEFAULT.ensemble_views, description=CHOICE_OF_VIEWS)
     multi_label: bool = Field(False, description="whether the manifest gives a clip several labels, or none")
-    bootstrap: PositiveInt = _BOOTSTRAP
 
 
 class RelationsSettings(Section):

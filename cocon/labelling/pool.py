@@ -88,7 +88,7 @@ def pool_of(videos: Sequence[Video], features: Mapping[str, Features]) -> Pool:
     classes = len(set(labels.values()))
     shares = unlabelled_weights(features)
     if classes > 1:
-        shares = TrainingSet(features, labels, {v.id: v.group for v in videos}, unlabelled).shares
+        shares = TrainingSet(features, labels, {v.id: v.group for v in videos}, unlabelled).strong_shares()
     x_ND = concatenate_weighted(scaled, shares)
     probabilities_NC = None
     if classes > 1:

@@ -6,10 +6,14 @@ An entry here is the one way in which a correction reaches a finished project, a
 from collections.abc import Mapping
 from typing import Any
 
-from cocon.migrations import faults_of_readers, faults_of_views
+from cocon.migrations import faults_of_evaluations, faults_of_readers, faults_of_views
 from cocon.migrations.correction import Correction
 
-CORRECTIONS: tuple[Correction, ...] = (*faults_of_readers.CORRECTIONS, *faults_of_views.CORRECTIONS)
+CORRECTIONS: tuple[Correction, ...] = (
+    *faults_of_readers.CORRECTIONS,
+    *faults_of_views.CORRECTIONS,
+    *faults_of_evaluations.CORRECTIONS,
+)
 
 
 def corrected_answers(model: Mapping[str, Any]) -> list[str]:

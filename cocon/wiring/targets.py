@@ -5,7 +5,6 @@ from typing import Any
 from cocon.wiring.bindings import Bindings
 from cocon.wiring.session import Session
 from cocon.workflow.stages import ablations, encoders, extraction, form_jobs, given_encoders, wildcards
-from cocon.workflow.stages.export import exported_from
 
 
 def inputs_by_target(session: Session, bindings: Bindings) -> dict[str, Any]:
@@ -28,7 +27,7 @@ def inputs_by_target(session: Session, bindings: Bindings) -> dict[str, Any]:
         for verb, files in files_by_verb.items():
             targets[f"{verb}_{name}"] = after_downloads(verb, name, files)
         pretraining = config.recipe_of(name).evaluation.chosen
-        source = exported_from(config, name, pretraining)
+        source = config.trained_on(name)
         folder = f"{project.paths.dataset(name)}/export/{pretraining}"
         targets[f"export_{name}"] = after_downloads("export", source, folder)
     for name, ablation in config.ablations.items():

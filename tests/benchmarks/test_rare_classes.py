@@ -11,7 +11,7 @@ from cocon.datasets.manifest import write_manifest
 from tests.evaluation.conftest import make_features, make_videos
 
 
-def test_it_compares_both_classifiers_without_any_test_video(
+def test_it_measures_every_case_without_any_test_video(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     videos = make_videos(train=60, test=0)
@@ -25,7 +25,7 @@ def test_it_compares_both_classifiers_without_any_test_video(
     main([str(tmp_path), "--draws", "3", "--students", "rgb"])
     figures = json.loads(capsys.readouterr().out.splitlines()[-1])
     assert list(figures) == [*CASES, "two_labels, rgb"]
-    assert figures["rare_event"]["now"]["events found"] > figures["rare_event"]["0.14.0"]["events found"] + 10
+    assert figures["rare_event"]["events found"] > 50
 
 
 def test_the_worst_label_is_judged_by_all_draws_together() -> None:

@@ -1,8 +1,8 @@
-"""The cost of views, and the choice of the cheapest that suffice."""
+"""The cost of views."""
 
 import pytest
 
-from cocon.classifiers.costs import cheapest_views, cost_of, view_sets
+from cocon.classifiers.costs import cost_of, view_sets
 
 ALL = ("rgb", "flow", "mask", "pose", "skeleton", "xclip", "dinov2")
 
@@ -29,21 +29,6 @@ def test_sets_take_all_views_that_their_networks_give() -> None:
         ("rgb", "pose", "skeleton"),
     ]
     assert view_sets(["rgb", "skeleton"], framing="persons") == [("skeleton",), ("rgb", "skeleton")]
-
-
-@pytest.mark.parametrize(
-    ("tolerance", "expected"),
-    [(0, ("flow", "xclip")), (2, ("flow", "xclip")), (10, ("flow",)), (80, ("rgb",))],
-)
-def test_the_cheapest_views_within_the_tolerance_are_taken(tolerance: int, expected: tuple[str, ...]) -> None:
-    def score(views: tuple[str, ...]) -> float:
-        return 70 * ("flow" in views) + 10 * ("xclip" in views)
-
-    assert cheapest_views(ALL, score, tolerance) == expected
-
-
-def test_all_views_stay_if_each_adds() -> None:
-    assert cheapest_views(ALL, len, 0.5) == ALL
 
 
 def test_the_mask_of_what_moves_is_cheap_and_trained_views_need_it() -> None:

@@ -70,7 +70,6 @@ CASES = {
     "evaluation": [
         ({}, {}),
         ({"finetune": {"refit": True}}, {"finetune.refit": "head is context"}),
-        ({"bootstrap": 10}, {"bootstrap": "the intervals need no resampling"}),
         ({"learn_direction": True}, {"learn_direction": "clip.pooling is plain, which mirrors nothing"}),
         ({"learn_direction": True, "skeleton": True}, {}),
         ({"finetune_probe": {"optimiser": "muon", "learning_rate": 5e-3, "refit": True}}, {}),  # of small

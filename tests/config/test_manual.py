@@ -83,7 +83,7 @@ def test_the_page_is_the_file_and_has_nothing_that_html_takes_for_a_tag() -> Non
 
 def test_the_page_has_no_key_of_old_results() -> None:
     text = page()
-    assert not re.search(r"keep_views|own_processor|from_picture|\b0\.\d\.0\b", text)
+    assert not re.search(r"own_processor|from_picture|\b0\.\d\.0\b", text)
 
 
 def test_editors_hear_of_keys_that_have_moved() -> None:

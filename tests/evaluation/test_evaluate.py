@@ -38,10 +38,10 @@ def row(command: str, output: str, settings: str = "{}") -> dict[str, Any]:
 
 
 def test_linear_and_its_ensemble() -> None:
-    settings = '{"linear": {"inverse_regularisation": 1}, "bootstrap": 20}'
+    settings = '{"linear": {"inverse_regularisation": 1}}'
     rgb = row(f"{LINEAR} --features rgb.h5 --seed 4", "rgb.json", settings)
     row(f"{LINEAR} --features flow.h5 --seed 4", "flow.json", settings)
-    fused = row(f"{FUSE_SCORES} rgb=rgb.npz flow=flow.npz", "fused.json", '{"bootstrap": 20}')
+    fused = row(f"{FUSE_SCORES} rgb=rgb.npz flow=flow.npz", "fused.json", "{}")
     assert (rgb["dataset"], rgb["pretraining"], rgb["view"], rgb["seed"]) == ("demo", "cocon", "rgb", 4)
     assert (rgb["coverage"], fused["coverage"]) == (1.0, pytest.approx(11 / 12))
     assert (fused["view"], fused["top1"], fused["seed"]) == ("ensemble", 1.0, 4)

@@ -47,7 +47,7 @@ def _job(
         split="1",
         output=root / folder / "finetune_split1.json",
         state=root / "state",
-        settings=FinetuneSettings.model_validate({protocol: schedule, "bootstrap": 50}),
+        settings=FinetuneSettings.model_validate({protocol: schedule}),
         seed=3,
         protocol=protocol,
     )
@@ -403,11 +403,11 @@ def test_loss_that_is_no_number_stops_the_run(striped: Path) -> None:
 
 def test_command_runs_and_explains(striped: Path, capsys: pytest.CaptureFixture[str]) -> None:
     command = partial(on_masks, striped, "finetune", "x.json", "--state", f"{striped}/state")
-    settings = '{"finetune": {"epochs": 1, "batch_size": 9}, "bootstrap": 10}'
+    settings = '{"finetune": {"epochs": 1, "batch_size": 9}}'
     assert command("--split", "1", "--settings", settings) == 0
     assert read_json(striped / "x.json")["protocol"] == "finetune"
     own = ["--protocol", "finetune_memdpc", "--name", "mine"]
-    settings = '{"finetune_memdpc": {"epochs": 1, "batch_size": 9}, "bootstrap": 10}'
+    settings = '{"finetune_memdpc": {"epochs": 1, "batch_size": 9}}'
     assert command("--split", "1", "--settings", settings, *own) == 0
     assert read_json(striped / "x.json")["protocol"] == "mine"
     assert command("--split", "2") == 2

@@ -26,7 +26,7 @@ def commands(root: Path, out: Path) -> dict[str, list[str]]:
     video = ["--view", "mask", "--checkpoint", f"{root}/mask.safetensors", "--device", "cpu"]
     judge = ["--manifest", f"{root}/manifest.csv", "--features", f"{root}/features.h5", "--split", "1"]
     settings = json.dumps({"clip": CLIP, "network": NETWORK})
-    finetune = json.dumps({"finetune": {"epochs": 1, "batch_size": 9}, "bootstrap": 10})
+    finetune = json.dumps({"finetune": {"epochs": 1, "batch_size": 9}})
     pretrain = json.dumps({"clip": CLIP, "network": NETWORK, "pretraining": PRETRAINING})
     folder = {"kind": "folder", "recipe": "r", "shards": 1, "videos": str(root), "table": f"{root}/t.csv"}
     relations = json.dumps({"relations": {"neighbours": 1, "shared": 1}})

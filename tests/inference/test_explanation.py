@@ -30,7 +30,7 @@ def test_the_views_add_up_to_the_lead(
     project: Project, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("cocon.inference.explanation.explain._MAX_SECONDS", 0)
-    folder = project.model(tmp_path / "model", ["rgb", "flow"], "--settings", "{keep_views: true}")
+    folder = project.model(tmp_path / "model", ["rgb", "flow"])
     video = write_video(Path("mixed.mp4"), [0] * 7 + [1] * 4)
     with cocon.load(folder) as model:
         explanations = model.explain([video, "missing.mp4"])

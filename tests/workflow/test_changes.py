@@ -218,8 +218,6 @@ def of_evaluation(path: str) -> dict[str, int]:
             return follows(fusion=True)
         case "ensemble_views":  # of protocols that read features
             return follows(summary=True) | {"ensemble": 2 * len(PRETRAININGS), "audit": 1}
-        case "bootstrap":
-            return NOTHING
         case "skeleton":  # beside stage1 and cocon; `ensemble_trained` and `ensemble_untrained` are new
             more = {"features": 2, "evaluate_features": 4, "ensemble": 4 + 4 + 2, "audit": 1}
             return follows(summary=True) | more

@@ -6,7 +6,6 @@ predicted label gets its own (top-label calibration), which changes no predictio
 Axes: N held-out videos, C classes, T candidates.
 """
 
-import math
 from itertools import product
 
 import numpy as np
@@ -18,7 +17,6 @@ from cocon.classifiers.clips.logistic import softmax
 _MAX_VIDEOS = 5000
 #: The candidates. Scores lie between about 0 and 1, and among hundreds of classes close together.
 _INVERSE_TEMPERATURES = np.geomspace(0.1, 2000, 200)
-_UNBALANCED_INVERSE_TEMPERATURES = np.geomspace(0.5, 60, 97)
 #: The candidates for a label's factor on top of the common one.
 _FACTORS = np.geomspace(0.1, 100, 91)
 #: The candidates for the power of a class's rarity that its factor is expected to grow with.
@@ -37,7 +35,7 @@ def inverse_temperature(scores_NC: np.ndarray, labels_N: np.ndarray) -> float:
     rows = _sample(labels_N)
     labels_N = labels_N[rows]
     weights_N = 1 / np.bincount(labels_N)[labels_N]
-    return _least_cross_entropy(scores_NC[rows], labels_N, weights_N, _INVERSE_TEMPERATURES)
+    return _least_cross_entropy(scores_NC[rows], labels_N, weights_N)
 
 
 def label_factors(logits_NC: np.ndarray, labels_N: np.ndarray) -> np.ndarray:
@@ -111,19 +109,8 @@ def _losses_by_label(logits_NC: np.ndarray, labels_N: np.ndarray, weights_N: np.
     return np.asarray(-right_C1 * np.log(means_CT) - wrong_C1 * np.log(1 - means_CT))
 
 
-def unbalanced_inverse_temperature(scores_NC: np.ndarray, labels_N: np.ndarray) -> float:
-    """Return the factor of a classifier in which every clip weighs the same, and not every class."""
-    step = math.ceil(len(labels_N) / _MAX_VIDEOS)
-    labels_N = labels_N[::step]
-    return _least_cross_entropy(
-        scores_NC[::step], labels_N, np.ones(len(labels_N)), _UNBALANCED_INVERSE_TEMPERATURES
-    )
-
-
-def _least_cross_entropy(
-    scores_NC: np.ndarray, labels_N: np.ndarray, weights_N: np.ndarray, candidates: np.ndarray
-) -> float:
-    """Return the candidate with the least weighted cross-entropy.
+def _least_cross_entropy(scores_NC: np.ndarray, labels_N: np.ndarray, weights_N: np.ndarray) -> float:
+    """Return the inverse temperature with the least weighted cross-entropy.
 
     Targets are smoothed as by Platt (1999): a few videos that are all right do not justify certainty.
     """
@@ -137,4 +124,4 @@ def _least_cross_entropy(
         log_N = (1 - smoothing) * log_2N[0] + smoothing * log_2N[1]
         return -float(weights_N @ log_N)
 
-    return float(min(candidates, key=cross_entropy))
+    return float(min(_INVERSE_TEMPERATURES, key=cross_entropy))

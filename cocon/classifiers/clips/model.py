@@ -11,8 +11,7 @@ from cocon.classifiers.clips.fitted import LinearEnsemble
 from cocon.classifiers.clips.novelty import Novelty
 from cocon.classifiers.clips.self_training import sample_of, unlabelled_ids
 from cocon.classifiers.clips.training_set import TrainingSet
-from cocon.classifiers.clips.view_choice import choose_views
-from cocon.classifiers.costs import DELIVERED, FAST
+from cocon.classifiers.clips.view_choice import fast_shares
 from cocon.config.schema.evaluation import ClassifierSwitches
 from cocon.datasets.manifest import TRAIN, Video, splits_of
 from cocon.datasets.own.equal_files import counted_once
@@ -118,7 +117,7 @@ def fit_weighted(
         examples: training videos of at least two classes.
         features: the features of each view.
         framing: the value of ``clip.framing``, which affects what views cost.
-        switches: say whether views may be left out.
+        switches: can ask for heads, and for the fast classifier.
         teachers: the features of further views, which help to give the pseudo-labels.
     """
     groups = {**examples.groups, **examples.unlabelled_groups}
@@ -132,8 +131,8 @@ def fit_weighted(
     if not switches.cheapest_views or len(set(gallery_labels.values())) < 2:
         return [training.classifier(class_count)]
     gallery = training if gallery_labels == examples.labels else training_set(gallery_labels)
-    chosen = choose_views(gallery, framing)
-    return [training.classifier(class_count, chosen[name]) for name in (DELIVERED, FAST) if name in chosen]
+    chosen = [gallery.shares, fast_shares(gallery, framing)]
+    return [training.classifier(class_count, shares) for shares in chosen if shares]
 
 
 def choose_threshold(p_NC: np.ndarray, labels_N: np.ndarray, weights_N: np.ndarray | None = None) -> float:

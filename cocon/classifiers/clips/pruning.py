@@ -1,20 +1,16 @@
-"""Removes views from an ensemble if their weight is small, or if cheaper views are as accurate.
+"""Removes views from an ensemble if their weight is small.
 
-A model's classifier loses only the negligible views. Retrieval and ``cocon suggest`` also lose the weak
-ones. Only the classifiers of projects of 0.5.0 and 0.6.0 lose the costly ones.
+A model's classifier loses only the negligible views. Retrieval and ``cocon suggest`` also lose the weak ones.
 """
 
 from collections.abc import Sequence
 
 from cocon.classifiers.clips.constants import MIN_VIEW_WEIGHT
 from cocon.classifiers.clips.weighting import HeldOut, Shares
-from cocon.classifiers.costs import cheapest_views, cost_of
 from cocon.registry.views import by_origin
 
 #: Views below this fraction of the largest weight are left out if they add nothing.
 _WEAK_WEIGHT_RATIO = 0.2
-#: Cheaper views may lose this much accuracy, including one standard error of the loss.
-_MAX_ACCURACY_LOSS = 0.02
 
 
 def without_negligible(shares: Shares) -> Shares:
@@ -41,23 +37,3 @@ def without_weak(held_out: HeldOut, views: Sequence[str]) -> Shares:
     if held_out.accuracy(all_shares) > held_out.accuracy(strong_shares) + held_out.noise:
         return all_shares
     return strong_shares
-
-
-def without_costly(held_out: HeldOut, views: Sequence[str], framing: str) -> Shares:
-    """Return the weights of the cheapest views that demonstrably do as well as all.
-
-    Args:
-        held_out: cross-validates any ensemble of the views.
-        views: the candidates.
-        framing: the value of ``clip.framing``, which affects what views cost.
-    """
-    all_shares = without_weak(held_out, views)
-
-    def accuracy_lower_bound(subset: tuple[str, ...]) -> float:
-        shares = without_weak(held_out, subset)
-        standard_error = held_out.error_of_difference(shares, all_shares) if len(subset) < len(views) else 0
-        return held_out.accuracy(shares) - standard_error
-
-    cheap_views = cheapest_views(views, accuracy_lower_bound, _MAX_ACCURACY_LOSS, framing)
-    cheap_shares = without_weak(held_out, cheap_views)
-    return min(all_shares, cheap_shares, key=lambda shares: cost_of(shares, framing))

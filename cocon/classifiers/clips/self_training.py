@@ -51,7 +51,7 @@ def sample_of(unlabelled: Sequence[str], labelled: int) -> list[str]:
     return sorted_by_hash(unlabelled, "self-training")[: max(_MOST_VIDEOS - labelled, 0)]
 
 
-def pseudo_labels(kernel_NN: np.ndarray, labels_L: np.ndarray, *, balanced: bool = True) -> np.ndarray:
+def pseudo_labels(kernel_NN: np.ndarray, labels_L: np.ndarray) -> np.ndarray:
     """Return the soft labels of the unlabelled videos, (U, K).
 
     No video is scored with its own pseudo-label, so a wrong one can be taken back.
@@ -59,22 +59,21 @@ def pseudo_labels(kernel_NN: np.ndarray, labels_L: np.ndarray, *, balanced: bool
     Args:
         kernel_NN: dot products of rows of length 1: first the L labelled videos, then the others.
         labels_L: class numbers, of two classes or more.
-        balanced: whether every class counts the same, and need not be as frequent as its labels.
     """
     _, labels_L, counts_K = np.unique(labels_L, return_inverse=True, return_counts=True)
     class_count = len(counts_K)
     labels_LK = np.eye(class_count)[labels_L]
 
     def scores_after_fitting(labels_RK: np.ndarray) -> np.ndarray:
-        targets_RK = balanced_targets(labels_RK) if balanced else labels_RK
+        targets_RK = balanced_targets(labels_RK)
         return kernel_scores(kernel_NN, np.arange(len(labels_RK)), targets_RK, class_count)[len(labels_L) :]
 
     scores_UK = scores_after_fitting(labels_LK)
     frequencies_K = _frequencies_of_labels(counts_K)
-    if balanced:
-        predicted_K = np.bincount(scores_UK.argmax(1), minlength=class_count) + 1
-        trust = counts_K.mean() / (counts_K.mean() + PRIOR_BALANCE_LABELS)
-        frequencies_K = (1 - trust) * frequencies_K + trust * predicted_K / predicted_K.sum()
+    # A class need not be as frequent as its labels.
+    predicted_K = np.bincount(scores_UK.argmax(1), minlength=class_count) + 1
+    trust = counts_K.mean() / (counts_K.mean() + PRIOR_BALANCE_LABELS)
+    frequencies_K = (1 - trust) * frequencies_K + trust * predicted_K / predicted_K.sum()
     soft_UK = with_frequencies(scores_UK, frequencies_K)
     for _ in range(SELF_TRAINING_ROUNDS - 1):
         scores_UK = scores_after_fitting(np.r_[labels_LK, soft_UK])

@@ -12,12 +12,7 @@ from typing import Self
 import numpy as np
 
 from cocon.classifiers.clips.balance import at_full_size, balanced_targets
-from cocon.classifiers.clips.calibration import (
-    inverse_temperature,
-    label_factors,
-    sharpened,
-    unbalanced_inverse_temperature,
-)
+from cocon.classifiers.clips.calibration import inverse_temperature, label_factors, sharpened
 from cocon.classifiers.clips.fitted import LinearEnsemble, Probe
 from cocon.classifiers.clips.logistic import IMPOSSIBLE, softmax
 from cocon.classifiers.clips.pruning import without_negligible, without_weak
@@ -47,7 +42,7 @@ class TrainingSet:
         labels: the class index of each video id, with at least two classes.
         groups: the group of each video id; a video without one stands alone.
         unlabelled: ids of videos to learn from by self-training; never test videos.
-        switches: can ask for heads, and to keep all views. By default weak views are left out.
+        switches: can ask for heads.
         scalers: those of the views, if they have been fitted on these videos already.
         teachers: the features of further views, which only help to give the pseudo-labels.
 
@@ -55,7 +50,6 @@ class TrainingSet:
         ids: the labelled videos.
         unlabelled: the unlabelled videos, or a sample of them.
         held_out: cross-validates on the labelled videos.
-        prunes: whether views may be left out, see :mod:`cocon.classifiers.clips.pruning`.
         shares: the weight of each view in the ensemble.
 
     Raises:
@@ -75,7 +69,6 @@ class TrainingSet:
         switches = switches or ClassifierSwitches()
         self.features = features
         self.ids = in_all(features, list(labels))
-        self._balanced = switches.is_balanced
         self._teacher = None
         all_features = {**features, **(teachers or {})}
         taught_classes = {labels[video] for video in in_all(all_features, self.ids)}
@@ -100,18 +93,18 @@ class TrainingSet:
         self._labels_L = np.array([labels[video] for video in self.ids])
         names = [groups.get(video) or video for video in self.ids]
         groups_L = np.unique(names, return_inverse=True)[1]
-        self._groups_L = usable_groups(self._labels_L, groups_L, balanced=self._balanced)
+        self._groups_L = usable_groups(self._labels_L, groups_L, balanced=True)
         # Unlabelled videos are held out with the labelled ones of their group. All others form one more.
-        numbers = dict(zip(names, groups_L, strict=True)) if self._balanced else {}
+        numbers = dict(zip(names, groups_L, strict=True))
         rest = self._groups_L.max() + 1
         self._groups_U = np.array(
             [numbers.get(groups.get(video, ""), rest) for video in self.unlabelled], int
         )
-        has_few_labels = len(self.unlabelled) > len(self.ids)
-        spreads = {view: spread_of(z_ND[:]) for view, z_ND in self._z.items()} if has_few_labels else None
-        self.held_out = HeldOut(self._z, self._labels_L, self._groups_L, spreads, balanced=self._balanced)
-        # Few labels cannot show that a view is useless; nor can suggested ones, which are no random sample.
-        self.prunes = not (has_few_labels or switches.keep_views)
+        self._has_few_labels = len(self.unlabelled) > len(self.ids)
+        spreads = None
+        if self._has_few_labels:
+            spreads = {view: spread_of(z_ND[:]) for view, z_ND in self._z.items()}
+        self.held_out = HeldOut(self._z, self._labels_L, self._groups_L, spreads, balanced=True)
         self.shares = self.shares_of(list(features))
 
     @classmethod
@@ -134,8 +127,14 @@ class TrainingSet:
 
     def shares_of(self, views: Sequence[str]) -> Shares:
         """Return the weights in an ensemble of only these views."""
-        shares = without_weak(self.held_out, views) if self.prunes else self.held_out.shares(views)
-        return without_negligible(shares) if self._balanced else shares
+        return without_negligible(self.held_out.shares(views))
+
+    def strong_shares(self) -> Shares:
+        """Return the weights without the weak views, which would blur the distances between videos."""
+        # Few labels cannot show that a view is useless; nor can suggested ones, which are no random sample.
+        if self._has_few_labels:
+            return self.shares
+        return without_negligible(without_weak(self.held_out, list(self.features)))
 
     @cached_property
     def _teaching_kernel(self) -> np.ndarray:
@@ -150,12 +149,12 @@ class TrainingSet:
     @cached_property
     def _pseudo_labels(self) -> np.ndarray:
         """The soft labels that all views together give the unlabelled videos."""
-        return pseudo_labels(self._teaching_kernel, self._labels_L, balanced=self._balanced)
+        return pseudo_labels(self._teaching_kernel, self._labels_L)
 
     @cached_property
     def _self_trained_folds(self) -> list[SelfTrainedFold]:
         """The folds to calibrate on, if there are enough pseudo-labels to give a held-out label away."""
-        if not self._balanced or 2 * len(self.unlabelled) < len(self.ids):
+        if 2 * len(self.unlabelled) < len(self.ids):
             return []
         groups_N = np.r_[self._groups_L, self._groups_U]
         return list(self_trained_folds(self._teaching_kernel, self._labels_L, groups_N))
@@ -193,20 +192,15 @@ class TrainingSet:
         targets_NC[np.arange(labelled_count), labels_L] = 1
         if self.unlabelled:
             targets_NC[labelled_count:, np.unique(labels_L)] = self._pseudo_labels
-        if self._balanced:
-            targets_NC = balanced_targets(targets_NC)
+        targets_NC = balanced_targets(targets_NC)
         x_ND = lazy_weighted(self._z, shares)
         ridge = self._ridge(x_ND, targets_NC)
 
         absent_C = np.where(np.bincount(labels_L, minlength=classes), 0, IMPOSSIBLE)
         scores_LC = ridge.held_out_NC + absent_C
-        calibrate = inverse_temperature if self._balanced else unbalanced_inverse_temperature
-        scale = calibrate(scores_LC, labels_L)
-        logits_LC = scale * scores_LC
-        factors_C = None
-        if self._balanced:
-            factors_C = label_factors(logits_LC, labels_L)
-            logits_LC = sharpened(logits_LC, factors_C[None])
+        scale = inverse_temperature(scores_LC, labels_L)
+        factors_C = label_factors(scale * scores_LC, labels_L)
+        logits_LC = sharpened(scale * scores_LC, factors_C[None])
 
         # Split the regression into one linear layer per view.
         ends = np.cumsum([self._z[view].shape[1] for view in shares])
@@ -223,9 +217,6 @@ class TrainingSet:
         classes = targets_NC.shape[1]
         labelled_count = len(self.ids)
         groups_N = np.r_[self._groups_L, self._groups_U]
-        if not self._balanced:
-            ridge = fit_ridge(x_ND, targets_NC, classes, groups_N)
-            return ridge._replace(held_out_NC=ridge.held_out_NC[:labelled_count])
         # The regression centres its targets. The score of an added class without videos tells by how much.
         ridge = fit_ridge(x_ND, np.pad(targets_NC, [(0, 0), (0, 1)]), classes + 1, groups_N)
         scores_LC = ridge.held_out_NC[:labelled_count, :-1] - ridge.held_out_NC[:labelled_count, -1:]
@@ -243,12 +234,15 @@ class TrainingSet:
 def training_weights(
     features: Mapping[str, Features], labels: Mapping[str, int], groups: Mapping[str, str]
 ) -> dict[str, float]:
-    """Return the learned weights of the views, or equal ones if there are fewer than two classes.
+    """Return the weights of the views for retrieval, or equal ones if there are fewer than two classes.
 
-    The arguments are those of :class:`TrainingSet`.
+    Every clip counts the same, and weak views are left out. The arguments are those of :class:`TrainingSet`.
     """
-    if len({labels[video] for video in in_all(features, list(labels))}) < 2:
+    ids = in_all(features, list(labels))
+    labels_N = np.array([labels[video] for video in ids])
+    if len(set(labels_N)) < 2:
         return dict.fromkeys(features, 1 / len(features))
-    # These weights serve retrieval, in which every clip counts the same.
-    switches = ClassifierSwitches.with_balance(False)
-    return TrainingSet(features, labels, groups, switches=switches).shares
+    groups_N = np.unique([groups.get(video) or video for video in ids], return_inverse=True)[1]
+    x = {view: table.lazy_vectors(ids) for view, table in features.items()}
+    z = {view: Scaler.fit(x_ND).lazy_unit(x_ND) for view, x_ND in x.items()}
+    return without_weak(HeldOut(z, labels_N, usable_groups(labels_N, groups_N)), list(features))

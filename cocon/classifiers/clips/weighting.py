@@ -91,15 +91,6 @@ class HeldOut:
         """Return the mean per-class accuracy of the ensemble with these weights."""
         return float(np.mean(np.bincount(self._labels_N, self.hits(shares)) / self._sizes_C))
 
-    def error_of_difference(self, shares: Mapping[str, float], others: Mapping[str, float]) -> float:
-        """Return the standard error of the difference between the accuracies of two ensembles.
-
-        One imaginary video on which they disagree is added, because agreement on a few videos proves little.
-        """
-        weights_N = 1 / (len(self._sizes_C) * self._sizes_C[self._labels_N])
-        differs_N = self.hits(shares) != self.hits(others)
-        return float(np.sqrt((weights_N[differs_N] ** 2).sum() + (weights_N**2).mean()))
-
     def shares(self, views: Iterable[str]) -> Shares:
         """Weight these views by how far each one's accuracy lies above chance, unless labels are few."""
         if self._spreads:

@@ -40,10 +40,8 @@ FORMER: dict[str, Values] = {
         "extraction.pose.backend": "blazepose",
     },
     "0.2.0": {"extraction.mask.selfie.movenet.score": 0.2, "extraction.pose.movenet.score": 0.2},
-    "0.7.0": {"evaluation.keep_views": False},
     "0.9.0": {**WITHOUT_GLOBAL_BATCH},
     "0.12.0": {"evaluation.finetune.as_authors": False, "evaluation.finetune.milestones": [0.5, 0.7, 0.9]},
-    "0.14.0": {"evaluation.legacy_classifier": True},
     "0.18.0": {
         "evaluation.finetune_dpc.milestones": [60 / 300, 80 / 300, 100 / 300],
         "evaluation.finetune_memdpc.milestones": [0.6, 0.8],
@@ -150,8 +148,6 @@ def unrecorded(release: str) -> Values:
     """Return the values to assume for the keys that the record of a release's result lacks."""
     # A record without one of these keys is older than it, also after --new-defaults.
     before_keys = {
-        "evaluation.keep_views": False,
-        "evaluation.legacy_classifier": True,
         "evaluation.finetune.as_authors": False,
     }
     return defaults_of(recipe_of_release(release)) | before_keys | WITHOUT_GLOBAL_BATCH
@@ -163,9 +159,6 @@ def kept_keys(config: Config, dataset: str) -> dict[str, tuple[Any, Any]]:
     today = defaults_of(config.recipe_of(dataset, kept_defaults=False))
     # A switch that is off may be left out of a document.
     values = {key: (kept.get(key, False), today.get(key, False)) for key in today | kept}
-    if today["evaluation.ensemble_views"] != "weighted":  # nothing reads them
-        del values["evaluation.keep_views"]
-        del values["evaluation.legacy_classifier"]
     if not config.datasets[dataset].own or not config.views_of(dataset):
         del values["extraction.cut_borders"]
     used = {*today["evaluation.protocols"], *(["finetune"] if dataset in config.paper else [])}

@@ -377,7 +377,7 @@ class Config(Section):
         section = self.datasets[dataset]
         evaluation = self.recipe_of(dataset).evaluation
         has_own_clips = isinstance(section, FolderDataset) and section.form == CLIPS
-        return has_own_clips and evaluation.self_training and evaluation.balances_classes
+        return has_own_clips and evaluation.self_training and evaluation.ensemble_views == "weighted"
 
     def recipe_of(self, dataset: str, *, kept_defaults: bool = True) -> Recipe:
         """Return the recipe that a data set is processed with.

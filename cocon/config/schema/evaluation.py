@@ -1,7 +1,7 @@
 """Section ``evaluation`` of a recipe."""
 
 from collections.abc import Collection
-from typing import TYPE_CHECKING, Annotated, ClassVar, Final, Literal, Self
+from typing import TYPE_CHECKING, Annotated, Final, Literal, Self
 
 from pydantic import Field, create_model, model_validator
 
@@ -43,14 +43,6 @@ CHEAPEST_VIEWS = (
     "with ensemble_views: weighted, the model gets a second classifier for `cocon predict --fast`, of cheap "
     "views that do nearly as well as all on folds of the training videos"
 )
-KEEP_VIEWS = (
-    "with ensemble_views: weighted, the classifier of linear has every view of at least 1 % weight; "
-    "cheapest_views then chooses only those of `cocon predict --fast`"
-)
-LEGACY_CLASSIFIER = (
-    "clips are classified as in release 0.14.0: every clip weighs the same, so a rare class is seldom found; "
-    "a single view gets a plain linear probe; and views outside the model give it no pseudo-labels"
-)
 NO_HEADS: Final = "none"
 Heads = Literal["none", "cmc", "cmc_sync"]
 HEADS = (
@@ -65,25 +57,8 @@ class ClassifierSwitches(Section):
 
     self_training: bool = Field(False, description=SELF_TRAINING)
     cheapest_views: bool = Field(False, description=CHEAPEST_VIEWS)
-    keep_views: bool = Field(False, description=KEEP_VIEWS)
-    legacy_classifier: bool = Field(False, description=LEGACY_CLASSIFIER)
     heads: Heads = Field(NO_HEADS, description=HEADS)
     heads_seed: int = Field(0, description="the seed of the heads' training")
-
-    @classmethod
-    def with_balance(cls, balanced: bool) -> Self:
-        """Return the default switches, under which every class weighs the same, or else every clip."""
-        return cls(legacy_classifier=not balanced)
-
-    @property
-    def is_balanced(self) -> bool:
-        """Whether every class weighs the same, and not every clip."""
-        return not self.legacy_classifier
-
-    @property
-    def probes_single_view(self) -> bool:
-        """Whether a single view gets a plain linear probe in the place of the weighted classifier."""
-        return self.legacy_classifier
 
 
 class Relations(Section):
@@ -107,8 +82,6 @@ class Relations(Section):
 
 class Evaluation(BuiltIn):
     """Which encoders are evaluated, how, and with what weights the views are fused."""
-
-    deprecated: ClassVar[frozenset[str]] = frozenset({"bootstrap", "keep_views", "legacy_classifier"})
 
     pretrainings: tuple[PretrainingName, ...] = Field(
         ("random", "stage1", "cocon"), description="encoders that are evaluated"
@@ -141,8 +114,6 @@ class Evaluation(BuiltIn):
     ensemble_views: EnsembleViews = Field("all", description=CHOICE_OF_VIEWS)
     self_training: bool = Field(False, description=SELF_TRAINING)
     cheapest_views: bool = Field(False, description=CHEAPEST_VIEWS)
-    keep_views: bool = Field(True, description=KEEP_VIEWS)
-    legacy_classifier: bool = Field(False, description=LEGACY_CLASSIFIER)
     heads: Heads = Field(NO_HEADS, description=HEADS)
     learn_direction: bool = Field(
         False,
@@ -164,7 +135,6 @@ class Evaluation(BuiltIn):
         description="seconds between the steps of a timeline; `cocon run` chooses a finer one for quick "
         "events, together with extraction.fps",
     )
-    bootstrap: PositiveInt = Field(1000, description="resamples; not read, since the intervals need none")
 
     @model_validator(mode="after")
     def _protocols_exist(self) -> Self:
@@ -197,21 +167,6 @@ class Evaluation(BuiltIn):
     def saves_finetuned(self) -> bool:
         """Whether the saved model classifies with fine-tuned networks instead of frozen features."""
         return self.model_protocol != "linear"
-
-    @property
-    def is_balanced(self) -> bool:
-        """Whether every class weighs the same, and not every clip, where a classifier can do either."""
-        return not self.legacy_classifier
-
-    @property
-    def recorded_balance(self) -> dict[str, bool]:
-        """The key behind :attr:`is_balanced` with its value, as the records of jobs have it."""
-        return {"legacy_classifier": self.legacy_classifier}
-
-    @property
-    def balances_classes(self) -> bool:
-        """Whether clips get the weighted classifier in which every class counts the same."""
-        return self.ensemble_views == "weighted" and self.is_balanced
 
     @property
     def idle(self) -> dict[str, str]:

@@ -143,8 +143,6 @@ def write_model(
     ingredients = Ingredients(
         encoders, frozen, shards, shard_count, settings.clip, settings.mirror, machine, pretraining
     )
-    if len(ingredients.views) == 1 and settings.probes_single_view:
-        settings = settings.model_copy(update={"ensemble_views": "all"})
     tuned = None
     if finetuned:
         tuned, tuned_classes = describe_classifiers(finetuned, ingredients, settings.ensemble)
@@ -175,7 +173,7 @@ def write_model(
         classes = (step_result or examples).classes
         teaching = read_teachers(teachers or {}, examples.gallery, split or "1")
         classifiers = _classifiers(examples, tables, settings, ingredients.clip, teaching)
-    balanced = settings.ensemble_views == "weighted" and settings.is_balanced
+    balanced = settings.ensemble_views == "weighted"
     thresholds = {
         name: examples.threshold_of(classifier, balanced=balanced)
         for name, classifier in classifiers.items()

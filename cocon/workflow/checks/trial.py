@@ -27,7 +27,6 @@ from cocon.workflow.jobs import Inputs, Job, changed_keys, cli_options
 from cocon.workflow.project import Project
 from cocon.workflow.stages import downloads, encoders, extraction
 from cocon.workflow.stages.evaluated import with_starts
-from cocon.workflow.stages.export import exported_from
 
 #: The rules that are tried, in the order of a run.
 TRIED_RULES = tuple(dict.fromkeys(rule.stands_for for rule in RULES.values() if rule.stands_for))
@@ -90,7 +89,7 @@ def _goal_of(config: Config, target: str) -> Goal | None:
         ]
         return Goal(verb, name, tuple(evaluated), tuple(evaluation.protocols))
     if verb == "export":
-        return Goal(verb, exported_from(config, name, evaluation.chosen), (evaluation.chosen,))
+        return Goal(verb, config.trained_on(name), (evaluation.chosen,))
     if verb == "model" and evaluation.saves_finetuned:
         return Goal(verb, name, (evaluation.chosen,), (evaluation.model_protocol,))
     if verb in ("pretrain", "model"):

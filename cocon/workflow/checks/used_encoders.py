@@ -50,11 +50,6 @@ def warnings_of_pretrain_on(config: Config, goal: Goal) -> Iterator[str]:
             f"pretrain_{dataset} trains encoders that its evaluation and its model do not use, "
             f"since it has `pretrain_on: {source}`; pretrain_{source} trains those"
         )
-    elif goal.verb == "export":
-        yield (
-            f"the export of {dataset} keeps the encoders that were trained on it, in spite of "
-            f"`pretrain_on: {source}`; delete {config.results / dataset / 'export'} to export those instead"
-        )
     elif not config.datasets[source].encoders:  # the files of given encoders are compared with the recipe
         trained = config.recipe_of(source).clip.framing
         evaluated = config.recipe_of(dataset).clip.framing

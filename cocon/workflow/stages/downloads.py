@@ -11,7 +11,6 @@ from cocon.config.schema.datasets import PublicDataset
 from cocon.datasets.public.get import is_lacking
 from cocon.datasets.registry import source
 from cocon.workflow.project import Paths
-from cocon.workflow.stages.export import exported_from
 
 #: targets that read the encoders of ``pretrain_on``, by the first word of their names
 _EVALUATING = ("eval", "model", "ablation")
@@ -35,7 +34,7 @@ def target_of(config: Config, file: str) -> tuple[str, str] | None:
             if name.startswith(("shards/", "manifest", "pretraining")):
                 return "extract", dataset
             if name.startswith("export/"):
-                return "pretrain", exported_from(config, dataset, name.split("/")[1])
+                return "pretrain", config.trained_on(dataset)
             return "pretrain" if name.startswith("pretrain/") else "eval", dataset
     return None
 

@@ -101,7 +101,7 @@ def summary_rows(config: Config, dataset: str, pretraining: str, protocol: str) 
     rows = [*views, *(name for joined, name in ensembles.items() if len(joined) > 1)]
     evaluation = config.recipe_of(dataset).evaluation
     has_one_view = len(config.classified_views_of(dataset)) == 1
-    if views and has_one_view and protocol == "linear" and evaluation.balances_classes:
+    if views and has_one_view and protocol == "linear" and evaluation.ensemble_views == "weighted":
         rows.append(ENSEMBLE)
     if pretraining == RANDOM and _has_untrained_ensemble(config, dataset, protocol):
         rows.append(ENSEMBLE_UNTRAINED)

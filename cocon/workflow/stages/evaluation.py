@@ -117,7 +117,7 @@ def features_of_all(config: Config, dataset: str) -> bool:
 def classifier_keys(config: Config, dataset: str, *, of_model: bool = False) -> dict[str, bool]:
     """Return the switches of the weighted classifier; none if the recipe uses another one.
 
-    With ``of_model`` it is the classifier of the saved model, which may drop costly views.
+    With ``of_model`` it is the classifier of the saved model, which may have a fast one beside it.
     """
     evaluation = config.recipe_of(dataset).evaluation
     keys = chosen_keys(evaluation, ClassifierSwitches.model_fields.keys() - {"cheapest_views", "heads"})
@@ -197,7 +197,7 @@ def finetune(
         "mirror": flips and depends.get("mirror", True),
     }
     if section.head == "probe" and config.datasets[dataset].own:
-        settings["balance_classes"] = recipe.evaluation.is_balanced
+        settings["balance_classes"] = True
     seed = project.paths.seed_of(run)
     training = project.job(
         classifier,
@@ -259,8 +259,6 @@ def _finetuning_depends(config: Config, dataset: str, view: str, section: Finetu
     depends = _clips(config, dataset, view)
     if section.head == "probe":
         depends |= mirror_settings(recipe, [view])
-        if config.datasets[dataset].own:
-            depends["evaluation"] = recipe.evaluation.recorded_balance
     return depends
 
 

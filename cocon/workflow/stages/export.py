@@ -1,9 +1,5 @@
 """The job that exports the encoders of a data set's model for other programs."""
 
-from contextlib import suppress
-
-from cocon.config.schema import Config
-from cocon.files.checked import read_object
 from cocon.registry.pretrainings import RANDOM
 from cocon.versions import STAGES
 from cocon.workflow.jobs import Job
@@ -21,14 +17,14 @@ def export(project: Project, dataset: str, pretraining: str) -> Job:
     config = project.config
     paths = project.paths
     section = config.datasets[dataset]
-    source = exported_from(config, dataset, pretraining)
+    source = config.trained_on(dataset)
     check_has_encoders(config, dataset, "export")
     views = config.encoded_views_of(dataset)
     followed = config.recipe_of(source).clip.follows
     reads_shards = pretraining == RANDOM or (followed and followed not in views)
     evaluated = pretraining in config.recipe_of(dataset).evaluation.pretrainings and not section.pretrain_on
     settings = observed_settings(project, dataset)
-    if source == config.trained_on(dataset) and (teachers := config.training_views_of(dataset)):
+    if teachers := config.training_views_of(dataset):
         settings["training_views"] = teachers
     return project.job(
         f"{paths.dataset(dataset)}/export/{pretraining}",
@@ -45,18 +41,3 @@ def export(project: Project, dataset: str, pretraining: str) -> Job:
         settings=settings or None,
         shard_count=config.shard_count(source),
     )
-
-
-def exported_from(config: Config, dataset: str, pretraining: str) -> str:
-    """Return the data set whose encoders are exported: the one whose encoders are evaluated.
-
-    Up to release 0.13.0, an export trained its own encoders in spite of ``pretrain_on``. Such an export keeps
-    them, since the others may take weeks to train.
-    """
-    section = config.datasets[dataset]
-    if section.pretrain_on and not section.model_views:
-        with suppress(OSError, ValueError, KeyError):
-            stored = read_object(config.results / dataset / "export" / pretraining / "config.json")
-            if stored["dataset"] == dataset:
-                return dataset
-    return config.trained_on(dataset)

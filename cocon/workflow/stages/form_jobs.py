@@ -9,7 +9,6 @@ from typing import NamedTuple
 
 from cocon.errors import ConfigError
 from cocon.registry.forms import code_or, form_named
-from cocon.workflow.compat.rare_classes import warn_of_rare_classes
 from cocon.workflow.jobs import Job
 from cocon.workflow.project import Project
 from cocon.workflow.stages import model as model_jobs
@@ -34,7 +33,6 @@ JOBS_OF_CLIPS = FormJobs(
     model=model_jobs.model,
     eval_target=tables.target,
     model_target=model_jobs.target,
-    warn_of_results=warn_of_rare_classes,
 )
 
 

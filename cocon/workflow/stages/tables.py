@@ -48,10 +48,6 @@ def audit(project: Project, dataset: str) -> Job:
             for name in joined_views(config, dataset, pretraining)
         }
     fusion: dict[str, Any] = {"ensemble": evaluation.ensemble, "ensemble_views": evaluation.ensemble_views}
-    if evaluation.ensemble_views == "weighted":
-        fusion |= evaluation.recorded_balance
-    if evaluation.balances_classes:  # its answers stand in for those of the model
-        fusion["keep_views"] = evaluation.keep_views
     linear = evaluation.section("linear")
     recorded = {"evaluation": {**fusion, "linear": protocol_settings(linear)}} if features else {}
     return project.job(

@@ -11,7 +11,6 @@ from cocon.classifiers.clips.pruning import without_negligible
 from cocon.classifiers.clips.self_training import self_trained_folds
 from cocon.classifiers.clips.training_set import TrainingSet
 from cocon.classifiers.clips.weighting import usable_groups
-from cocon.config.schema.evaluation import ClassifierSwitches
 from cocon.datasets.labelled_split import Split
 from cocon.evaluation.label_quality import label_issues
 from cocon.features.clips.table import Features
@@ -26,7 +25,6 @@ def recall_and_score(
     *,
     noise: float = 3.0,
     noise_of_teacher: float = 0.0,
-    legacy: bool = False,
     seeds: int = 5,
 ) -> tuple[np.ndarray, float]:
     """Return each class's recall, and the mean score on equally frequent classes, given their sizes."""
@@ -47,10 +45,7 @@ def recall_and_score(
     for _ in range(seeds):
         features = view("dinov2", noise)
         teachers = view("xclip", noise_of_teacher) if noise_of_teacher else {}
-        switches = ClassifierSwitches(legacy_classifier=legacy)
-        training = TrainingSet(
-            features, labels, {}, ids[len(labels) : first_tested], switches, teachers=teachers
-        )
+        training = TrainingSet(features, labels, {}, ids[len(labels) : first_tested], teachers=teachers)
         x_ND = features["dinov2"].vectors(ids[first_tested:])
         p_NC = training.classifier(classes).probabilities({"dinov2": x_ND})
         recalls.append((p_NC.argmax(1) == parts[2]).reshape(classes, -1).mean(1))
@@ -66,19 +61,13 @@ def test_targets_grow_with_the_cube_root_of_rarity() -> None:
 @pytest.mark.parametrize("unlabelled", [0, (120, 6)])
 def test_a_rare_class_is_found_with_few_false_alarms(unlabelled: Sequence[int] | int) -> None:
     (frequent, rare), _ = recall_and_score((120, 6), unlabelled)
-    (_, formerly), _ = recall_and_score((120, 6), unlabelled, legacy=True)
-    assert rare > formerly + 0.25
+    assert rare > 0.7
     assert frequent > 0.93
-
-
-def test_equal_classes_get_the_answers_that_they_had() -> None:
-    assert recall_and_score([8] * 4)[0] == pytest.approx(recall_and_score([8] * 4, legacy=True)[0])
 
 
 def test_equally_many_labels_do_not_give_a_rare_class_half_of_the_unlabelled() -> None:
     (frequent, _), _ = recall_and_score((8, 8), (200, 10), noise=2)
-    (formerly, _), _ = recall_and_score((8, 8), (200, 10), noise=2, legacy=True)
-    assert frequent > formerly + 0.05
+    assert frequent > 0.88
 
 
 @pytest.mark.parametrize(
@@ -91,8 +80,7 @@ def test_the_mean_score_is_the_mean_recall(sizes: Sequence[int], noise: float, s
 
 def test_pseudo_labels_do_not_make_a_weak_view_confident() -> None:
     recall_C, score = recall_and_score([3] * 8, 30, noise=6)
-    _, formerly = recall_and_score([3] * 8, 30, noise=6, legacy=True)
-    assert score < recall_C.mean() + 0.1 < formerly
+    assert score < recall_C.mean() + 0.1
 
 
 def test_a_better_view_teaches_a_model_that_lacks_it() -> None:

@@ -88,8 +88,8 @@ def test_the_ensemble_reads_unlabelled_videos_only_with_the_key(tmp_path: Path) 
 def test_a_few_labels_among_many_videos_drop_no_view() -> None:
     features = {"flow": view_of("flow", LABELS, 1.0), "rgb": view_of("rgb", LABELS % 2, 1.0)}
     labels = dict(zip(IDS[:24], LABELS.tolist(), strict=False))
-    assert TrainingSet(features, labels, {}).shares == {"flow": 1}
-    assert 0.5 < TrainingSet(features, labels, {}, IDS[24:60]).shares["flow"] < 1
+    assert TrainingSet(features, labels, {}).strong_shares() == {"flow": 1}
+    assert 0.5 < TrainingSet(features, labels, {}, IDS[24:60]).strong_shares()["flow"] < 1
 
 
 def test_views_of_the_scene_count_less_while_labels_are_few() -> None:

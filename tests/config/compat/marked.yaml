@@ -69,7 +69,6 @@ recipes:
       ensemble_views: weighted    # default since 0.5.0; weights are learned on training videos
       self_training: true         # default since 0.6.0; the classifier learns from unlabelled videos too
       cheapest_views: true        # default since 0.6.0; `cocon predict --fast` extracts only cheap views
-      keep_views: true            # default since 0.7.0; the model itself has all views
       retrieval:
         standardise: true         # default since 0.3.0; false: as in published figures
       relations: {neighbours: 3, shared: 2}
@@ -147,7 +146,6 @@ recipes:
       ensemble_views: weighted    # default since 0.5.0
       self_training: true         # default since 0.6.0
       cheapest_views: true        # default since 0.6.0
-      keep_views: true            # default since 0.7.0
   demo:
     <<: *small
     extraction:

@@ -1,6 +1,5 @@
 """What the jobs of a data set read when its model may use only some views, or borrows its encoders."""
 
-import json
 from pathlib import Path
 from typing import Any
 
@@ -164,19 +163,12 @@ def test_borrowed_encoders_never_get_other_crops_silently() -> None:
     assert "pretrain_demo trains those" in warnings_of(borrowing(), "pretrain_other")
 
 
-def test_an_export_has_the_evaluated_encoders_unless_it_was_made_of_its_own() -> None:
+def test_an_export_has_the_evaluated_encoders() -> None:
     config = borrowing(views=["rgb"])
     inputs = export.export(Project(config), "other", "cocon").inputs
     assert inputs["encoders"] == ["results/demo/pretrain/cocon/rgb.safetensors"]
     assert "results/demo/shards/pose/00000.h5" in inputs["shards"]
     assert not warnings_of(config, "export_other")
-
-    earlier = Path("results/other/export/cocon/config.json")
-    earlier.parent.mkdir(parents=True)
-    earlier.write_text(json.dumps({"dataset": "other"}))
-    inputs = export.export(Project(config), "other", "cocon").inputs
-    assert inputs["encoders"] == ["results/other/pretrain/cocon/rgb.safetensors"]
-    assert "delete results/other/export" in warnings_of(config, "export_other")
 
 
 def test_a_model_of_mobilenet_keeps_the_encoders_and_is_compared_with_them() -> None:

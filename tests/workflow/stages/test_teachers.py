@@ -7,9 +7,7 @@ import pytest
 
 from cocon.commands.run_folder import chosen_keys
 from cocon.commands.run_guide import Choices
-from cocon.config.compat.releases import keep_release
 from cocon.config.load import load_settings
-from cocon.workflow.compat.rare_classes import warn_of_rare_classes
 from cocon.workflow.project import Project
 from cocon.workflow.stages import evaluation, extraction, model
 from cocon.workflow.stages.evaluated import summary_rows
@@ -65,20 +63,6 @@ def test_without_unlabelled_clips_no_teacher_gets_features() -> None:
 def test_only_our_own_fine_tuning_balances_the_classes(protocol: str, balanced: bool) -> None:
     job = evaluation.finetune(project_with(), "mine", "", "cmc_sync", "rgb", protocol, "1")
     assert ('"balance_classes":true' in " ".join(job.options)) == balanced
-
-
-@pytest.mark.parametrize("release", ["0.14.0", "0.13.0"])
-def test_an_earlier_project_keeps_its_classifier_and_says_how_to_change_that(
-    release: str, caplog: pytest.LogCaptureFixture
-) -> None:
-    warn_of_rare_classes(project_with(), "mine")
-    assert "unequal" not in caplog.text
-    keep_release(Path("results/mine"), release)
-    project = project_with(published_teachers=True)
-    assert summary_rows(project.config, "mine", "cmc_sync", "linear") == ["rgb"]
-    assert project.config.teaching_views_of("mine") == []
-    warn_of_rare_classes(project, "mine")
-    assert "legacy_classifier" in caplog.text
 
 
 @pytest.mark.parametrize(

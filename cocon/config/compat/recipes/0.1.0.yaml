@@ -57,7 +57,6 @@ changed:
       ensemble_views: all
       self_training: false
       cheapest_views: false
-      keep_views: false
       skeleton: false
   recordings:
     extraction:
@@ -181,7 +180,6 @@ changed:
       ensemble_views: all
       self_training: false
       cheapest_views: false
-      keep_views: false
       skeleton: false
   demo:
     extraction:
@@ -235,7 +233,6 @@ changed:
       ensemble_views: all
       self_training: false
       cheapest_views: false
-      keep_views: false
       skeleton: false
   r18_128: {}
   r18_128_kinetics:

@@ -5,10 +5,4 @@ changed:
     evaluation.motion: true
   recordings_cropped:
     extraction.fill_gaps: true
-removed:
-  small:
-  - evaluation.keep_views
-  large:
-  - evaluation.keep_views
-  demo:
-  - evaluation.keep_views
+removed: {}

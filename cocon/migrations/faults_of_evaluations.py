@@ -1,0 +1,189 @@
+"""The corrections of classifiers, fine-tunings, summaries and exports."""
+
+import json
+import re
+from collections import Counter
+from contextlib import suppress
+from typing import Any, NamedTuple
+
+from cocon.config.keys_read import mirror_settings
+from cocon.config.schema import Finetune, Recipe
+from cocon.datasets.labels.counts import are_unequal
+from cocon.datasets.manifest import TEST, TRAIN, VALIDATION, Video, read_manifest
+from cocon.errors import CoConError
+from cocon.files.checked import read_object
+from cocon.migrations.correction import Correction, StoredResult
+from cocon.registry.protocols import PROTOCOLS
+from cocon.registry.views import ENSEMBLES, view_named
+
+#: The metrics or the fine-tuned classifier of one row of a summary.
+_ROW = re.compile(
+    r"(.+/)?evaluation/[^/]+/(?P<view>[^/]+)/(?P<protocol>[^/]+)_split(?P<split>[^/]+)\.(json|safetensors)"
+)
+#: From this version of their stages (0.16.0), ensembles, audits and models calibrate each label's score.
+_CALIBRATED = 4
+#: From this version of its stage (0.14.0), the intervals of an ablation respect groups.
+_ABLATION_WITH_GROUPS = 2
+#: From this version of its stage (0.19.0), the test of a fine-tuning is a job of its own.
+_TESTED_APART = 2
+
+
+class _FineTuning(NamedTuple):
+    """What a fine-tuned classifier, or its metrics, are of.
+
+    The settings are today's. A result that was made with others is out of date anyway.
+    """
+
+    recipe: Recipe
+    settings: Finetune
+    view: str
+    split: str
+
+    @property
+    def was_mirrored(self) -> bool:
+        """Whether its training mirrored clips, in the releases that ignored flips that are turned off."""
+        if self.settings.head == "probe":
+            return bool(mirror_settings(self.recipe, [self.view]).get("mirror", True))
+        as_authors = self.settings.head == "context" and self.settings.as_authors
+        return not (as_authors and view_named(self.view).sparse)
+
+
+def _fine_tuning_of(result: StoredResult) -> _FineTuning | None:
+    """Return the fine-tuning of a single view that a result belongs to, if there is one."""
+    row = _ROW.fullmatch(result.name)
+    if not row or row["view"] in ENSEMBLES:
+        return None
+    recipe = result.config.recipe_of(result.dataset)
+    protocol = row["protocol"]
+    if protocol not in PROTOCOLS and protocol not in recipe.evaluation.own:
+        return None
+    settings = recipe.evaluation.section(protocol)
+    return (
+        _FineTuning(recipe, settings, row["view"], row["split"]) if isinstance(settings, Finetune) else None
+    )
+
+
+def _version(result: StoredResult) -> int:
+    """Return the version of a result's stage. Releases without records had the first."""
+    return int(result.made_with.get("version", 1))
+
+
+def _videos(result: StoredResult) -> list[Video]:
+    """Return the videos of a result's data set; none if the manifest has to be made again anyway."""
+    with suppress(CoConError):
+        return list(read_manifest(result.config.results / result.dataset / "manifest.csv"))
+    return []
+
+
+def _json_of(result: StoredResult, name: str = "") -> dict[str, Any]:
+    """Return the content of a result, or of a file in its folder; nothing if that is missing or damaged."""
+    with suppress(OSError, ValueError):
+        return read_object(result.path / name)
+    return {}
+
+
+def _has_former_classifier(result: StoredResult) -> bool:
+    """Return whether an ensemble, an audit or a model has a weighted classifier that is not today's."""
+    made_with = result.made_with
+    if made_with.get("evaluation.ensemble_views") != "weighted" or made_with.get("evaluation.multi_label"):
+        return False
+    if result.name == "model":
+        has_classifier = (result.path / "classifier.npz").exists()
+    else:
+        is_probe = made_with.get("kind") == "linear" and _ROW.fullmatch(result.name) is not None
+        has_classifier = is_probe or result.name == "audit.json"
+    return has_classifier and (
+        _version(result) < _CALIBRATED
+        or made_with.get("evaluation.legacy_classifier") is True
+        or made_with.get("evaluation.keep_views") is False
+    )
+
+
+def _is_unbalanced_fine_tuning(result: StoredResult) -> bool:
+    """Return whether a fine-tuning from the probe has not balanced a user's classes of unequal size."""
+    tuning = _fine_tuning_of(result)
+    if not (tuning and tuning.settings.head == "probe" and result.section.own):
+        return False
+    if not result.made_with.get("evaluation.legacy_classifier", result.began_before("0.15.0")):
+        return False
+    labels = (video.label for video in _videos(result) if video.splits.get(tuning.split) == TRAIN)
+    return are_unequal(Counter(filter(None, labels)).values())
+
+
+def _is_former_audit(result: StoredResult) -> bool:
+    return result.name == "audit.json" and _version(result) < _CALIBRATED
+
+
+def _has_narrow_intervals(result: StoredResult) -> bool:
+    """Return whether a table has counted test videos of one group as independent."""
+    if result.name in ("summary.json", "paper.json"):
+        # The rows tell, since a later release may have written the record. Timelines always had groups.
+        rows = _json_of(result).get("rows", [])
+        ignores_groups = any("groups" not in row and row.get("protocol") != "segmentation" for row in rows)
+        ignores_groups = ignores_groups and result.began_before("0.14.0")
+    else:
+        is_ablation = re.fullmatch(r"ablation_[^/]+\.json", result.name) is not None
+        ignores_groups = is_ablation and _version(result) < _ABLATION_WITH_GROUPS
+    if not ignores_groups:
+        return False
+    tested = [video for video in _videos(result) if {TEST, VALIDATION} & {*video.splits.values()}]
+    sizes = Counter(video.group for video in tested if video.group)
+    return max(sizes.values(), default=0) > 1
+
+
+def _is_mirrored_against_settings(result: StoredResult) -> bool:
+    """Return whether a fine-tuning has mirrored clips although their flips are turned off."""
+    tuning = _fine_tuning_of(result)
+    if not tuning or tuning.recipe.pretraining.augmentation.allows_flips(tuning.view):
+        return False
+    if not tuning.was_mirrored:
+        return False
+    if result.path.suffix == ".json":
+        return _version(result) < _TESTED_APART
+    return _says_mirrored(result)
+
+
+def _says_mirrored(result: StoredResult) -> bool:
+    """Return whether the file of a classifier says that it was trained on mirror images. No record does."""
+    from safetensors import SafetensorError, safe_open
+
+    with (
+        suppress(OSError, SafetensorError, KeyError, ValueError),
+        safe_open(result.path, "numpy") as file,  # type: ignore[no-untyped-call, unused-ignore]
+    ):
+        return bool(json.loads((file.metadata() or {})["cocon"]).get("mirror", True))
+    return False
+
+
+def _is_tested_on_unseen_mirror_images(result: StoredResult) -> bool:
+    """Return whether five of ten crops were mirrored for a classifier whose training mirrored nothing."""
+    tuning = _fine_tuning_of(result)
+    if not tuning or result.path.suffix != ".json" or _version(result) >= _TESTED_APART:
+        return False
+    return tuning.settings.test_crops == 10 and not tuning.was_mirrored
+
+
+def _exports_other_encoders(result: StoredResult) -> bool:
+    """Return whether an export has encoders of its own data set, in spite of ``pretrain_on``."""
+    if not result.name.startswith("export/") or result.config.trained_on(result.dataset) == result.dataset:
+        return False
+    return _json_of(result, "config.json").get("dataset") == result.dataset
+
+
+CORRECTIONS: tuple[Correction, ...] = (
+    Correction(
+        "0.20.0",
+        "its classifier neglected rare classes or dropped views; choose your --threshold again",
+        _has_former_classifier,
+    ),
+    Correction("0.20.0", "its fine-tuning neglected rare classes", _is_unbalanced_fine_tuning),
+    Correction("0.20.0", "its held-out videos and shared scenes may be wrong", _is_former_audit),
+    Correction("0.20.0", "its intervals ignored the groups of the test videos", _has_narrow_intervals),
+    Correction("0.20.0", "it was mirrored although flips are turned off", _is_mirrored_against_settings),
+    Correction(
+        "0.20.0",
+        "its ten crops were mirrored although its training was not",
+        _is_tested_on_unseen_mirror_images,
+    ),
+    Correction("0.20.0", "it does not have the encoders of pretrain_on", _exports_other_encoders),
+)
