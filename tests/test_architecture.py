@@ -81,7 +81,6 @@ LAYER = {package: number for number, layer in enumerate(LAYERS) for package in l
 #: The files outside of ``compat`` and the schema that may say "legacy".
 SAYS_LEGACY = {
     "cocon/config/ignored.py",  # names a user's key in a message
-    "cocon/datasets/own/levels.py",  # a key of the file of known clips
     "cocon/workflow/setup/new_project.py",  # writes a user's key
 }
 

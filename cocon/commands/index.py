@@ -5,7 +5,7 @@ import logging
 
 from cocon.config.load import parse_settings
 from cocon.config.schema import AnyDataset, Dataset
-from cocon.datasets.elsewhere import stand_in_for_absent_videos
+from cocon.datasets.elsewhere import stand_ins_of
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.identity import as_text, members_of, states_of, table_of, tracked
 from cocon.datasets.known.original_times import results_around, use_original_states
@@ -17,6 +17,7 @@ from cocon.datasets.shard_lists import read_shard_list, second_videos_to_extract
 from cocon.datasets.splits import limited_to
 from cocon.errors import DatasetError
 from cocon.files import output_file
+from cocon.files.absent_videos import use_stand_ins
 from cocon.registry.forms import CLIPS
 
 log = logging.getLogger(__name__)
@@ -65,7 +66,7 @@ def run(args: argparse.Namespace) -> None:
             return
 
     if results:
-        stand_in_for_absent_videos(settings, results)
+        use_stand_ins(stand_ins_of(settings, results))
     # Tracks and sensors beside the videos change no row, and their many files take time to check.
     needed = {name: view for name, view in settings.observed.items() if not view.files or view.is_video}
     listing = listing_of(

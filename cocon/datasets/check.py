@@ -247,6 +247,6 @@ def _load_cached_facts(cache_file: Path) -> dict[str, Facts]:
         with contextlib.suppress(json.JSONDecodeError):  # the last line of a killed run
             row = json.loads(line)
             key = row.pop("key")
-            # Older rows lack the modification time, but the key ends with it.
-            known[key] = Facts(**{"modified": int(key.rpartition("|")[2]), **row})
+            if "modified" in row:  # without it, the file is checked again
+                known[key] = Facts(**row)
     return known

@@ -4,12 +4,15 @@ A folder that has lost only some videos is not elsewhere: those have been delete
 """
 
 import os
+from collections import defaultdict
 from collections.abc import Mapping
 from pathlib import Path
+from typing import Any
 
 from cocon.config.schema import Dataset, FolderDataset
-from cocon.datasets.known.ledger import has_ledger, read_known_files, read_notes
-from cocon.files import absent_videos
+from cocon.datasets.known.ledger import has_ledger, read_notes
+from cocon.datasets.known.notes import VideoNotes
+from cocon.files.absent_videos import FINGERPRINT, StandIns
 from cocon.files.videos import videos_below
 from cocon.video import Footage
 
@@ -19,38 +22,42 @@ def place_of_videos(settings: Dataset) -> list[str]:
     return [os.getcwd(), os.path.abspath(getattr(settings, "videos", ""))]
 
 
-def stand_in_for_absent_videos(settings: Dataset, results: Path) -> None:
-    """If a data set's folder has no videos, let those of the last run stand in, and those of its cameras.
+def stand_ins_of(settings: Dataset, results: Path) -> StandIns:
+    """Return the videos of the last run, and those of its cameras, if a data set's folder has none.
 
     Args:
         settings: the data set.
         results: the folder of its results.
     """
     if not isinstance(settings, FolderDataset) or settings.in_place_of_videos:
-        return
-    folders = [settings.videos, *settings.second_cameras.values()]
-    for folder in folders:
-        absent_videos.files_by_folder[os.path.abspath(folder)] = ()
+        return StandIns({}, {})
+    folders = [os.path.abspath(folder) for folder in (settings.videos, *settings.second_cameras.values())]
     if not has_ledger(results) or _has_videos(settings.videos):
-        return
+        return StandIns(dict.fromkeys(folders, ()), {})
 
     notes = read_notes(results)
     moves = dict(zip(notes.place, place_of_videos(settings), strict=False))
-    files: set[str] = set()
-    for note in notes.videos.values():
-        path = _moved(note.path, moves)
-        absent_videos.measurements[path]["fingerprint"] = note.fingerprint
-        files.update(map(str, Footage.of(path).files))
-    for path, values in notes.measured.items():
-        absent_videos.measurements[_moved(path, moves)].update(values)
-    # Up to release 0.15.0, the notes also hold the clips that have left.
-    files -= _files_that_have_left(settings)
+    videos = {_moved(note.path, moves) for note in notes.videos.values()}
+    files = {file for video in videos for file in Footage.of(video).files}
+    files_by_folder = {folder: _absent_files(Path(folder), files) for folder in folders}
+    return StandIns(files_by_folder, _measurements(notes, moves))
 
-    for folder in folders:
-        prefix = os.path.abspath(folder)
-        own_files = {file for file in files if Path(file).is_relative_to(prefix)}
-        if own_files and not _has_videos(folder):
-            absent_videos.files_by_folder[prefix] = own_files
+
+def _absent_files(folder: Path, noted: set[Path]) -> set[str]:
+    """Return the noted files below a folder, or none if it has videos."""
+    if _has_videos(folder):
+        return set()
+    return {str(file) for file in noted if file.is_relative_to(folder)}
+
+
+def _measurements(notes: VideoNotes, moves: Mapping[str, str]) -> dict[str, dict[str, Any]]:
+    """Return all that the notes say about the content of each video, by its path of today."""
+    measurements: dict[str, dict[str, Any]] = defaultdict(dict)
+    for note in notes.videos.values():
+        measurements[_moved(note.path, moves)][FINGERPRINT] = note.fingerprint
+    for path, values in notes.measured.items():
+        measurements[_moved(path, moves)].update(values)
+    return measurements
 
 
 def _has_videos(folder: Path) -> bool:
@@ -68,9 +75,3 @@ def _moved(path: str, moves: Mapping[str, str]) -> str:
         if Path(path).is_relative_to(former):
             return os.path.normpath(os.path.join(today, os.path.relpath(path, former)))
     return path
-
-
-def _files_that_have_left(settings: FolderDataset) -> set[str]:
-    known = read_known_files(settings)
-    names = {former.file.video for former in known.gone} - {last.file.video for last in known.last}
-    return {os.path.abspath(settings.videos / name) for name in names}

@@ -16,7 +16,7 @@ from cocon.text.terminal import printable
 from cocon.text.words import counted, listed
 from cocon.video import Footage
 from cocon.video.precomputed import patterns_of
-from cocon.video.reading import FIRST_SERIES, Reading
+from cocon.video.reading import Reading
 from cocon.video.sequence import has_timestamps
 from cocon.video.series import chosen_pattern, clock_times, counts_of, has_word, numbered_pictures, series_in
 from cocon.video.whole import USUAL_FPS
@@ -64,11 +64,6 @@ def has_second_series(folder: Path, name: str, main: Reading) -> bool:
     series = series_in(folder)
     pattern = chosen_pattern(series, name)
     return has_word(pattern, name) and pattern != chosen_pattern(series, main.series)
-
-
-def misses_colour(folder: Path, reading: Reading) -> bool:
-    """Return whether the reading of an earlier release takes another series than today's."""
-    return reading.series == FIRST_SERIES and _pictures(folder, reading) != _pictures(folder, Reading())
 
 
 def _pictures(folder: Path, reading: Reading) -> list[Path]:
@@ -143,7 +138,7 @@ def _assumptions(folder: Path, settings: Dataset) -> Iterator[str]:
     series = series_in(folder)
     examples = {pattern: min(names) for pattern, names in sorted(series.items()) if len(names) > 1}
     chosen = chosen_pattern(series, reading.series)
-    if reading.series and reading.series != FIRST_SERIES and not has_word(chosen, reading.series):
+    if reading.series and not has_word(chosen, reading.series):
         raise DatasetError(
             f"{folder} has no series '{reading.series}', only images like {listed(examples.values(), 4)}",
             "set `series` to a word in their names",
@@ -151,13 +146,7 @@ def _assumptions(folder: Path, settings: Dataset) -> Iterator[str]:
     used = {chosen, *(pattern for pattern in series for name in settings.observed if has_word(pattern, name))}
     used.update(*(patterns_of(view, series) for view in settings.precomputed))
     unused = [name for pattern, name in examples.items() if pattern not in used]
-    if misses_colour(folder, reading):
-        first, *_ = _pictures(folder, Reading())
-        yield (
-            f"the view rgb has the images like '{examples[chosen]}', as when the project began; "
-            f"`series: null` takes only the series of '{first.name}', and recomputes the results"
-        )
-    elif unused:
+    if unused:
         yield (
             f"the view rgb has the images like '{examples[chosen]}', not {listed(unused, 3)}; with a word "
             "of their names, `--view WORD=FOLDER` adds others, and `series: WORD` takes them instead"

@@ -1,7 +1,7 @@
 """Fingerprints of lists of videos, which show when these have changed.
 
-Users keep them across releases, so the way in which they are computed must not change. The times of files
-count in whole seconds, since archives keep no more.
+Records hold them, so the way in which they are computed must not change. The times of files count in whole
+seconds, since archives keep no more.
 """
 
 import hashlib
@@ -40,7 +40,7 @@ def states_of(videos: Iterable[Video], reading: Reading) -> dict[str, FileState]
 def fingerprint_of(path: Path) -> str:
     """Return the :func:`~cocon.files.sampled_hash.sampled_hash` of a video. A process reads each once."""
     if absent_videos.is_absent(path):
-        return str(absent_videos.measurements[os.path.abspath(path)].get("fingerprint", ""))
+        return absent_videos.noted_fingerprint(path)
     return _sampled_hash(os.path.abspath(path), FileState.on_disk(path))
 
 
@@ -129,7 +129,7 @@ def identity_of_training(path: Path | str, split: str) -> Identity:
 
 
 def if_known(files: Mapping[str, FileState]) -> Mapping[str, FileState] | None:
-    """Return the states of files, or None if the release that wrote them noted none."""
+    """Return the states of files, or None if none was noted."""
     return files if any(state.known for state in files.values()) else None
 
 

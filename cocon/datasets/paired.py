@@ -1,7 +1,6 @@
 """Lists a data set of clips together with the files of their observed views."""
 
 from collections.abc import Callable
-from dataclasses import replace
 
 from cocon.config.schema import Dataset
 from cocon.datasets.listing import Listing
@@ -24,11 +23,9 @@ def list_with_observed_views(settings: Dataset, list_clips: Callable[[Dataset], 
     with with_own_files(settings):
         videos = list_clips(settings)
         for name, folder in settings.second_cameras.items():
-            videos = without_second_videos(videos, name, folder, by_view_name=settings.pairs_by_words)
-        if settings.always_stretches:
-            videos = [replace(video, stretch="always") for video in videos]
+            videos = without_second_videos(videos, name, folder)
         observed, partners = observed_files(settings, videos, {video.label for video in videos})
-    ranges = [] if settings.always_stretches else [video for video in videos if video.span]
+    ranges = [video for video in videos if video.span]
     unfilmed = {}
     for name, files in partners.second_videos.items():
         filmed = second_chunks(ranges, files, settings.observed[name].rate)

@@ -9,7 +9,7 @@ from operator import attrgetter
 from pkgutil import resolve_name
 from typing import Any
 
-from cocon.datasets.elsewhere import stand_in_for_absent_videos
+from cocon.datasets.elsewhere import stand_ins_of
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import VALIDATION, Video, no_collection
@@ -17,6 +17,7 @@ from cocon.datasets.public.chosen_classes import check_names, videos_of_classes
 from cocon.datasets.published import Source
 from cocon.datasets.splits import with_validation_tested
 from cocon.errors import DatasetError
+from cocon.files.absent_videos import use_stand_ins
 from cocon.registry.forms import code_or, form_named
 from cocon.text.words import counted
 
@@ -59,7 +60,7 @@ def listing_of(settings: Any) -> Listing:
     make_listing = code_or(form_named(settings.form).listing, list_clips)
     with reading_of(settings).applied():
         if known_files := getattr(settings, "known_files", None):
-            stand_in_for_absent_videos(settings, known_files.parent)
+            use_stand_ins(stand_ins_of(settings, known_files.parent))
         try:
             return make_listing(settings)
         except DatasetError as error:

@@ -181,6 +181,7 @@ def _extraction_parameters(
         if parameters is None:
             parameters = shard_parameters
         different = differences(parameters, shard_parameters)
+        different.pop("options", None)  # of tracks and sensors, which keep the encoder's scale with any
         listed = ", ".join(f"{key} {change}" for key, change in different.items() if key not in VERSIONS)
         if listed:
             raise CheckpointError(

@@ -19,7 +19,6 @@ from cocon.datasets.partners.placing import place_signals
 from cocon.datasets.partners.search import PartnerSearch, ViewSource
 from cocon.datasets.precomputed import with_precomputed
 from cocon.errors import ConfigError, DatasetError
-from cocon.inference.compat.signals import as_in_training
 from cocon.inference.readings import MAIN_CAMERA, reading_for, split_frame_rate, with_readings
 from cocon.inference.saved_model.config import ModelConfig
 from cocon.inference.views.observed import ObservedModel
@@ -98,8 +97,6 @@ def _with_observed_views(
     for source in sources:
         if source.is_video and source.folder:
             videos = without_second_videos(videos, source.name, source.folder, source.naming)
-    if any(config.observed[name].naming is None for name in beside):  # as its training has
-        videos = [replace(video, stretch="always") for video in videos]
 
     search = PartnerSearch(videos, partial(_offset, read_offsets=cache(Offsets)), table=table)
     partners = search.find(sources)
@@ -109,7 +106,7 @@ def _with_observed_views(
             if source.is_video:
                 _warn_about_camera(source, partners.second_videos[source.name], search)
             else:
-                partners.signals[source.name] = _checked(source, partners.signals[source.name], model)
+                _check_fit(source, partners.signals[source.name], model)
     signals = place_signals(partners.signals, videos, are_clips=are_clips)
     videos = [
         replace(
@@ -161,13 +158,11 @@ def _warn_about_camera(source: ViewSource, files: Mapping[Path, Path], search: P
             log.warning("%s", printable(doubt))
 
 
-def _checked(source: ViewSource, files: dict[str, SignalFile], model: Trained) -> dict[str, SignalFile]:
-    """Return the files of recordings as the model reads them. Those beside videos have to fit it."""
+def _check_fit(source: ViewSource, files: Mapping[str, SignalFile], model: Trained) -> None:
+    """Raise DatasetError if a file beside a video has other points or channels than the model."""
     measures = model.observed[source.name].measures
-    files = as_in_training(files, measures)
     for file in files.values() if source.folder else ():
         measures.layout.places_of(file.outline.layout, file.path, "the model")
-    return files
 
 
 def _warn_of_lacking(videos: Sequence[Video], name: str, given: GivenViews) -> None:
@@ -203,7 +198,7 @@ def _check_given(given: GivenViews, model: Trained, beside: list[str]) -> None:
 def _options(measures: Measures, given: GivenViews) -> ReadOptions:
     """Return how new files are read: with the roles of the training, unless the user gives others."""
     roles = tuple(given.roles_on_top_of(dict(measures.options.roles)).items())
-    options = ReadOptions(roles, corrects_skeletons=measures.options.corrects_skeletons)
+    options = ReadOptions(roles)
     if measures.layout.dimensions > 1:
         return options
     # A channel of the model stays one, even if it looks like a counter in a new file.

@@ -154,26 +154,23 @@ class SignalFile:
         if len(signal.values_NPD) != self.outline.samples:
             raise DatasetError(f"{self.path} has changed while it was read", "wait until it is complete")
         signal = replace(signal, times_N=times_N)
-        if self.outline.swap_share > FREQUENT_SWAPS and self.options.repairs_tracks:
+        if self.outline.swap_share > FREQUENT_SWAPS:
             signal = repair_swaps(signal)
         return signal
 
     def identity(self) -> list[object]:
         """Return what decides its samples: its content, and its place on the recording's clock."""
         start, end = self.extent
-        if self.options.literal:
-            # The records of such a project have these three, and a fourth would repeat its trainings.
-            return [self.outline.checksum, start, end]
         return [self.outline.checksum, start, end, self.until]
 
     def doubts(self) -> list[str]:
         """Return sentences on what was repaired in the file, or may be misread."""
         doubts = list(self.outline.details.doubts)
         if self.outline.swap_share > FREQUENT_SWAPS:
-            swaps = "its animals often swap their identities"
-            if self.options.repairs_tracks:
-                swaps += ", so their tracks were joined anew by distance: check which animal is which"
-            doubts.append(swaps)
+            doubts.append(
+                "its animals often swap their identities, so their tracks were joined anew by distance: "
+                "check which animal is which"
+            )
         return doubts
 
     def ends_at(self, end: float) -> bool:

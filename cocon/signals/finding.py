@@ -76,16 +76,12 @@ def is_overlay(video: PurePath) -> bool:
     return bool(re.search(r"(DLC|DeepCut|superanimal)_.*_(labeled|full)(_\w+_adapt)?$", video.stem))
 
 
-def signal_files(folder: Path, *, prefers_corrected: bool = True) -> list[Path]:
+def signal_files(folder: Path) -> list[Path]:
     """Return the files of trackers and sensors in a folder and below it, sorted. A file gives itself.
 
     Hidden files and the trackers' by-products are left out, and so are all forms of one file but the
     preferred one. A format that is not read is listed where it seems to be all that a recording has, so that
     reading it says what to export. A folder with a NumPy file per frame counts as one file.
-
-    Args:
-        folder: where to look.
-        prefers_corrected: whether a tracker's h5 file is preferred to a csv file that was saved before it.
 
     Raises:
         DatasetError: there is no such folder.
@@ -100,7 +96,7 @@ def signal_files(folder: Path, *, prefers_corrected: bool = True) -> list[Path]:
     for path in files:
         if path.suffix.lower() in readable_suffixes():
             forms[unfiltered_stem(path)].append(path)
-    readable = [_preferred_form(paths, prefers_corrected) for paths in forms.values()]
+    readable = [_preferred_form(paths) for paths in forms.values()]
     recordings = set(map(recording_name, readable))
 
     def needs_export(path: Path) -> bool:
@@ -169,11 +165,11 @@ def is_newer(path: Path, other: Path) -> bool:
     return path.exists() and other.exists() and path.stat().st_mtime > other.stat().st_mtime + _LATER_SECONDS
 
 
-def _preferred_form(paths: list[Path], prefers_corrected: bool) -> Path:
+def _preferred_form(paths: list[Path]) -> Path:
     """Prefer a filtered file to a raw one, and then csv to h5, unless a tracker has saved the h5 later."""
     preferred = min(paths, key=lambda path: (-len(path.stem), readable_suffixes().index(path.suffix.lower())))
     corrected = preferred.with_suffix(".h5")  # DeepLabCut saves corrected tracks only in this form.
     is_from_tracker = any(added.search(preferred.stem) for added in _ADDED)
-    if is_from_tracker and prefers_corrected and is_newer(corrected, preferred):
+    if is_from_tracker and is_newer(corrected, preferred):
         return corrected
     return preferred

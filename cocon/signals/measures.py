@@ -6,11 +6,12 @@ They are taken at the rate of the samples and then averaged, so a tremor between
 import math
 import statistics
 from collections.abc import Iterator, Sequence
-from typing import Self
+from typing import Annotated, Self
 
 import numpy as np
-from pydantic import BaseModel, field_serializer
+from pydantic import BaseModel, BeforeValidator
 
+from cocon.migrations.signals import upgraded_options
 from cocon.signals.body import confidence_threshold, training_threshold
 from cocon.signals.channels import Channels, without_glitches
 from cocon.signals.keypoints import Keypoints
@@ -42,7 +43,7 @@ class Measures(BaseModel, frozen=True):
         subject: what is known of the points or channels.
         means: the mean of each measure in the training, for each of the three :class:`Parts`.
         deviations: their standard deviations.
-        options: how the training's files were read. What release 0.9.0 has stored lacks this and the rest.
+        options: how the training's files were read.
         usually_missing: for each point or channel, the share of the time that a training file may lack it.
         in_pixels: whether the points may be drawn on a video.
         file_rate: the rate of the training's files, in Hz.
@@ -54,15 +55,10 @@ class Measures(BaseModel, frozen=True):
     subject: Keypoints | Channels
     means: tuple[tuple[float, ...], ...] = ()
     deviations: tuple[tuple[float, ...], ...] = ()
-    options: ReadOptions = ReadOptions(literal=True)
+    options: Annotated[ReadOptions, BeforeValidator(upgraded_options)] = DEFAULT_OPTIONS
     usually_missing: tuple[float, ...] = ()
     in_pixels: bool = True
     file_rate: float | None = None
-
-    @field_serializer("options")
-    def _options_as_stored(self, options: ReadOptions) -> tuple[object, ...]:
-        """Leave out what release 0.13.0 has not stored, since its encoders are compared with new shards."""
-        return tuple(options) if options.corrects_skeletons else options[:-1]
 
     @classmethod
     def fit(cls, signals: Sequence[Signal], step: float, options: ReadOptions = DEFAULT_OPTIONS) -> Self:
@@ -76,7 +72,7 @@ class Measures(BaseModel, frozen=True):
         rate = statistics.median_high(rate_of(np.asarray(signal.times_N)) for signal in signals)
         subject: Keypoints | Channels
         if signals[0].is_keypoints:
-            subject = Keypoints.fit(signals, training_threshold(signals) if options.repairs_tracks else 0.0)
+            subject = Keypoints.fit(signals, training_threshold(signals))
         else:
             signals = without_glitches(signals)
             subject = Channels.fit(signals)

@@ -59,7 +59,7 @@ def read_signal(path: Path, options: ReadOptions = DEFAULT_OPTIONS) -> Signal:
         raise DatasetError(f"{path} cannot be read: {error.strerror or error}") from None
     if options.region and signal.is_keypoints:
         signal = _animals_in(Region(*options.region), signal, path)
-    return joined_tracks(signal, with_untracked=options.repairs_tracks)
+    return joined_tracks(signal)
 
 
 def _read_any_format(path: Path, options: ReadOptions) -> Signal:
@@ -67,9 +67,9 @@ def _read_any_format(path: Path, options: ReadOptions) -> Signal:
         return table_signal(columns)
     suffix = path.suffix.lower()
     if suffix == ".skeleton":
-        return read_skeleton(path, with_furniture=not options.corrects_skeletons)
+        return read_skeleton(path)
     if holds_landmarks(path):
-        return read_landmarks(path, joins_depths=options.corrects_skeletons)
+        return read_landmarks(path)
     if suffix == ".npy" or has_file_per_frame(path):
         raise DatasetError(f"{path}: of .npy files, CoCon reads only MediaPipe's landmarks", _AS_TABLE)
     if suffix in EXPORTS:

@@ -37,7 +37,7 @@ def files_in(
     Raises:
         DatasetError: two files belong to one recording.
     """
-    paths = signal_files(folder, prefers_corrected=options.repairs_tracks)
+    paths = signal_files(folder)
     if table and table.resolve() != folder.resolve():
         paths = [path for path in paths if not path.resolve().is_relative_to(table.resolve())]
     by_recording: dict[Path, Path] = {}

@@ -18,7 +18,7 @@ from cocon.video.declared import HEAD_BYTES, Declared
 from cocon.video.footage import Footage
 from cocon.video.matroska import Without
 from cocon.video.pictures import is_deep_grey
-from cocon.video.reading import FIRST_SERIES, Reading, current_reading
+from cocon.video.reading import Reading, current_reading
 from cocon.video.series import numbered_pictures
 from cocon.video.whole import MAX_PIXELS, WholeFrames, error_text, prepare
 
@@ -168,7 +168,7 @@ def _main_stream(container: Any, head: bytes, counted: bool) -> tuple[Any, Decla
         raise VideoError("is coded in a format that this build of FFmpeg does not support")
 
     reading = current_reading()
-    expects_deep_grey = bool(reading.levels) or reading.series == FIRST_SERIES
+    expects_deep_grey = bool(reading.levels)
 
     def preference(candidate: tuple[Any, Declared]) -> tuple[int, ...]:
         stream, declared = candidate

@@ -11,13 +11,11 @@ A new thread or process has to apply it again.
 import contextlib
 from collections.abc import Iterator, Mapping
 from contextvars import ContextVar
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass
 from typing import Any, Self
 
 #: The key of a reading among the parameters of a shard.
 READING = "reading"
-#: The series that releases up to 0.11.0 took: of the longest ones, the first by the alphabet.
-FIRST_SERIES = "first"
 
 
 @dataclass(frozen=True)
@@ -50,9 +48,8 @@ class Reading:
         )
 
     def parameters(self) -> dict[str, Any]:
-        """Return what a shard notes of it, which is nothing for the reading of an earlier release."""
-        noted = replace(self, series=None) if self.series == FIRST_SERIES else self
-        keys = {key: value for key, value in asdict(noted).items() if value}
+        """Return what a shard notes of it, which is nothing for the usual reading."""
+        keys = {key: value for key, value in asdict(self).items() if value}
         if self.levels:
             keys["levels"] = list(self.levels)
         return {READING: keys} if keys else {}

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from itertools import pairwise, takewhile
 from pathlib import Path
 
-from cocon.video.reading import FIRST_SERIES, current_reading
+from cocon.video.reading import current_reading
 
 PICTURE_SUFFIXES = (".jpg", ".jpeg", ".png", ".bmp", ".tif", ".tiff", ".webp", ".pgm", ".ppm")
 _NUMBER = re.compile("[0-9]+")
@@ -41,8 +41,6 @@ def series_in(folder: Path) -> Series:
         stem, suffix = os.path.splitext(entry.name)
         if suffix.lower() in PICTURE_SUFFIXES and _NUMBER.search(stem) and entry.is_file():
             series.setdefault(_NUMBER.sub("0", stem.lower()), []).append(entry.name)
-    if current_reading().series == FIRST_SERIES:
-        return series
     return {pattern + tag: part for pattern, names in series.items() for tag, part in _parts(names).items()}
 
 
@@ -128,8 +126,8 @@ def chosen_pattern(series: Series, wanted: str | None) -> str:
     """Return the pattern that has the ``wanted`` word, or else that of the colour frames; "" without any."""
     patterns = [pattern for pattern, names in series.items() if len(names) > 1]
     patterns.sort(key=lambda pattern: ("flow" in pattern, -len(series[pattern]), pattern))
-    if not patterns or wanted == FIRST_SERIES:
-        return next(iter(patterns), "")
+    if not patterns:
+        return ""
     if named := [pattern for pattern in patterns if wanted and has_word(pattern, wanted)]:
         return named[0]
     # A few thumbnails are not the video, whatever they are called.

@@ -8,7 +8,7 @@ from typing import Any
 from snakemake.logging import logger
 
 from cocon.config.advised_commands import run_command
-from cocon.config.compat.defaults import kept_faults, kept_keys
+from cocon.config.compat.defaults import kept_keys
 from cocon.config.ignored import notices
 from cocon.config.schema import Config
 from cocon.config.unread import unread_files, unread_loss_keys
@@ -79,8 +79,6 @@ class Request:
                 values = ", ".join(f"{key}: {kept} (now {today})" for key, (kept, today) in keys.items())
                 hint = f"`{command}` switches to the current ones"
                 logger.info(f"{dataset} keeps the defaults that it was made with: {values}; {hint}")
-            for fault in kept_faults(self._config, dataset):
-                logger.warning(f"{dataset}: {fault}; `{command}` corrects that")
 
     def report_views(self) -> None:
         """Say which views the models of the targets use, and where borrowed encoders do not fit."""

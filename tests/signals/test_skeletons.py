@@ -3,10 +3,8 @@
 import numpy as np
 import pytest
 from numpy.testing import assert_allclose
-from pydantic import TypeAdapter
 
 from cocon.errors import DatasetError
-from cocon.signals.options import ReadOptions
 from cocon.signals.outline import outline_of
 from cocon.signals.read import read_signal
 from cocon.signals.recordings import files_in
@@ -75,15 +73,6 @@ def test_hands_get_the_depth_of_the_wrists(tmp_path):
     assert np.isnan(depths["left_hand_0"][1])
     assert depths["right_hand_0"][3] == pytest.approx(depths["pose_16"][[2, 4]].mean())
     assert_allclose(depths["right_hand_20"] - depths["right_hand_0"], rows[:, -1] - rows[:, -61], atol=1e-6)
-
-
-def test_the_options_that_an_earlier_release_has_stored_read_as_it_did(tmp_path):
-    stored = TypeAdapter(ReadOptions).validate_json("[[], false, null]")
-    table = write_bodies(tmp_path / "a.skeleton", [{1: UPRIGHT, 2: WIDE}] * 10)
-    assert len(read_signal(table, stored).points_by_individual()) == 2
-    rows = np.random.default_rng(0).random((5, 258), np.float32)
-    np.save(tmp_path / "a.npy", rows)
-    assert_allclose(read_signal(tmp_path / "a.npy", stored).values_NPD[:, -1], rows[:, -3:])
 
 
 @pytest.mark.parametrize("frames", [[], [{}, {}]])

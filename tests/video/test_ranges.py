@@ -186,17 +186,12 @@ def test_times_are_the_players_where_the_picture_begins_after_the_sound(tmp_path
         read(path, Span(0, 2))
 
 
-def test_rows_count_as_a_player_does_or_from_the_picture_and_frame_numbers_stay(tmp_path):
+def test_rows_count_as_a_player_does_and_frame_numbers_stay(tmp_path):
     path = late(tmp_path / "a.mp4", 2000)
     frames = list(decode(path))[10:20]
-    for start, end, unit, from_picture in [
-        ("2.4", "2.8", "seconds", False),
-        ("0.4", "0.8", "seconds", True),
-        ("10", "20", "frames", False),
-        ("10", "20", "frames", True),
-    ]:
+    for start, end, unit in [("2.4", "2.8", "seconds"), ("10", "20", "frames")]:
         columns, row = RangeColumns("start", "end", False, (unit, unit)), {"start": start, "end": end}
-        [video] = with_ranges([Video("a", path, "", "a", {})], [row], columns, from_picture=from_picture)
+        [video] = with_ranges([Video("a", path, "", "a", {})], [row], columns)
         np.testing.assert_array_equal([instant.frame for instant in read(path, video.span)[0]], frames)
 
 

@@ -9,7 +9,7 @@ from cocon.datasets.chunks import extent_of
 from cocon.shards import ShardSet
 from cocon.video import Span, frame_times, numbered_pictures, open_video
 from cocon.video.levels import common_levels
-from cocon.video.reading import FIRST_SERIES, Reading
+from cocon.video.reading import Reading
 from view_extractors.cli import main
 
 
@@ -33,7 +33,6 @@ def test_a_rate_decides_which_frames_a_time_means(tmp_path):
     ("counts", "wanted", "chosen"),
     [
         ({"depth_": 6, "rgb_": 5}, None, "rgb_"),
-        ({"depth_": 6, "rgb_": 6}, FIRST_SERIES, "depth_"),
         ({"depth_": 6, "rgb_": 6, "ir": 6}, "IR", "ir"),
         ({"aligned_depth_to_color_": 6, "img": 6}, None, "img"),
         ({"flow_x_": 5, "flow_y_": 5, "img_": 6}, None, "img_"),
@@ -79,7 +78,7 @@ def test_series_may_differ_only_in_a_camera_or_a_type(tmp_path, first, second, w
     one, other = ([tmp_path / name.format(number) for number in range(3)] for name in (first, second))
     for path in one + other:
         path.touch()
-    for wanted, expected in ((None, one), (word, other), (FIRST_SERIES, sorted(one + other))):
+    for wanted, expected in ((None, one), (word, other)):
         with Reading(series=wanted).applied():
             assert numbered_pictures(tmp_path) == expected
 

@@ -9,7 +9,7 @@ choice.
 import functools
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import islice, pairwise
+from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
@@ -49,14 +49,8 @@ FORMER: dict[str, Values] = {
 }
 #: The former defaults of a data set's keys. Each applies only to the kinds that have the key.
 FORMER_LISTING: dict[str, Values] = {
-    "0.4.0": {"ranges": False, "all_formats": False, "literal_labels": True},
-    "0.5.0": {"from_picture": True},
-    "0.6.0": {"budget_by_rows": True},
-    "0.7.0": {"any_case": False},
-    "0.9.0": {"legacy_signals": True},
-    "0.11.0": {"series": "first", "grey_levels": "each"},
-    "0.12.0": {"legacy_pairing": True},
-    "0.13.0": {"legacy_skeletons": True, "legacy_folders": True},
+    "0.4.0": {"literal_labels": True},
+    "0.11.0": {"grey_levels": "each"},
 }
 _UNSET = object()
 #: Releases 0.3.0 to 0.7.0 marked their changes in config.yaml, as ``fps: 10  # default since 0.3.0``.
@@ -165,22 +159,6 @@ def kept_keys(config: Config, dataset: str) -> dict[str, tuple[Any, Any]]:
     unused = tuple(f"evaluation.{protocol}." for protocol in protocols_on(FRAMES) if protocol not in used)
     values = {key: pair for key, pair in values.items() if not key.startswith(unused)}
     return {key: pair for key, pair in values.items() if pair[0] != pair[1]}
-
-
-def kept_faults(config: Config, dataset: str) -> Iterator[str]:
-    """Yield a sentence on each known fault that a data set keeps, so that its views stay consistent."""
-    section = config.datasets[dataset]
-    if section.legacy_skeletons and any(map(_has_skeletons, section.observed.values())):
-        yield (
-            "its skeletons are read as in release 0.13.0, which mistakes furniture for an actor in NTU "
-            "RGB+D, and does not join the depths of MediaPipe's pose and hands"
-        )
-
-
-def _has_skeletons(view: ObservedView) -> bool:
-    """Return whether the first files of a view are those of NTU RGB+D or of MediaPipe."""
-    first_files = islice(view.files.rglob("*.*"), 20) if view.files else ()
-    return any(file.suffix in (".skeleton", ".npy") for file in first_files)
 
 
 @functools.cache

@@ -79,7 +79,6 @@ class _Dataset(Section):
 
     rendered: ClassVar[bool] = False
     published: ClassVar[bool] = False
-    deprecated: ClassVar[frozenset[str]] = frozenset({"legacy_pairing", "legacy_skeletons"})
 
     recipe: str = Field(
         examples=["r18_128"],
@@ -152,12 +151,6 @@ class _Dataset(Section):
     card_accuracies: bool = Field(
         False, description="export_<name> evaluates the encoders first, and the model card has the accuracies"
     )
-    legacy_pairing: bool = Field(
-        False, description="the files of other modalities are paired and stretched as in release 0.12.0"
-    )
-    legacy_skeletons: bool = Field(
-        False, description="the skeletons of NTU RGB+D and MediaPipe are read as in release 0.13.0"
-    )
 
     @model_validator(mode="after")
     def _observed_views_fit(self) -> Self:
@@ -185,21 +178,6 @@ class _Dataset(Section):
     def second_cameras(self) -> dict[str, Path]:
         """The folder of each observed view that consists of videos, by its name."""
         return {name: view.files for name, view in self.observed.items() if view.files and view.is_video}
-
-    @property
-    def pairs_by_words(self) -> bool:
-        """Whether files find their videos by the rules of :mod:`cocon.datasets.partners.compat.pairing`."""
-        return self.legacy_pairing
-
-    @property
-    def always_stretches(self) -> bool:
-        """Whether a clip's other files are stretched over it, whatever their times and offsets."""
-        return self.legacy_pairing
-
-    @property
-    def corrects_skeletons(self) -> bool:
-        """Whether NTU's furniture is left out, and MediaPipe's hands are moved to the depth of the wrists."""
-        return not self.legacy_skeletons
 
     @property
     def published_views(self) -> dict[str, str]:
@@ -334,13 +312,7 @@ class PublicDataset(_Dataset):
         return frozenset(self.classes)
 
 
-class _InClassFolders(PublicDataset):
-    deprecated: ClassVar[frozenset[str]] = _Dataset.deprecated | {"any_case"}
-
-    any_case: bool = Field(True, description="folders and files may differ in letter case from the lists")
-
-
-class Ucf101Dataset(_InClassFolders):
+class Ucf101Dataset(PublicDataset):
     """UCF101 in ``videos/<Class>/v_<Class>_gXX_cYY.avi`` and its official split lists."""
 
     kind: Literal["ucf101"] = Field(description="UCF101 (Soomro et al. 2012)")
@@ -353,7 +325,7 @@ class Ucf101Dataset(_InClassFolders):
     )
 
 
-class Hmdb51Dataset(_InClassFolders):
+class Hmdb51Dataset(PublicDataset):
     """HMDB51 in ``videos/<class>/<name>.avi`` and its official split lists."""
 
     kind: Literal["hmdb51"] = Field(description="HMDB51 (Kuehne et al. 2011)")
@@ -455,10 +427,7 @@ class OwnDataset(_Dataset):
 class FolderDataset(OwnDataset):
     """Your own videos: a folder and a CSV table with the columns video, label, split (or split_1, ...)."""
 
-    deprecated: ClassVar[frozenset[str]] = _Dataset.deprecated.union(
-        {"budget_by_rows", "from_picture", "ranges", "all_formats", "literal_labels", "legacy_signals"},
-        {"legacy_folders"},
-    )
+    deprecated: ClassVar[frozenset[str]] = frozenset({"literal_labels"})
 
     kind: Literal["folder"] = Field(description="your own videos and their table")
     videos: Path = Field(
@@ -497,7 +466,7 @@ class FolderDataset(OwnDataset):
     follow_folders: bool = Field(
         False,
         description="each run updates the table that cocon run FOLDER has written with the clips that were "
-        "added, moved or deleted, and keeps your edits; `--follow-folders` sets it for an earlier project",
+        "added, moved or deleted, and keeps your edits; `--follow-folders` sets it",
     )
     known_files: Place | None = Field(
         None,
@@ -536,26 +505,6 @@ class FolderDataset(OwnDataset):
         description="largest number of hours that are extracted; of longer footage, half of them are a "
         "sample of all recordings, and the rest favours chunks with events",
     )
-    budget_by_rows: bool = Field(
-        False,
-        description="beyond max_hours, the class with the fewest rows comes first, and not each in turn",
-    )
-    from_picture: bool = Field(
-        False,
-        description="the table's times count from the first frame, not as in a player; the shards "
-        "must be deleted after a change",
-    )
-    ranges: bool = Field(
-        True,
-        description="read the table's columns start and end, so that a row is a range of its file",
-    )
-    all_formats: bool = Field(
-        True,
-        description="without a table: anything that can be decoded is a video, including a folder of "
-        "numbered images; false: only .mp4, .avi and other usual suffixes",
-    )
-    legacy_signals: bool = Field(False, description="tracks and sensors are read as in release 0.9.0")
-    legacy_folders: bool = Field(False, description="folders of splits are recognised as in release 0.13.0")
     multi_label: bool = Field(
         False,
         description="a clip may have several labels, or none; `cocon run FOLDER` sets it for such a table",
@@ -584,20 +533,10 @@ class FolderDataset(OwnDataset):
         return not self.untrimmed and (self.multi_label or self.columns.imply_several_labels)
 
     @property
-    def literal_signals(self) -> bool:
-        """Whether tracks and sensors are taken as they stand; see :mod:`cocon.signals.options`."""
-        return self.legacy_signals
-
-    @property
-    def strict_splits(self) -> bool:
-        """Whether folders of splits need exact names; see :mod:`cocon.datasets.own.levels`."""
-        return self.legacy_folders
-
-    @property
     def idle(self) -> dict[str, str]:
         """The keys without effect, including those for recordings in a data set of clips, and vice versa."""
         keys = (
-            ("from_picture", "multi_label")
+            ("multi_label",)
             if self.untrimmed
             else ("unmarked", "extra_views", "motifs", "motif_names", "max_hours")
         )

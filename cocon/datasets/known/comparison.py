@@ -90,7 +90,7 @@ class Comparison:
 
     @property
     def knows_former_rows(self) -> bool:
-        """Whether the uses of both runs can be compared; earlier releases left none of recordings."""
+        """Whether the uses of both runs can be compared; results do not tell those of recordings."""
         return bool(self.former.folder) or not self.settings.untrimmed
 
 

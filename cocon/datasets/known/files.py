@@ -80,8 +80,8 @@ class KnownFiles:
     Attributes:
         last: those of the last run.
         gone: those that had left before it.
-        folder: the folder of the videos, as the settings named it; "" if an earlier release made that run.
-        inherited: the :func:`training_digest` that an earlier release has left, for as long as it holds.
+        folder: the folder of the videos, as the settings named it; "" if the results tell the files.
+        inherited: the :func:`training_digest` of files that the results have told, for as long as it holds.
         missing: what the table said about files that did not exist, by their paths.
     """
 

@@ -10,13 +10,13 @@ from typing import TypeGuard
 
 from cocon.config.schema import Dataset, FolderDataset
 from cocon.config.schema.datasets import KNOWN_FILES
-from cocon.datasets.known import compat
 from cocon.datasets.known.files import KnownFiles, training_digest
 from cocon.datasets.known.notes import VideoNotes
 from cocon.datasets.manifest import Video
 from cocon.errors import CoConError
 from cocon.files import write_text
 from cocon.files.text import UNREADABLE_JSON
+from cocon.migrations.ledger import from_results, has_notes, read_former_ledger, remove_notes
 
 _VERSION = 2
 
@@ -36,15 +36,15 @@ class Ledger:
 
 def has_ledger(results: Path) -> bool:
     """Return whether a run has noted its videos in this folder of a data set's results."""
-    return (results / KNOWN_FILES).is_file() or compat.has_notes(results)
+    return (results / KNOWN_FILES).is_file() or has_notes(results)
 
 
 def read_ledger(path: Path) -> Ledger:
-    """Read a ledger, or the files that an earlier release has in its place. A damaged one counts as empty."""
+    """Read a ledger. A damaged one counts as empty."""
     with suppress(*UNREADABLE_JSON):
         if ledger := _parsed(path.read_bytes()):
             return ledger
-    return Ledger(compat.read_notes(path.parent), compat.read_files(path))
+    return Ledger(*read_former_ledger(path))
 
 
 @lru_cache(maxsize=1)  # a run lists its videos several times
@@ -57,7 +57,7 @@ def _parsed(content: bytes) -> Ledger | None:
 
 
 def write_ledger(path: Path, ledger: Ledger) -> None:
-    """Write a ledger, in today's format."""
+    """Write a ledger."""
     files = ledger.files.as_json() if ledger.files else None
     stored = {"version": _VERSION, "notes": vars(ledger.notes), "files": files}
     write_text(path, json.dumps(stored) + "\n")  # indenting takes several times as long
@@ -80,7 +80,7 @@ def update_ledger(settings: Dataset, results: Path, notes: VideoNotes, files: Kn
             files = None
     with suppress(CoConError, OSError):
         if _write_if_changed(path, Ledger(notes, files or read_ledger(path).files)):
-            compat.remove_notes(results)
+            remove_notes(results)
 
 
 def _write_if_changed(path: Path, ledger: Ledger) -> bool:
@@ -109,10 +109,10 @@ def read_known_files(settings: Dataset) -> KnownFiles:
 
 def files_in_results(settings: FolderDataset, results: Path) -> KnownFiles:
     """Return the files of the run that has made a data set's results, as far as these tell them."""
-    return compat.from_results(settings, results, read_notes(results))
+    return from_results(settings, results, read_notes(results))
 
 
 def is_inherited(settings: Dataset, videos: Iterable[Video]) -> bool:
-    """Return whether the training videos of a data set are still those that an earlier release has left."""
+    """Return whether the training videos of a data set are still those that its results have told."""
     inherited = read_known_files(settings).inherited
     return bool(inherited) and inherited == training_digest(videos)

@@ -87,7 +87,7 @@ def recognise(
     match(lambda file: file.content, among=lost)
     match(lambda file: file.video, among=range(len(last)))
     match(lambda file: file.video.rpartition(".")[0], among=range(len(last)))
-    # Earlier releases have not noted fingerprints of all files.
+    # Files that were recovered from the results may lack a fingerprint.
     unread = [position for position, file in lost.items() if not file.content]
     match(lambda file: (file.name, file.size), among=unread)
     match(lambda file: file.size and (file.size, file.modified), among=unread)

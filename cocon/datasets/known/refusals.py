@@ -72,7 +72,7 @@ def _moves(settings: FolderDataset, known: KnownFiles) -> dict[str, str]:
     if settings.in_place_of_videos:
         paths = [path_from(folder, file) for file in signal_files(folder)]
     else:
-        paths = list(map(str, clips_below(folder, all_formats=settings.all_formats)))
+        paths = list(map(str, clips_below(folder)))
     recognised = known.among(known.look_at(folder, paths))
     return {former.file.video: path for path, former in recognised.items() if former.file.video != path}
 

@@ -30,7 +30,6 @@ from cocon.datasets.own.following import FollowedTable, follow_folders, is_follo
 from cocon.datasets.own.ranges import with_ranges
 from cocon.datasets.own.unlabelled import with_unlabelled
 from cocon.datasets.partners.cameras import without_other_media
-from cocon.datasets.partners.compat.pairing import pair_by_words
 from cocon.datasets.partners.pairing import pair_files
 from cocon.datasets.published import Source
 from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
@@ -78,7 +77,7 @@ def list_videos(settings: FolderDataset) -> list[Video]:
         spell_alike(rows, column, settings.table or settings.videos)
     videos = [video_of(settings, row, where, split_columns) for where, row in rows]
     if ranges:
-        videos = with_ranges(videos, [row for _, row in rows], ranges, from_picture=settings.from_picture)
+        videos = with_ranges(videos, [row for _, row in rows], ranges)
     if settings.is_multi_label:
         videos = merge_repeated(videos)
     elif settings.table:
@@ -118,21 +117,17 @@ def _naming_files(settings: FolderDataset, rows: list[Row]) -> list[Row]:
     """
     folder = settings.videos
     view = settings.in_place_of_videos
-    if not (view or settings.pairs_by_words):
+    if not view:
         rows = _with_completed_names(settings, rows)
     cells = [row["video"] for _, row in rows]
     places = {cell: place_of(folder, cell)[1] for cell in cells if view or not os.path.splitext(cell)[1]}
     exists = os.path.isfile if view else os.path.lexists
     takes = [path for cell, path in places.items() if cell and not (exists(path) or signal_at(path))]
-    if not takes or (settings.pairs_by_words and not view):
+    if not takes:
         return rows
     present = signals_below(folder) if view else without_other_media(list(videos_below(folder)))
     unnamed = sorted(set(present) - {place_of(folder, cell)[1] for cell in cells})
-    if settings.pairs_by_words:
-        paths = {os.path.relpath(path, folder): path for path in takes}
-        files = {paths[name]: file for name, file in pair_by_words(paths, unnamed, folder, view).items()}
-    else:
-        files, _ = pair_files(takes, unnamed, folder, view or "color", home=folder)
+    files, _ = pair_files(takes, unnamed, folder, view or "color", home=folder)
     names = {
         cell: files[path].relative_to(folder).as_posix() for cell, path in places.items() if path in files
     }
@@ -224,7 +219,7 @@ def select_columns(settings: FolderDataset, table: Table) -> RangeColumns | None
     read = [*COLUMNS, *filter(split_number, table.columns), *_columns_of_views(settings, table.columns)]
     if settings.columns.observer or settings.columns.reference:
         read.append(observer_column(table.columns, settings.columns))
-    ranges = range_columns(table, settings.columns) if settings.ranges else None
+    ranges = range_columns(table, settings.columns)
     if ranges:
         table.notes.append(str(ranges))
         read += [ranges.start, ranges.end]
@@ -234,9 +229,7 @@ def select_columns(settings: FolderDataset, table: Table) -> RangeColumns | None
 
 def _rows_from_folders(settings: FolderDataset) -> tuple[list[str], list[Row], None]:
     """Derive a table from the folder structure, and return it like :func:`in_table`."""
-    table = table_from_folder(
-        settings.videos, all_formats=settings.all_formats, strict_splits=settings.strict_splits
-    )
+    table = table_from_folder(settings.videos)
     if settings.folds and table.split_by_folders:
         raise DatasetError(
             f"folders in {settings.videos} say what is tested, and the dataset has 'folds: {settings.folds}'",
@@ -377,7 +370,7 @@ def _with_auto_split(settings: FolderDataset, videos: Sequence[Video], grouped: 
     Where no groups are given and too few recordings show every class, the last ranges of each are tested.
     """
     labels = [video.label for video in videos]
-    # Any other split is dealt anew by every run, and must stay as earlier releases have dealt it.
+    # Any other split is dealt anew by every run, so another way of dealing would change its results.
     is_kept = knows_its_files(settings) and not settings.untrimmed and not any(video.span for video in videos)
     roles = deal_splits([video.group for video in videos], labels, spare_rare=is_kept)
     if not grouped and on_both_sides(labels, roles) != set(filter(None, labels)):

@@ -146,9 +146,7 @@ class FolderTable:
         return line
 
 
-def table_from_folder(
-    folder: Path, *, all_formats: bool = True, by_content: bool = False, strict_splits: bool = False
-) -> FolderTable:
+def table_from_folder(folder: Path, *, by_content: bool = False) -> FolderTable:
     """Find the videos below a folder, and derive their classes, roles and groups from their paths.
 
     - In ``walking/a.mp4``, the first level gives the class.
@@ -165,11 +163,9 @@ def table_from_folder(
 
     Args:
         folder: the folder of videos.
-        all_formats: see :func:`cocon.files.videos_below`.
         by_content: decode a few frames of each video, to keep copies and clips of one recording together
             (:mod:`cocon.datasets.own.recordings`). Otherwise the result depends only on the paths, and a
             class that is not tested loses its label.
-        strict_splits: see :class:`~cocon.datasets.own.levels.FolderLevels`.
 
     Raises:
         DatasetError: the folder is missing or has no videos.
@@ -177,13 +173,13 @@ def table_from_folder(
     if not folder.is_dir() and not is_absent(folder):
         raise DatasetError(f"there is no folder {folder}", "give the folder of your videos")
     left_out: list[Path] = []
-    videos = clips_below(folder, all_formats=all_formats, left_out=left_out)
+    videos = clips_below(folder, left_out=left_out)
     if not videos:
         raise DatasetError(
             f"{folder} has no videos" + (f": {left_out_in_words(left_out)}" if left_out else ""),
             "put them into a folder per class: walking/a.mp4, or numbered images as walking/a/001.jpg",
         )
-    places = FolderLevels.of(videos, strict_splits=strict_splits).places(videos)
+    places = FolderLevels.of(videos).places(videos)
     if by_content:  # the reader of the written table would take these for empty cells
         places = [place._replace(label="") if place.label in EMPTY else place for place in places]
     if len({place.label for place in places} - {""}) < 2:
@@ -192,14 +188,12 @@ def table_from_folder(
     return replace(table, left_out=tuple(left_out))
 
 
-def clips_below(
-    folder: Path, *, all_formats: bool = True, left_out: list[Path] | None = None
-) -> list[PurePosixPath]:
+def clips_below(folder: Path, *, left_out: list[Path] | None = None) -> list[PurePosixPath]:
     """Return the sorted paths, from a folder, of its videos or of the tracks that stand in their place.
 
     The arguments are those of :func:`cocon.files.videos_below`.
     """
-    paths = signals_below(folder) or videos_below(folder, all_formats=all_formats, left_out=left_out)
+    paths = signals_below(folder) or videos_below(folder, left_out=left_out)
     names = [path.relative_to(folder).as_posix() for path in paths]
     return [PurePosixPath(name) for name in sorted(names, key=natural_key)]
 
@@ -315,10 +309,8 @@ def unlisted(settings: FolderDataset, listed: Sequence[Video]) -> str:
     present = {path.resolve() for path in videos_below(settings.videos)}
     listed_paths = {video.path for video in listed}
     count = len(present - {path.resolve() for path in listed_paths})
-    if not count:
+    if not (count and settings.table):
         return ""
-    if not settings.table:
-        return f"{count:,} videos of {settings.videos} are left out: 'all_formats: true' includes them"
     return f"{settings.table} lacks {count:,} videos of {settings.videos}: add rows to use them"
 
 

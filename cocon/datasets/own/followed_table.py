@@ -66,7 +66,7 @@ def differences_from_folders(settings: FolderDataset) -> tuple[int, int]:
     """
     listed = _cells_by_path(settings)
     with with_own_files(settings):
-        videos = clips_below(settings.videos, all_formats=settings.all_formats)
+        videos = clips_below(settings.videos)
     places = FolderLevels.of(videos).places(videos)
     labelled = {str(video) for video, place in zip(videos, places, strict=True) if place.label}
     if not labelled:

@@ -132,7 +132,7 @@ def follow_folders(
     assert settings.table is not None
     folder = settings.videos
     known = read_known_clips(settings.table)
-    videos = clips_below(folder, all_formats=settings.all_formats)
+    videos = clips_below(folder)
     files = look_at(folder, videos, (clip.file for clip in known.clips if not clip.is_gone))
     recognised, lost = known.among(files)
     levels = _levels_of(videos, known.levels, recognised)

@@ -126,14 +126,14 @@ def write_known_clips(table: Path, known: KnownClips, new_table: bytes | None = 
         _upcoming_file(table).replace(known_clips_file(table))
     _upcoming_file(table).unlink(missing_ok=True)
     if new_table is None:
-        write_json(known_clips_file(table), _FORMAT.dump_python(known, by_alias=True))
+        write_json(known_clips_file(table), _FORMAT.dump_python(known))
         return
     check_output(table)
     with atomic_path(_upcoming_table(table)) as temporary:
         temporary.write_bytes(new_table)
     with ignore_unsupported():
         shutil.copymode(table, _upcoming_table(table))
-    write_json(_upcoming_file(table), _FORMAT.dump_python(known, by_alias=True))
+    write_json(_upcoming_file(table), _FORMAT.dump_python(known))
     try:
         _upcoming_table(table).replace(table.resolve())
     except PermissionError:

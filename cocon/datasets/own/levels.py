@@ -4,9 +4,7 @@ import re
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import PurePosixPath
-from typing import Annotated, NamedTuple, Self
-
-from pydantic import Field
+from typing import NamedTuple, Self
 
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, VALIDATION, role_of
 
@@ -44,8 +42,6 @@ class FolderLevels:
         above_classes: further folders that all videos are in, above those of the classes.
         has_classes: whether the next level has at least two folders, which are the classes.
         above_groups: further folders that all videos are in, between their class and their group.
-        strict_splits: whether the folder of a split needs the exact name of its role, and a test folder the
-            same levels as the others.
     """
 
     outermost: Folders = ()
@@ -54,23 +50,20 @@ class FolderLevels:
     above_classes: Folders = ()
     has_classes: bool = False
     above_groups: Folders = ()
-    strict_splits: Annotated[bool, Field(alias="legacy")] = False  # its key in the file of known clips
 
     @classmethod
-    def of(cls, videos: Sequence[PurePosixPath], *, strict_splits: bool = False) -> Self:
+    def of(cls, videos: Sequence[PurePosixPath]) -> Self:
         """Infer the levels from the paths of all videos below their folder."""
         folders = [video.parts[:-1] for video in videos]
         outermost = _common_levels(folders)
         folders = [parts[len(outermost) :] for parts in folders]
-        split_level = _split_level(folders, strict_splits)
-        only_held_out = split_level is None and not strict_splits and _has_only_held_out_folder(folders)
-        levels = cls(
-            outermost, 0 if only_held_out else split_level, only_held_out, strict_splits=strict_splits
-        )
+        split_level = _split_level(folders)
+        only_held_out = split_level is None and _has_only_held_out_folder(folders)
+        levels = cls(outermost, 0 if only_held_out else split_level, only_held_out)
 
         folders, roles = levels._without_splits(folders)
-        if not strict_splits:  # a test folder may lack the levels of the others
-            folders = [parts for parts, role in zip(folders, roles, strict=True) if role in (TRAIN, None)]
+        # A test folder may lack the levels of the others.
+        folders = [parts for parts, role in zip(folders, roles, strict=True) if role in (TRAIN, None)]
         above_classes = _common_levels(folders)
         folders = [parts[len(above_classes) :] for parts in folders]
         return replace(
@@ -92,16 +85,16 @@ class FolderLevels:
             places.append(Place(label, role, subfolders[0] if subfolders else group_in_name(video)))
         if self.split_level is None:
             return places
-        if self.has_classes and not self.strict_splits:
+        if self.has_classes:
             places = _without_unlabelled_folders(places)
-        return _with_test_videos(places, may_hold_out=self.has_classes and not self.strict_splits)
+        return _with_test_videos(places, may_hold_out=self.has_classes)
 
     def _without_splits(self, folders: Sequence[Folders]) -> tuple[list[Folders], list[str | None]]:
         """Take out the level of the splits. Return the other folders, and the role of each video."""
         level = self.split_level
         if level is None:
             return list(folders), [None] * len(folders)
-        role_by_name = _roles_of({_name_at(level, parts) for parts in folders}, exact=self.strict_splits)
+        role_by_name = _roles_of({_name_at(level, parts) for parts in folders})
         remaining: list[Folders] = []
         roles: list[str | None] = []
         for parts in folders:
@@ -153,11 +146,9 @@ def _below(skipped: Folders, parts: Folders) -> Folders:
     return parts
 
 
-def _roles_of(names: Collection[str], *, exact: bool) -> dict[str, str]:
+def _roles_of(names: Collection[str]) -> dict[str, str]:
     """Return the roles of the folders of one level. Beside ``train``, ``train_old`` has none."""
     exact_roles = {name: role for name in names if (role := role_of(name))}
-    if exact:
-        return exact_roles
     roles = {name: role for name in names if (role := role_in_name(name))}
     return {name: role for name, role in roles.items() if role not in exact_roles.values()} | exact_roles
 
@@ -168,13 +159,13 @@ def _are_splits(roles: Iterable[str]) -> bool:
     return TRAIN in distinct and len(distinct) > 1
 
 
-def _split_level(folders: Sequence[Folders], strict_splits: bool) -> int | None:
+def _split_level(folders: Sequence[Folders]) -> int | None:
     """Return the level, of the first two, whose folders are the splits."""
     for level in (0, 1):
         names = {_name_at(level, parts) for parts in folders}
-        if _are_splits(_roles_of(names, exact=True).values()):
+        if _are_splits(filter(None, map(role_of, names))):
             return level
-        roles = _roles_of(names, exact=strict_splits)
+        roles = _roles_of(names)
         if _are_splits(roles.values()) and (_differ_only_in_role(roles) or _share_classes(folders, level)):
             return level
     return None
@@ -191,7 +182,7 @@ def _share_classes(folders: Sequence[Folders], level: int) -> bool:
 
     Beside ``walking/anna``, the folders ``strength training/anna`` and ``balance test/anna`` are classes.
     """
-    role_by_name = _roles_of({_name_at(level, parts) for parts in folders}, exact=False)
+    role_by_name = _roles_of({_name_at(level, parts) for parts in folders})
     trained: set[str] = set()
     held_out: set[str] = set()
     beside: set[str] = set()

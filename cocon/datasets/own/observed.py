@@ -98,7 +98,7 @@ def observed_files(
             files = {clip: file for clip, file in files.items() if not _is_empty(file)}
         else:
             _check_has_values(settings, name, files.values())
-        if isinstance(settings, FolderDataset) and (are_clips or not settings.literal_signals):
+        if isinstance(settings, FolderDataset):
             files = _without_labels(files, settings, classes)
         by_view[name] = files
     if all(by_view.values()):
@@ -118,8 +118,6 @@ def _find_partners(settings: Dataset, videos: Sequence[Video]) -> Partners:
         offsets.check_names(settings.observed, [video.path for video in videos])
 
     def offset_of(view: str, video: Video) -> float | None:
-        if are_clips and settings.always_stretches:
-            return None
         in_row = offset_in(video.cells, view, video.origin)
         return offsets.get(view, video.path, video.id) if in_row is None else in_row
 
@@ -136,7 +134,6 @@ def _find_partners(settings: Dataset, videos: Sequence[Video]) -> Partners:
         home,
         table,
         strict=not are_clips,
-        by_words=settings.pairs_by_words,
         known_pairs=partial(known_pairs, settings),
     )
     return search.find(sources)
@@ -183,11 +180,7 @@ def _check_has_values(settings: Dataset, view: str, files: Collection[SignalFile
 def read_options(settings: Dataset, view: str) -> ReadOptions:
     """Return how the files of a data set's tracker or sensor are read."""
     roles = settings.observed[view].read_as or {}
-    return ReadOptions(
-        tuple(sorted(roles.items())),
-        literal=isinstance(settings, FolderDataset) and settings.literal_signals,
-        corrects_skeletons=settings.corrects_skeletons,
-    )
+    return ReadOptions(tuple(sorted(roles.items())))
 
 
 def _with_main_file(settings: Dataset, videos: Sequence[Video]) -> list[Video]:

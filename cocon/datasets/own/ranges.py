@@ -7,13 +7,12 @@ import logging
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import cache, partial
+from functools import cache
 from pathlib import Path
 
 from cocon.datasets.manifest import Video
 from cocon.datasets.time_columns import FRAMES, RangeColumns, in_seconds, times_of_frames, value_of
 from cocon.errors import DatasetError
-from cocon.files.absent_videos import measured
 
 log = logging.getLogger(__name__)
 
@@ -22,22 +21,16 @@ _ROUNDING = 0.5
 
 
 def with_ranges(
-    videos: Sequence[Video],
-    rows: Sequence[Mapping[str, str]],
-    columns: RangeColumns,
-    *,
-    from_picture: bool = False,
+    videos: Sequence[Video], rows: Sequence[Mapping[str, str]], columns: RangeColumns
 ) -> list[Video]:
     """Return the videos with the time ranges of their rows, which are also appended to their ids.
 
-    An empty start or end means that of the file. Files are opened only for frame numbers and
-    ``from_picture``.
+    An empty start or end means that of the file. Files are opened only for frame numbers.
 
     Args:
         videos: one video per row.
         rows: the cells of each row, by column.
         columns: the columns that hold the times.
-        from_picture: whether times count from the first picture, and not as a player shows them.
 
     Raises:
         DatasetError: a cell is not a time, or an end is not after its start.
@@ -46,7 +39,6 @@ def with_ranges(
 
     unclear = columns.unclear(rows)
     frame_times = cache(times_of_frames)
-    picture_delay = cache(lambda path: measured(path, "first frame's time", partial(_delay, path)))
     ranged = []
     without_start = []
     for video, row in zip(videos, rows, strict=True):
@@ -71,21 +63,10 @@ def with_ranges(
         name = f"{video.id}@{form.format(start)}-{form.format(end) if end_cell else 'end'}"
         if FRAMES in columns.units:
             start, end = in_seconds(start, end, frame_times(video.path), video.path, video.origin)
-        elif from_picture:
-            start = start + picture_delay(video.path)
-            end = end + picture_delay(video.path)
         ranged.append(replace(video, id=name, span=Span(start, end)))
     if without_start:
         log.warning("%s: '%s' is empty, so the range begins with the file", without_start[0], columns.start)
     return ranged
-
-
-def _delay(path: Path) -> float:
-    from cocon.video import VideoError, picture_delay
-
-    with contextlib.suppress(VideoError):  # reported with the other missing and damaged files
-        return picture_delay(path)
-    return 0.0
 
 
 def check_ends(videos: Iterable[Video]) -> None:

@@ -1,6 +1,5 @@
 """Looks over a data set's table: whether it gives clips several labels, and what to say about its reading."""
 
-import contextlib
 from collections.abc import Iterator, Sequence
 
 from cocon.config.schema import FolderDataset
@@ -10,7 +9,6 @@ from cocon.datasets.labels.reader import LabelReader
 from cocon.datasets.labels.sets import every_label
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.folder import open_labels, require_columns, select_columns
-from cocon.datasets.time_columns import range_columns
 from cocon.errors import DatasetError
 from cocon.registry.forms import CLIPS
 from cocon.text.tables import Table
@@ -37,7 +35,7 @@ def notes_on_table(settings: FolderDataset, videos: Sequence[Video]) -> Iterator
             require_columns(settings, table)
             select_columns(settings, table)
             rows = table.peek().values()
-        yield from filter(None, [_unread_columns(settings, table), note_on_further_classes(table)])
+        yield from filter(None, [_unread_columns(table), note_on_further_classes(table)])
         if settings.is_multi_label and not table.sources:
             written = {row["label"] for row in rows}
     labels = every_label((video.label for video in videos), several=settings.is_multi_label)
@@ -45,15 +43,8 @@ def notes_on_table(settings: FolderDataset, videos: Sequence[Video]) -> Iterator
     yield from notes_on_reading(settings, videos)
 
 
-def _unread_columns(settings: FolderDataset, table: Table) -> str:
+def _unread_columns(table: Table) -> str:
     """Return a sentence that lists the unread columns of a table of clips, or "" if there are none."""
     if not table.unread:
         return ""
-    sentence = f"these columns of {table.path} are not read: {', '.join(table.unread)}"
-    with contextlib.suppress(DatasetError):
-        if not settings.ranges and range_columns(table):
-            sentence += (
-                "; whole files are used: 'ranges: true' in the settings of the dataset "
-                "cuts the ranges, and recomputes its results"
-            )
-    return sentence
+    return f"these columns of {table.path} are not read: {', '.join(table.unread)}"

@@ -68,7 +68,7 @@ def with_unlabelled(
         return list(columns), list(rows)
     name_by_path = {
         os.path.abspath(path): path.relative_to(folder).as_posix()
-        for path in signals_below(folder) or videos_below(folder, all_formats=settings.all_formats)
+        for path in signals_below(folder) or videos_below(folder)
     }
     renamed = []
     for where, row in rows:

@@ -30,7 +30,7 @@ def refuse_unobeyed(settings: FolderDataset) -> None:
             f"list them in {settings.videos / 'layout.csv'} as video,id,x,y,width,height; "
             "if the columns mean something else, rename them",
         )
-    if settings.untrimmed or not settings.ranges:
+    if settings.untrimmed:
         return
     times = open_range_columns(table, settings.columns)
     if times and not (times.start and times.end) and not times.is_duration:

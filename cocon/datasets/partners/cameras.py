@@ -10,7 +10,6 @@ from pathlib import Path
 from cocon.datasets.chunks import extent_of, within
 from cocon.datasets.frame_folders import has_second_series
 from cocon.datasets.manifest import Video
-from cocon.datasets.partners.compat.pairing import is_named_after
 from cocon.datasets.partners.names import BESIDE_COLOUR, Naming, Words, is_medium, words_in, words_of
 from cocon.datasets.partners.stretching import last_alike, negligible_seconds
 from cocon.errors import DatasetError
@@ -46,12 +45,7 @@ def holds_view(video: Path, view: str) -> bool:
 
 
 def without_second_videos(
-    videos: Sequence[Video],
-    view: str,
-    folder: Path,
-    naming: Naming | None = None,
-    *,
-    by_view_name: bool = False,
+    videos: Sequence[Video], view: str, folder: Path, naming: Naming | None = None
 ) -> list[Video]:
     """Leave out the files of a second camera that were listed because they lie among the videos.
 
@@ -63,13 +57,10 @@ def without_second_videos(
         view: the name of the view.
         folder: where its files lie.
         naming: that of the training, which may know them by other words.
-        by_view_name: whether a file among the videos is left out only if it has the view's name in its own.
     """
     prefix = os.path.join(os.path.abspath(folder), "")
     if outside := [video for video in videos if not os.path.abspath(video.location).startswith(prefix)]:
         return outside
-    if by_view_name:
-        return [video for video in videos if not is_named_after(video.path, view)] or list(videos)
 
     def is_second(video: Video) -> bool:
         *folders, name = Path(os.path.relpath(video.location, folder)).parts
@@ -179,7 +170,7 @@ def second_clip(clip: Video, file: Path, rate: float | None) -> Video:
     second = replace(clip, location=file)
     has_offset = bool(Footage.of(file).offset)
     start, end = clip.span or (0.0, math.inf)
-    if end < math.inf or (clip.stretch == "always" and not has_offset):
+    if end < math.inf:
         return second
     whole = extent_of(clip.path)
     may_stretch = clip.stretch == "alike" and not (clip.span or has_offset)

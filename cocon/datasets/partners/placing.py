@@ -134,7 +134,7 @@ class ClipFile(SignalFile):
     @cached_property
     def has_row_per_frame(self) -> bool:
         """Whether its rows are the frames of its video, or the rows of the file in the video's place."""
-        if self.outline.clock or not self.whole or self.stretch == "always":
+        if self.outline.clock or not self.whole:
             return False
         if not self.video:
             return bool(self.main and not self.rate and self.main.outline.samples == self.outline.samples)
@@ -159,7 +159,7 @@ class ClipFile(SignalFile):
             return None
         samples = self.outline.samples
         start, end = self.whole or (0, samples / _ASSUMED_RATE)
-        return np.linspace(0 if self.stretch == "always" else start, end, samples + 1)
+        return np.linspace(start, end, samples + 1)
 
     @property
     def _needs_frames(self) -> bool:
@@ -170,7 +170,7 @@ class ClipFile(SignalFile):
     def covered(self) -> Span:
         """The seconds of the video at which it begins and ends. They may lie outside it."""
         start, end = _ends(self)
-        if self.offset is not None or not self.whole or self.stretch == "always":
+        if self.offset is not None or not self.whole:
             return Span(start, end)
         seconds = end - start
         dated = self._start_by_date(self.whole.end)
@@ -199,7 +199,7 @@ class ClipFile(SignalFile):
         """Whether it is taken to show its clip from the beginning to the end, however long it lasts."""
         if self.span or self.offset is not None:
             return False
-        if not self.whole or self.stretch == "always":
+        if not self.whole:
             return True
         if self.stretch == "never":
             return False
@@ -222,8 +222,7 @@ class ClipFile(SignalFile):
         whole = self.whole or self.extent
         if not self.span:
             return whole
-        is_open = self.span.end == math.inf and self.stretch != "always"
-        return Span(self.span.start, whole.end) if is_open else self.span
+        return Span(self.span.start, whole.end) if self.span.end == math.inf else self.span
 
     def _tolerance(self, clip: Span) -> float:
         return negligible_seconds(clip.end - clip.start) + 1 / self.usual_rate
@@ -255,14 +254,9 @@ class ClipFile(SignalFile):
 
     def identity(self) -> list[object]:
         """Return what decides its samples, without opening the video."""
-        identity: list[object] = [
-            self.outline.checksum,
-            self.rate or (self.main and self.main.rate),
-            str(self.span),
-        ]
-        if self.stretch == "always":  # what a project of release 0.12.0 has recorded
-            return identity
-        return [*identity, self.offset, self.reading.rate, self.reading.timestamps, str(self.origin)]
+        rate = self.rate or (self.main and self.main.rate)
+        content: list[object] = [self.outline.checksum, rate, str(self.span)]
+        return [*content, self.offset, self.reading.rate, self.reading.timestamps, str(self.origin)]
 
 
 def _ends(file: SignalFile) -> Span:
@@ -293,7 +287,7 @@ def _aligned(
     aligned = {}
     for view in sorted(files, key=lambda view: (files[view].offset is None, not files[view].ends_at(end))):
         file = files[view]
-        if file.offset is None and file.options.reads_clocks:
+        if file.offset is None:
             file = _placed_by_clock(file, anchors, view, end)
         if math.isfinite(end) and not file.ends_at(end):
             _check_may_end_apart(file, view, recording, end)

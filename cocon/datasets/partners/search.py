@@ -10,7 +10,6 @@ from typing import NamedTuple
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.layout import layout_to_train
 from cocon.datasets.partners.cameras import holds_view, offset_by_names, video_files, with_offset
-from cocon.datasets.partners.compat.pairing import pair_by_words, pair_signals_of_recordings
 from cocon.datasets.partners.names import Naming
 from cocon.datasets.partners.pairing import Pairs, pair_files
 from cocon.datasets.partners.placing import FilesByView
@@ -69,8 +68,6 @@ class PartnerSearch:
         home: the folder of the videos, if they have one.
         table: their labels or events, which may lie among the files.
         strict: whether every file of a tracker or a sensor has to belong to a video.
-        by_words: whether to pair by :mod:`cocon.datasets.partners.compat.pairing`, which takes no offset from
-            the names of files, and no layout for clips.
         known_pairs: given a view's name, the videos and its files, returns the pairs of earlier runs.
     """
 
@@ -79,7 +76,6 @@ class PartnerSearch:
     home: Path | None = None
     table: Path | None = None
     strict: bool = False
-    by_words: bool = False
     known_pairs: Callable[[str, Collection[Path], Collection[Path]], dict[Path, Path]] | None = None
 
     def find(self, sources: Sequence[ViewSource]) -> Partners:
@@ -102,7 +98,7 @@ class PartnerSearch:
         second_videos = {}
         for path, video in {video.path: video for video in self.videos if video.path in files}.items():
             offset = self.offset_of(source.name, video)
-            if offset is None and not self.by_words:
+            if offset is None:
                 offset = offset_by_names(files[path], path, source.name)
             second_videos[path] = with_offset(files[path], offset, path, source.rate)
         return second_videos
@@ -118,7 +114,7 @@ class PartnerSearch:
         return signals
 
     def _pair_signals(self, source: ViewSource, folder: Path) -> Pairs:
-        files = self._besides_videos(signal_files(folder, prefers_corrected=source.options.repairs_tracks))
+        files = self._besides_videos(signal_files(folder))
         if self.table and self.table.resolve() != folder.resolve():
             tables = set(map(os.path.realpath, signal_files(self.table)))
             files = [file for file in files if os.path.realpath(file) not in tables]
@@ -147,8 +143,7 @@ class PartnerSearch:
         }
         paired, naming = self._pair(source, folder, list(in_table.values()) or self._besides_videos(files))
         # The camera's own layout may give its regions the ids of the recordings.
-        ignores_layout = among_files or (self.by_words and not self.strict)
-        layout = {} if ignores_layout else {video.id: video.path for video in layout_to_train(folder)}
+        layout = {} if among_files else {video.id: video.path for video in layout_to_train(folder)}
         laid_out = {video.path: layout[_id_of(video)] for video in self.videos if _id_of(video) in layout}
         return Pairs(paired | in_table | laid_out, naming)
 
@@ -189,8 +184,6 @@ class PartnerSearch:
             if len(names) == 1:
                 return Pairs(dict.fromkeys(names, folder), Naming())
             folder = folder.parent
-        if self.by_words:
-            return Pairs(self._pair_by_words(source, folder, files), Naming())
         pair = partial(pair_files, folder=folder, view=source.name, home=self.home, naming=source.naming)
         by_name, naming = pair(names.values(), files)
         paired = {path: by_name[name] for path, name in names.items() if name in by_name}
@@ -204,17 +197,6 @@ class PartnerSearch:
             if name in by_other_name:  # An arena takes its own animals from the file of the whole picture.
                 paired[path] = Footage((by_other_name[name],), Footage.of(path).region).path
         return Pairs(paired, naming if by_name else other_naming)
-
-    def _pair_by_words(self, source: ViewSource, folder: Path, files: Sequence[Path]) -> dict[Path, Path]:
-        """Pair by the words in the names. With these rules, only recordings are ``strict``."""
-        if self.strict and not source.is_video:
-            return pair_signals_of_recordings(self.videos, files, folder)
-        paths = {}
-        for video in self.videos:
-            goes_by_id = self.strict and not Footage.of(video.path).is_file
-            paths[video.id if goes_by_id else str(video.path)] = video.path
-        by_name = pair_by_words(paths, files, folder, source.name)
-        return {paths[name]: file for name, file in by_name.items()}
 
     def _other_name(self, video: Video) -> Path | None:
         """Return the file of an arena, or the id that a layout gives to a whole file."""

@@ -2,11 +2,10 @@
 
 from typing import Literal
 
-Stretch = Literal["alike", "never", "always"]
+Stretch = Literal["alike", "never"]
 """Which files of a whole clip are stretched.
 
-A trimmed clip stretches those that last about as long or have no clock, and a timeline none. Releases up to
-0.12.0 stretched all.
+A trimmed clip stretches those that last about as long or have no clock, and a timeline none.
 """
 
 #: Without timestamps, two files of one action may differ by this factor, and by so many seconds. They are

@@ -89,8 +89,7 @@ def list_videos(settings: Hmdb51Dataset) -> list[Video]:
                 roles = dict.fromkeys(SPLITS, UNUSED)
                 videos[video_id] = Video(video_id, file, label, film_of(name, label), roles)
             videos[video_id].splits[split] = ROLE_OF_FLAG[flag]
-    if settings.any_case:
-        find_in_any_case(videos.values())
+    find_in_any_case(videos.values())
     return list(videos.values())
 
 

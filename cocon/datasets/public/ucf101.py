@@ -108,8 +108,7 @@ def list_videos(settings: Ucf101Dataset) -> list[Video]:
                 roles = dict.fromkeys(SPLITS, UNUSED)
                 videos[name] = Video(name.removesuffix(".avi"), file, label, f"{label}_{group}", roles)
             videos[name].splits[split] = role
-    if settings.any_case:
-        find_in_any_case(videos.values())
+    find_in_any_case(videos.values())
     return list(videos.values())
 
 

@@ -24,6 +24,7 @@ from cocon.errors import DatasetError
 from cocon.files import VIDEO_SUFFIXES, atomic_path, fingerprint
 from cocon.files.checked import read_npz, reading
 from cocon.files.sampled_hash import files_of_video, sampled_hash, whole_hash
+from cocon.migrations.signals import options_in_keys
 from cocon.shards.format import FileState
 from cocon.video import Footage
 from cocon.video.precomputed import pictures_of
@@ -155,7 +156,7 @@ class KeptResults:
         """Return what is read of a video's files, and how."""
         footage = Footage.of(video.path)
         signals = {
-            name: [file.path.name, file.rate, file.options, file.offset, file.until]
+            name: [file.path.name, file.rate, options_in_keys(file.options), file.offset, file.until]
             for name, file in video.signals.items()
         }
         return [

@@ -8,7 +8,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cocon.errors import DatasetError
-from cocon.signals.compat.times import literal_seconds
 from cocon.signals.dates import DAY, FIRST_UNIX_TIME, HOUR, LAST_UNIX_TIME, UNIX_UNITS, Moment, with_colons
 from cocon.signals.formats.columns import Columns, split_unit, words
 from cocon.signals.formats.written_times import numeric_date, read_written_times
@@ -50,7 +49,7 @@ def time_column(columns: Columns) -> int | None:
             return column
     if any(map(columns.declared, columns.of_role("frame"))):
         return None
-    if columns.options.reads_clocks and len({*named, *written}) > 1:
+    if len({*named, *written}) > 1:
         dates = [column for column in {*named, *written} if _has_only_dates(columns, column)]
         named = [column for column in named if column not in dates]
         written = [column for column in written if column not in dates]
@@ -59,7 +58,7 @@ def time_column(columns: Columns) -> int | None:
         return min(rising or named, key=lambda column: _stated_unit(columns.names[column]) is None)
     if written:
         return min(written)
-    for column in columns.of_role("time") if columns.options.reads_clocks else ():
+    for column in columns.of_role("time"):
         if _numbers_as_dates(columns, column):  # With a row per minute, the column of seconds is constant.
             return column
     for column, name in enumerate(columns.names[:-1]):
@@ -79,7 +78,7 @@ def seconds(columns: Columns, column: int) -> NDArray[np.float64]:
         DatasetError: a cell is no time.
     """
     times_N, description = _read_times(columns, column)
-    if not description.origin and columns.options.reads_clocks:
+    if not description.origin:
         description = replace(description, origin=_origin_from_other_column(columns, column, times_N))
     columns.details.time_column = description
     return times_N
@@ -106,7 +105,7 @@ def _written_columns(columns: Columns) -> list[int]:
             continue
         first = next(filter(None, cells), "")
         is_named = columns.role(column) == "time"
-        if is_named and columns.options.reads_clocks:
+        if is_named:
             first = " ".join(map(with_colons, [first, *cells[1:2]]))  # Midnight may be only a date.
         if _WRITTEN_TIME.search(first) or (is_named and re.fullmatch(r"[\d.]+ ?m?s", cells[0])):
             written.append(column)
@@ -122,11 +121,8 @@ def _has_only_dates(columns: Columns, column: int) -> bool:
 
 def _read_times(columns: Columns, column: int) -> tuple[NDArray[np.float64], TimeColumn]:
     if column in columns.texts:
-        if not columns.options.reads_clocks:
-            with contextlib.suppress(ValueError):
-                return literal_seconds(columns.texts[column]), TimeColumn(columns.title(column), "times")
         return read_written_times(columns, column, columns.texts[column])
-    if columns.options.reads_clocks and (cells := _numbers_as_dates(columns, column)):
+    if cells := _numbers_as_dates(columns, column):
         return read_written_times(columns, column, cells)
     return _read_numeric_times(columns, column)
 

@@ -11,18 +11,18 @@ from cocon.signals.signal import Signal
 _GHOSTS = 0.01
 
 
-def joined_tracks(signal: Signal, *, with_untracked: bool = True) -> Signal:
+def joined_tracks(signal: Signal) -> Signal:
     """Return a signal with as many tracks as animals are seen at once.
 
-    Tracks that a person has named stay as they are. With ``with_untracked``, the instances that have no track
-    count as one more fragment.
+    Tracks that a person has named stay as they are. The instances that have no track count as one more
+    fragment.
     """
     tracks = list(dict.fromkeys(signal.individuals))
     N, P, D = signal.values_NPD.shape
     T = len(tracks)
     parts = signal.names[: P // T]
-    automatic_name = r"(track_\d+)?" if with_untracked else r"track_\d+"
-    if T == 1 or signal.names != parts * T or not all(re.fullmatch(automatic_name, name) for name in tracks):
+    is_automatic = all(re.fullmatch(r"(track_\d+)?", name) for name in tracks)
+    if T == 1 or signal.names != parts * T or not is_automatic:
         return signal
     values_NTKD = signal.values_NPD.reshape(N, T, -1, D)
     seen_NT = np.asarray(np.isfinite(values_NTKD[..., 0]).any(axis=2))

@@ -32,8 +32,6 @@ def split_individuals(names: Sequence[str], columns: Columns) -> dict[str, tuple
     keys = _split(_SIMBA_NUMBER, names)
     if is_simba and len(keys) == len(names):  # Beside other points, Tail_1 and Tail_2 are of one animal.
         return keys
-    if not columns.options.finds_individuals:
-        return {}
     for pattern in _ANY_NAMES:
         matches = [match for match in map(pattern.fullmatch, names) if match]
         animals = {match["who"] for match in matches if _UNIQUE_PART.fullmatch(words(match["part"]))}

@@ -63,15 +63,12 @@ def holds_landmarks(path: Path) -> bool:
     return len(shape) == 2 and shape[0] > 0 and shape[1] in _PARTS
 
 
-def read_landmarks(path: Path, *, joins_depths: bool = True) -> Signal:
+def read_landmarks(path: Path) -> Signal:
     """Return the points of pose and hands, for a path that :func:`holds_landmarks`.
 
-    Those of the face are left out, since they would outnumber all others by six to one.
-
-    Args:
-        path: the file or the folder.
-        joins_depths: whether to move the hands to the depth of the pose's wrists. MediaPipe counts the z of
-            the pose from the hips, and that of a hand from its own wrist.
+    Those of the face are left out, since they would outnumber all others by six to one. The hands move to
+    the depth of the pose's wrists, since MediaPipe counts the z of the pose from the hips, and that of a hand
+    from its own wrist.
 
     Raises:
         DatasetError: the file of a frame is damaged, or unlike the others.
@@ -90,7 +87,7 @@ def read_landmarks(path: Path, *, joins_depths: bool = True) -> Signal:
     for part, points_NPC in points.items():
         keys += [("", f"{part.name}_{point}") for point in range(part.points)]
         positions_NP3 = points_NPC[..., :3]
-        if joins_depths and part in _WRISTS and _POSE in points:
+        if part in _WRISTS and _POSE in points:
             positions_NP3 = _at_depth_of(points[_POSE][:, _WRISTS[part], :3], positions_NP3)
         positions.append(positions_NP3)
         confidences.append(points_NPC[..., 3] if part == _POSE else np.ones_like(points_NPC[..., 0]))

@@ -89,7 +89,7 @@ def _is_counter(columns: Columns, column: int) -> bool:
     name = words(columns.names[column])
     if name in ("", "index", "i", "n") and counts_rows(columns.numbers(column)):  # 'index' may be a finger.
         return True
-    if not columns.options.keeps_only_measurements or _COORDINATE.search(name):
+    if _COORDINATE.search(name):
         return False
     numbers_N = columns.numbers(column)
     steps = np.diff(numbers_N[np.isfinite(numbers_N)])

@@ -41,10 +41,10 @@ _Bodies = dict[str, np.ndarray]
 """The numbers of the joints in one frame, (25, 12), by the id of their body."""
 
 
-def read_skeleton(path: Path, *, with_furniture: bool = False) -> Signal:
+def read_skeleton(path: Path) -> Signal:
     """Return the joints of the one or two bodies that move most, with a sample per frame.
 
-    Bodies in the shape of furniture are left out, unless ``with_furniture``.
+    Bodies in the shape of furniture are left out.
 
     Raises:
         DatasetError: the file is cut short, or is of another format.
@@ -54,8 +54,7 @@ def read_skeleton(path: Path, *, with_furniture: bool = False) -> Signal:
         frames = [_read_frame(lines) for _ in range(int(next(lines, "0")))]
     except (ValueError, StopIteration):
         raise DatasetError(f"{path} is not a complete NTU RGB+D skeleton file", "unpack it again") from None
-    if not with_furniture:
-        frames = _without_furniture(frames)
+    frames = _without_furniture(frames)
     # A body that the Kinect has lost comes back under another id.
     return _actors(joined_tracks(_tracks(path, frames or [{}])))
 

@@ -51,7 +51,7 @@ def find_points(columns: Columns, measured: Sequence[int], *, tracked: bool) -> 
     if "channel" in declared:
         return {}
     vectors, repeated = _group_axes(columns, measured)
-    if columns.options.keeps_only_measurements and not columns.individuals:
+    if not columns.individuals:
         derived = _derived_vectors(columns, vectors)
         derived_columns = [column for key in derived for column in vectors.pop(key).values()]
         measured = [column for column in measured if column not in derived_columns]

@@ -50,7 +50,7 @@ def group_rows(
     tracks = _grouped(columns, rows, individuals, parts)
 
     samples = _count_samples(tracks, when_N)
-    if samples < 0.9 * len(rows) and columns.options.finds_individuals:
+    if samples < 0.9 * len(rows):
         for column, name in enumerate(columns.names):
             if not _ANIMAL.fullmatch(words(name)) or columns.declared(column):
                 continue

@@ -123,7 +123,7 @@ def _frames(columns: Columns) -> tuple[NDArray[np.float64], list[int]]:
 def _without_empty_frames(columns: Columns, rows: NDArray[np.intp], measured: list[int]) -> NDArray[np.intp]:
     """Leave out the rows without a track and without values, which SLEAP writes for an empty frame."""
     names = [columns.texts[column] for column in columns.of_role("individual") if column in columns.texts]
-    if not names or not columns.options.repairs_tracks:
+    if not names:
         return rows
     is_filled_N = np.array([name.lower() not in ("", "nan", "none", "na") for name in names[0]])
     for column in measured:
@@ -135,7 +135,7 @@ def _check_one_device(
     columns: Columns, tracks: Tracks, grouping: list[int], when_N: NDArray[np.float64]
 ) -> None:
     """Raise DatasetError if the rows of several devices or animals would be mixed into one channel."""
-    if len(tracks) == 1 or not columns.options.finds_individuals:
+    if len(tracks) == 1:
         return
     covered = sum(np.ptp(when_N[rows]) for rows in tracks.values())
     if covered > 1.5 * (np.nanmax(when_N) - np.nanmin(when_N)):

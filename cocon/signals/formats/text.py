@@ -74,7 +74,7 @@ def parse_columns(path: Path, text: Iterable[str], options: ReadOptions) -> Colu
         _refuse_events(path, names, options)
         if not any(names) and _numbers_the_columns(lines.between(rows[0], rows[0] + 2), layout):
             rows = rows[1:]
-        if len(rows) > 1 and _TOTAL.match(lines[rows[-1]]) and options.keeps_only_measurements:
+        if len(rows) > 1 and _TOTAL.match(lines[rows[-1]]):
             rows = rows[:-1]
         numbers_NC = np.empty((len(rows), layout.width), np.float32, order="F")
         columns = Columns(path, names, numbers_NC, individuals=individuals, options=options)
@@ -84,7 +84,7 @@ def parse_columns(path: Path, text: Iterable[str], options: ReadOptions) -> Colu
 
 def _refuse_events(path: Path, names: Sequence[str], options: ReadOptions) -> None:
     present = {words(name) for name in names if name not in dict(options.roles)}
-    is_export = options.keeps_only_measurements and any(present >= needed for needed in _COLUMNS_OF_EVENTS)
+    is_export = any(present >= needed for needed in _COLUMNS_OF_EVENTS)
     if is_export or present >= {"start", "end"}:
         raise DatasetError(f"{path} is a table of events, not of samples", "move it out of this folder")
 
@@ -140,8 +140,6 @@ def _fill(columns: Columns, lines: Lines, rows: range, layout: Layout) -> Column
                 f"{columns.path}, line {line}: '{cell[:40]}' in column {column + 1} is not a number",
                 "correct the cell, or empty it",
             )
-        if not columns.options.keeps_only_measurements:
-            cell_by_line.clear()
         texts[column] = [cell_by_line.get(line, "") for line in line_numbers]  # rare remarks or labels
     exact = {column: exact_N[: len(line_numbers)] for column, exact_N in exact.items()}
     return replace(columns, numbers_NC=numbers_NC, texts=texts, lines=line_numbers, exact=exact)

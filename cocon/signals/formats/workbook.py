@@ -34,7 +34,7 @@ def read_workbook(path: Path, options: ReadOptions) -> Signal:
     names = [name for name in sheets if roles.get(name) != "ignore"]
     longest = max(names, key=lambda name: len(sheets[name]), default="")
     animals = [name for name in names if roles.get(name) == "individual"]
-    if not animals and options.finds_individuals and _ANIMAL.fullmatch(longest):
+    if not animals and _ANIMAL.fullmatch(longest):
         animals = [name for name in names if _ANIMAL.fullmatch(name)]
 
     signals = {

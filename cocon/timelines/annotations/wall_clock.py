@@ -61,8 +61,7 @@ def convert_clock_times(
     dated: list[_DatedRow] = []
     has_stopwatch_times = False
     for recording, rows in recordings.items():
-        file = signal_at(context.names.folder / recording)
-        if file and file.options.reads_clocks:
+        if file := signal_at(context.names.folder / recording):
             _subtract_counter(rows, times, file, export)
             has_stopwatch_times |= any(_is_stopwatch_time(cells[times.start]) for _, cells in rows)
             dated += filter(None, (_dated_row(where, cells, times, file) for where, cells in rows))

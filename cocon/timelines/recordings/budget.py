@@ -16,7 +16,6 @@ def within_budget(
     chunks: Mapping[str, Sequence[Video]],
     budget: float,
     first_ids: Mapping[str, str],
-    by_rows: bool = False,
 ) -> tuple[set[str], set[str]]:
     """Return the ids of the chunks that are pretrained on, and of all chunks that are stored.
 
@@ -28,12 +27,10 @@ def within_budget(
         chunks: the chunks of each recording, in order.
         budget: the seconds that may be stored.
         first_ids: the ids that known recordings had at first, so that a new name draws no other sample.
-        by_rows: whether the class with the fewest rows gets all its chunks before the next gets any.
     """
     spans = {chunk.id: recordings[name].span_of(chunk) for name in chunks for chunk in chunks[name]}
     if sum(map(length, spans.values())) <= budget:
         return set(spans), set(spans)
-    counts = Counter(row.label for recording in recordings.values() for row in recording.marked)
     labels: dict[str, set[str]] = defaultdict(set)
     for name, recording in recordings.items():
         ends_P = np.array([spans[chunk.id].end for chunk in chunks[name]])
@@ -58,7 +55,6 @@ def within_budget(
     ranks = {}
     for chunk_id in shuffled:
         turns.update(labels[chunk_id])
-        class_ranks = counts if by_rows else turns
-        ranks[chunk_id] = min((class_ranks[label] for label in labels[chunk_id]), default=math.inf)
+        ranks[chunk_id] = min((turns[label] for label in labels[chunk_id]), default=math.inf)
     others = sorted(shuffled[len(sample) :], key=ranks.__getitem__)
     return set(sample), set(filling([*sample, *others], budget))

@@ -154,7 +154,7 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
     first_ids = {video.id: known[video.path].first_id for video in videos if video.path in known}
     chunks = {name: chunks_of(recording.video, recording.extent) for name, recording in recordings.items()}
     budget = 3600 * settings.max_hours
-    pretrained, stored = within_budget(recordings, chunks, budget, first_ids, settings.budget_by_rows)
+    pretrained, stored = within_budget(recordings, chunks, budget, first_ids)
     missing = {
         name: [recording.span_of(chunk) for chunk in chunks[name] if chunk.id not in stored]
         for name, recording in recordings.items()

@@ -21,7 +21,7 @@ from cocon.video.source import file_starts
 
 
 def annotations_of(settings: FolderDataset) -> Reading | None:
-    """Return the events in a data set's table, or None if it has no table or no times that are used.
+    """Return the events in a data set's table, or None if it has no table or no times.
 
     Raises:
         DatasetError: an annotation cannot be read, or is ambiguous.
@@ -32,7 +32,7 @@ def annotations_of(settings: FolderDataset) -> Reading | None:
     key = repr((settings.table.absolute(), settings.videos, settings.columns, settings.literal_labels))
     key += repr(current_reading())
     if view := settings.in_place_of_videos:  # Events are placed by the clocks of these files.
-        key += repr((settings.observed[view], settings.literal_signals))
+        key += repr(settings.observed[view])
     may_be_clips = not settings.untrimmed and (key, False) not in cache
     if may_be_clips and only_seems_to_have_times(settings.table, settings.videos, settings.columns):
         return None
@@ -50,7 +50,7 @@ def annotations_of(settings: FolderDataset) -> Reading | None:
     # No table was skipped as a list of clips, so the reading holds for untrimmed recordings too.
     if reading.is_complete:
         cache[key, True] = reading
-    return reading if settings.ranges or not reading.is_table else None
+    return reading
 
 
 def _laid_out(folder: Path) -> list[LaidOut]:

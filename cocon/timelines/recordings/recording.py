@@ -53,7 +53,7 @@ def recordings_of(settings: FolderDataset, rows: Sequence[Video]) -> dict[str, R
     """Return all recordings of the folder, and those outside it that the table names, by id."""
     layout = layout_to_train(settings.videos)
     files = {video.id: video.path for video in layout}
-    below = signals_below(settings.videos) or videos_below(settings.videos, all_formats=settings.all_formats)
+    below = signals_below(settings.videos) or videos_below(settings.videos)
     for path in other_files(filterfalse(is_overlay, below) if settings.observed else below, layout):
         name = recording_id(PurePosixPath(path.relative_to(settings.videos)), path)
         if files.setdefault(name, path) != path:
@@ -62,7 +62,7 @@ def recordings_of(settings: FolderDataset, rows: Sequence[Video]) -> dict[str, R
             )
     videos = [Video(name, path, "", name, {}) for name, path in files.items()]
     for name, folder in settings.second_cameras.items():
-        videos = without_second_videos(videos, name, folder, by_view_name=settings.pairs_by_words)
+        videos = without_second_videos(videos, name, folder)
     files = {video.id: video.path for video in videos}
     rows_of: dict[str, list[Video]] = defaultdict(list)
     for row in rows:

@@ -1,7 +1,6 @@
 """The summary, the report and the model of recordings: those of clips, with timelines or motifs."""
 
 from cocon.datasets.own.unlabelled import has_classes, has_report, why_no_accuracy
-from cocon.timelines.compat.signals import warn_of_misreading
 from cocon.timelines.motifs.result import NO_ACCURACY
 from cocon.timelines.workflow import events
 from cocon.timelines.workflow.motifs import motif_files
@@ -104,5 +103,4 @@ JOBS_OF_RECORDINGS = FormJobs(
     eval_target=eval_target,
     model_target=model_target,
     segmentation=events.segmentation,
-    warn_of_results=warn_of_misreading,
 )

@@ -18,7 +18,7 @@ from typing import Any
 from cocon.config.advised_commands import run_command
 from cocon.config.schema import Config, Dataset, FolderDataset
 from cocon.config.schema.extraction import decoding_of
-from cocon.datasets.elsewhere import stand_in_for_absent_videos
+from cocon.datasets.elsewhere import stand_ins_of
 from cocon.datasets.findings import check_videos, named
 from cocon.datasets.frame_folders import reading_of, review_frame_folders, review_numbering
 from cocon.datasets.identity import (
@@ -49,7 +49,7 @@ from cocon.datasets.splits import (
     with_labels_to_choose_by,
 )
 from cocon.errors import CoConError
-from cocon.files.absent_videos import is_absent
+from cocon.files.absent_videos import is_absent, use_stand_ins
 from cocon.registry.forms import CLIPS
 from cocon.registry.views import view_named
 from cocon.shards import Shard
@@ -116,7 +116,7 @@ class VideoLists:
             return self.listing(self.config.original_of(dataset))
         settings = self.config.datasets[dataset]
         with errors_named(dataset), reading_of(settings).applied():
-            stand_in_for_absent_videos(settings, self.config.results / dataset)
+            use_stand_ins(stand_ins_of(settings, self.config.results / dataset))
             listing = listing_of(settings)
             if self.look:
                 self._compare(dataset, listing)
@@ -128,8 +128,6 @@ class VideoLists:
                 review_numbering(settings, list(files.values()), view)
             if settings.observed and settings.form == CLIPS and self.look:
                 _review_observed_views(settings, listing)
-            if settings.pairs_by_words and self.look:
-                _warn_of_misreading(self.config.results / dataset, settings, listing)
         # They stay until the end: the garbage collector need not scan them while jobs are planned.
         gc.freeze()
         return listing
@@ -439,17 +437,6 @@ def _review_observed_views(settings: Dataset, listing: Listing) -> None:
             report(log, printable(line))
         for doubt in doubts_about_pairing(name, settings, listing):
             log.warning("%s", printable(doubt))
-
-
-def _warn_of_misreading(results: Path, settings: Dataset, listing: Listing) -> None:
-    from cocon.datasets.partners.compat.misread import first_misreading  # it loads all readers
-
-    if fault := first_misreading(settings, listing):
-        notice = (
-            f"{results.name} was misread by the release that made it: {fault}. Its results stay as they are; "
-            f"move {results} away to reread the files and retrain"
-        )
-        log.warning("%s", printable(notice))
 
 
 @contextlib.contextmanager

@@ -143,9 +143,7 @@ def start_project(
         writes_table = False
     if writes_table:
         forget_known_clips(generated_path)
-        generated_table = generated_table or generate_table(
-            new.section, with_classes=not motifs, strict_splits=is_earlier
-        )
+        generated_table = generated_table or generate_table(new.section, with_classes=not motifs)
         generated_table.write(generated_path)
         tell(generated_table.describe(generated_path))
         if may_follow:

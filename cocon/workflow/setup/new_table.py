@@ -17,13 +17,10 @@ from cocon.errors import DatasetError
 from cocon.workflow.setup.new_settings import NewSettings
 
 
-def generate_table(section: FolderDataset, *, with_classes: bool, strict_splits: bool) -> FolderTable:
-    """Return the table of a folder's clips, with its subfolders as the classes or without any label.
-
-    For ``strict_splits`` see :class:`~cocon.datasets.own.levels.FolderLevels`.
-    """
+def generate_table(section: FolderDataset, *, with_classes: bool) -> FolderTable:
+    """Return the table of a folder's clips, with its subfolders as the classes or without any label."""
     with with_own_files(section) if section.in_place_of_videos else nullcontext():
-        table = table_from_folder(section.videos, by_content=with_classes, strict_splits=strict_splits)
+        table = table_from_folder(section.videos, by_content=with_classes)
     if with_classes:
         return table
     rows = tuple(replace(row, label="", split=TRAIN) for row in table.rows)

@@ -3,7 +3,6 @@
 from collections.abc import Collection
 
 from cocon.config.keys_read import clip_settings, mirror_settings, protocol_settings
-from cocon.datasets.frame_folders import example_folder, misses_colour, reading_of
 from cocon.datasets.manifest import TRAIN
 from cocon.datasets.own.unlabelled import has_report, uses_unlabelled
 from cocon.errors import ConfigError
@@ -97,9 +96,6 @@ def model_job(
     if sample:
         settings["sample"] = sample
     settings |= {name: changed_keys(section) for name, section in protocols.items()}
-    folder = example_folder([video.location for video in videos])
-    if folder and misses_colour(folder, reading_of(config.datasets[dataset])):
-        table_keys = [*table_keys, "series"]  # the shards of earlier releases do not note it
     if table := {key: dataset_keys[key] for key in table_keys if key in dataset_keys}:
         settings["table"] = table
     settings |= observed_settings(project, dataset)

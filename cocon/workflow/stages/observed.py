@@ -98,8 +98,7 @@ def observed_settings(project: Project, dataset: str) -> Document:
         if not section.model_may_use(name):
             keys["training_only"] = True
     settings = {"observed": observed, "untrimmed": section.form != CLIPS}
-    namings = project.lists.listing(dataset).namings
-    if namings and not section.pairs_by_words:
+    if namings := project.lists.listing(dataset).namings:
         settings["namings"] = {view: changed_keys(naming) for view, naming in namings.items()}
     return settings
 

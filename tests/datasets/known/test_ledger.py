@@ -1,19 +1,11 @@
-"""One file holds what runs know about the files of a data set, and takes over the two of earlier releases."""
+"""One file holds what runs know about the files of a data set."""
 
-import json
 from pathlib import Path
 
 import pytest
 
 from cocon.datasets.known.ledger import read_known_files, read_ledger, read_notes
 from tests.datasets.known.projects import OWN_TABLE, SmallProject
-
-
-def split_into_two_files(results: Path) -> None:
-    """Leave what 0.18.0 has written."""
-    stored = json.loads((results / "known_files.json").read_text())
-    (results / "known_files.json").write_text(json.dumps(stored["files"]))
-    (results / "fingerprints.json").write_text(json.dumps(stored["notes"]))
 
 
 def contents_of(results: Path) -> dict[str, bytes]:
@@ -29,24 +21,6 @@ def test_a_run_leaves_one_file_with_the_notes_and_the_uses(tmp_path: Path) -> No
     (known,) = (known for known in ledger.files.last if known.id == "walk/4")
     assert known.use.roles == ("test",)
     assert known.file.fingerprint == ledger.notes.videos[":walk/4"].fingerprint
-
-
-def test_the_files_of_an_earlier_release_stay_until_something_changes(tmp_path: Path) -> None:
-    project = SmallProject(tmp_path, OWN_TABLE)
-    results = tmp_path / "results/mine"
-    ledger = read_ledger(results / "known_files.json")
-    split_into_two_files(results)
-    before = contents_of(results)
-    assert read_ledger(results / "known_files.json") == ledger
-    project.run()
-    assert contents_of(results) == before
-
-    project.path(project.takes[0]).touch()
-    project.run()
-    assert list(contents_of(results)) == ["known_files.json"]
-    note = read_notes(results).videos[":run/0"]
-    assert note.time != note.original_time == ledger.notes.videos[":run/0"].original_time
-    assert len(read_known_files(project.section).last) == 10
 
 
 def test_the_uses_go_where_the_settings_say(tmp_path: Path) -> None:

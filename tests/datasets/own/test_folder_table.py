@@ -177,12 +177,6 @@ def test_a_test_folder_may_lie_among_the_classes(tmp_path: Path) -> None:
     ]
 
 
-def test_an_earlier_project_without_a_table_keeps_its_split(tmp_path: Path) -> None:
-    table_of(tmp_path, "test/x.mp4", *(f"train/{label}/{n}.mp4" for label in "ab" for n in "1234"))
-    videos = list_videos(section("folder", videos=tmp_path, legacy_folders=True))
-    assert [video.splits["1"] for video in videos] == ["", *["train"] * 8]
-
-
 @pytest.mark.parametrize(("spare_rare", "tested"), [(False, {10, 11, 12}), (True, {8, 11, 12})])
 def test_the_frequent_class_need_not_take_most_groups_of_a_rare_one(
     spare_rare: bool, tested: set[int]

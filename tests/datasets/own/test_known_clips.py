@@ -10,18 +10,17 @@ from cocon.files import read_json
 
 
 @pytest.mark.parametrize("new_table", [None, b"video,label\n"])
-def test_the_levels_keep_their_released_keys(tmp_path: Path, new_table: bytes | None) -> None:
+def test_the_levels_keep_their_stored_keys(tmp_path: Path, new_table: bytes | None) -> None:
     table = tmp_path / "videos.csv"
     table.touch()
-    known = KnownClips(FolderLevels(strict_splits=True), ())
+    known = KnownClips(FolderLevels(has_classes=True), ())
     write_known_clips(table, known, new_table)
     assert read_json(known_clips_file(table))["levels"] == {
         "outermost": [],
         "split_level": None,
         "only_held_out": False,
         "above_classes": [],
-        "has_classes": False,
+        "has_classes": True,
         "above_groups": [],
-        "legacy": True,
     }
     assert read_known_clips(table) == known

@@ -17,7 +17,6 @@ from cocon.datasets.inputs import videos_from
 from cocon.datasets.manifest import Video, read_manifest, write_manifest
 from cocon.datasets.own.folder_table import table_from_folder
 from cocon.datasets.own.ranges import overlapping
-from cocon.datasets.own.table_survey import notes_on_table
 from cocon.datasets.registry import list_videos
 from cocon.files import from_spreadsheet_cell, spreadsheet_cell
 from cocon.text.times import parse_time
@@ -74,9 +73,6 @@ def test_a_row_is_a_range(tmp_path: Path, columns: str, cells: str) -> None:
     write_manifest(tmp_path / "m.csv", [found])
     assert read_manifest(tmp_path / "m.csv") == [found]
     assert [each.span for each in videos_from([own.table])] == [found.span]
-    former = own.model_copy(update={"ranges": False})
-    assert [(each.id, each.span) for each in list_videos(former)] == [("a", None)]
-    assert "'ranges: true'" in next(notes_on_table(former, []))
 
 
 @pytest.mark.parametrize(
@@ -101,8 +97,8 @@ def test_a_wrong_row_is_named(tmp_path: Path, row: str, sentence: str) -> None:
 def test_nothing_vanishes_from_a_folder(tmp_path: Path) -> None:
     for name in ("a/1.mp4", "a/2.h264", "a/notes.txt", "b/c.1/1.jpg", "b/c.1/2.jpg", "b/3.mp4"):
         put(tmp_path / name, b"x")
-    for keys, ids in (({}, ["a/1", "a/2", "b/3", "b/c.1"]), ({"all_formats": False}, ["a/1", "b/3"])):
-        assert [each.id for each in list_videos(section("folder", videos=tmp_path, **keys))] == ids
+    videos = list_videos(section("folder", videos=tmp_path))
+    assert [each.id for each in videos] == ["a/1", "a/2", "b/3", "b/c.1"]
     assert "1 file is left out" in table_from_folder(tmp_path).describe(Path("t.csv"))
 
 

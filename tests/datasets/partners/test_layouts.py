@@ -1,4 +1,4 @@
-"""Data sets are read as they are downloaded, and earlier projects are told what was misread."""
+"""Data sets are read as they are downloaded."""
 
 from pathlib import Path
 
@@ -9,12 +9,9 @@ import pytest
 
 from cocon.cli import main
 from cocon.config import PROGRAM
-from cocon.config.compat.defaults import with_kept_defaults
-from cocon.config.compat.releases import keep_release
 from cocon.config.load import load_config
 from cocon.datasets.frame_folders import review_numbering
 from cocon.datasets.given_views import GivenViews
-from cocon.datasets.partners.compat.misread import first_misreading
 from cocon.datasets.partners.review import doubts_about_pairing, files_by_video
 from cocon.datasets.registry import listing_of
 from cocon.shards import ShardSet
@@ -136,7 +133,6 @@ def test_a_kinect_s_file_gives_colour_unless_depth_is_asked_for_or_was_trained_o
             assert len(next(decode(path))) == side
     listing = listing_of(dataset(observed=DEPTH))
     assert listing.second_videos["depth"] == {path: path}
-    assert "not the one in colour" in first_misreading(dataset(), listing)
 
 
 @pytest.mark.parametrize(
@@ -207,38 +203,6 @@ def test_a_range_begins_behind_dropped_pictures_and_a_time_lapse_keeps_its_rate(
         assert frame_times(photograph("lapse", np.arange(5)))[-1] == pytest.approx(5 / 25)
 
 
-def test_an_earlier_project_finds_no_further_partners_and_keeps_all_its_videos() -> None:
+def test_a_partner_is_found_by_its_folder() -> None:
     record("jump1.mp4 jump2.mp4 side_kick1.mp4", "jump1/imu.csv jump02/imu.csv side_kick1/imu.csv")
     assert len(files_by_video("imu", listing_of(dataset(observed=IMU)))) == 3
-    assert list(files_by_video("imu", listing_of(dataset(observed=IMU, legacy_pairing=True)))) == ["jump1"]
-    record("jump1_depth.mp4 jump2_ir.mp4")
-    assert "jump2_ir" in [
-        video.id for video in listing_of(dataset(observed=DEPTH, legacy_pairing=True)).videos
-    ]
-
-
-@pytest.mark.parametrize(
-    ("second_file", "end", "fault"),
-    [
-        ("ann/day1/2.csv", 2, ""),
-        ("ann/day1/2.csv", 1, "imu/ann/day1/1.csv was not aligned with its clip by time"),
-        ("ben/day1/2.csv", 2, "ann/day1/2 was paired with imu/ben/day1/2.csv, which does not show it"),
-    ],
-)
-def test_an_earlier_project_keeps_its_reading_and_is_told(second_file: str, end: int, fault: str) -> None:
-    record("ann/day1/1.mp4 ann/day1/2.mp4", f"ann/day1/1.csv {second_file}", end=end)
-    settings = dataset(observed=IMU, legacy_pairing=True)
-    listing = listing_of(settings)
-    assert [file.is_stretched for file in listing.observed["imu"].files.values()] == [True, True]
-    assert first_misreading(settings, listing) == fault
-
-
-def test_an_earlier_project_that_took_logs_for_a_sensor_keeps_them_and_is_told() -> None:
-    folder_with(Path(), "imu/a/1.png", "imu/a/2.png", "results/old/shards/imu.signal/00000.h5")
-    record("a.mp4 b.mp4 c.mp4", "a_timestamps.csv b_timestamps.csv c_timestamps.csv")
-    keep_release(Path("results/old"), "0.12.0")
-    config = load_config(PROGRAM / "config.yaml").model_copy(
-        update={"datasets": {"old": dataset(observed=IMU)}}
-    )
-    settings = with_kept_defaults(config).datasets["old"]
-    assert "has the logs in imu, and not its images" in first_misreading(settings, listing_of(settings))

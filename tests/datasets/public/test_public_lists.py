@@ -2,9 +2,7 @@ from pathlib import Path
 
 import pytest
 
-from cocon.config.compat.defaults import with_kept_defaults
-from cocon.config.compat.releases import keep_release
-from cocon.config.schema import Config, Kinetics400Dataset, Ucf101Dataset
+from cocon.config.schema import Kinetics400Dataset, Ucf101Dataset
 from cocon.datasets.findings import check_videos, find
 from cocon.datasets.manifest import Facts, Video, videos_of
 from cocon.datasets.registry import list_videos
@@ -214,11 +212,6 @@ def test_files_are_found_in_other_capitals(ucf: Ucf101Dataset, tmp_path: Path) -
     found = list_videos(ucf)
     assert [video.path for video in found] == files
     assert [(video.id, video.label) for video in found] == [(video.id, video.label) for video in listed]
-
-    # More videos would repeat the trainings of a finished project.
-    config = Config(results=tmp_path, datasets={"old": ucf}, recipes={ucf.recipe: {}})
-    keep_release(tmp_path / "old", "0.7.0")
-    assert list_videos(with_kept_defaults(config).datasets["old"]) == listed
 
 
 def test_a_class_without_videos_is_named(ucf: Ucf101Dataset, caplog: pytest.LogCaptureFixture) -> None:

@@ -24,7 +24,7 @@ SECONDS, RARE = 96, (20, 25)
 
 def finish(folder: Path, table: Path | None, **settings: object) -> list[Event]:
     """The results of a run on the recordings of ``folder``: in ``b``, something happens once."""
-    own = {"videos": folder / "rec", "table": table, "untrimmed": True, "ranges": True, **settings}
+    own = {"videos": folder / "rec", "table": table, "untrimmed": True, **settings}
     found = list_untrimmed(FolderDataset(kind="folder", recipe="small", shards=1, **own))
     write_manifest(folder / "results/manifest.csv", [*found.chunks, *found.ranges])
     write_manifest(folder / "results/pretraining.csv", found.stretches)
@@ -86,7 +86,7 @@ def test_without_labels_a_rare_event_is_among_the_suggestions(folder: Path) -> N
 def write_settings(folder: Path, **keys: object) -> None:
     """Write the settings by which ``folder/results`` belongs to the table ``labels.csv``."""
     section = {"kind": "folder", "recipe": "recordings", "shards": 1, "videos": "rec", "untrimmed": True}
-    section |= {"table": "labels.csv", "ranges": True, **keys}
+    section |= {"table": "labels.csv", **keys}
     (folder / "results.yaml").write_text(json.dumps({"results": ".", "datasets": {"results": section}}))
 
 

@@ -14,7 +14,6 @@ from cocon.errors import ConfigError, DatasetError
 from cocon.signals.finding import signal_files
 from cocon.signals.measures import Measures
 from cocon.timelines.annotations import NONE
-from cocon.timelines.compat.signals import misreading_notice
 from cocon.timelines.recordings.listing import list_untrimmed
 from cocon.timelines.recordings.observed_review import describe_view, doubts_about_view
 
@@ -137,9 +136,6 @@ def test_times_that_fit_in_two_ways_get_a_warning_and_can_be_overruled(caplog) -
     assert events(dataset()) == [(180, 240, "walk")]
     assert "'1:03:00' is read as a time of day" in caplog.text
     assert events(dataset(columns={"unit": "s"})) == [(3780, 3840, "walk")]
-    kept = dataset(legacy_signals=True)
-    assert events(kept) == [(3780, 3840, "walk")]
-    assert "seem to be times of day" in misreading_notice("acc", kept, list_untrimmed(kept))
 
 
 @pytest.mark.parametrize(
@@ -257,27 +253,7 @@ def test_a_later_h5_of_a_tracker_is_preferred_and_forms_that_differ_are_named() 
     for path in (csv, h5):
         write(str(path))
     os.utime(csv, (0, 0))
-    assert (signal_files(csv.parent), signal_files(csv.parent, prefers_corrected=False)) == ([h5], [csv])
+    assert signal_files(csv.parent) == [h5]
     write_sensor("acc", range(60))
     write("acc/a.txt", "time,x", "0,0.5", "1,0.5")
     assert "its .txt file differs, and is not read" in review(dataset())
-
-
-@pytest.mark.parametrize(
-    ("header", "clock", "fault"),
-    [
-        ("time", date, ""),
-        (
-            "Date,Time",
-            lambda s: date(60 * s, "%Y-%m-%d,%H:%M"),
-            "runs from 0 to 3600 s, not from 1320 to 1380 s",
-        ),
-        ("time,frame_cam1", lambda s: f"{s},{s}", "'frame_cam1' of acc/a.csv was used for training"),
-    ],
-)
-def test_a_project_of_the_last_release_keeps_its_reading_and_is_told_of_a_fault(header, clock, fault) -> None:
-    write_sensor("acc", range(60), clock, header)
-    settings = dataset(legacy_signals=True)
-    notice = misreading_notice("acc", settings, list_untrimmed(settings))
-    assert fault in notice
-    assert ("--new-defaults" in notice) == bool(fault)

@@ -147,13 +147,12 @@ def test_the_budget_takes_rare_events_first_and_pretrains_on_what_no_label_chang
     assert sum(end - start for start, end, _ in events(found, "long")) == 48 * stored
 
 
-@pytest.mark.parametrize(("by_rows", "enough"), [(False, True), (True, False)])
-def test_two_long_rows_do_not_take_the_whole_budget(by_rows: bool, enough: bool) -> None:
+def test_two_long_rows_do_not_take_the_whole_budget() -> None:
     Path("rec/long.mp4").touch()
     rows = ["long.mp4,0,1500,sleep", "long.mp4,1700,3200,sleep"]
     rows += [f"long.mp4,{start},{start + 1},peck" for start in range(3270, 3460, 48)]
-    found = listed(*rows, max_hours=0.25, budget_by_rows=by_rows)
-    assert (sum(label == "peck" for *_, label in events(found, "long")) == 4) == enough
+    found = listed(*rows, max_hours=0.25)
+    assert sum(label == "peck" for *_, label in events(found, "long")) == 4
 
 
 def test_a_path_of_another_computer_is_found_by_its_name() -> None:

@@ -60,14 +60,10 @@ def test_another_rate_extracts_again():
     assert reasons(project_with()) == ["extraction.reading of video.rate 30.0 → None"]
 
 
-def test_an_earlier_project_keeps_its_reading_and_is_told(caplog):
-    keep_release(Path("results/clips"), "0.11.0")
-    options = reading_options(project_with(), "clips")
-    assert options == {"frame_rate": None, "timestamps": False, "series": "first", "grey_levels": []}
-    assert "like 'depth_0.png', as when the project began; `series: null`" in caplog.text
+def test_an_assumed_rate_is_named(caplog):
+    options = reading_options(project_with(grey_levels="each"), "clips")
+    assert options == {"frame_rate": None, "timestamps": False, "series": None, "grey_levels": []}
     assert "25 frames per second" in caplog.text
-    assert "no common scale" in caplog.text
-    assert reading_options(project_with(series=None), "clips")["series"] is None
 
 
 def test_events_in_frames_follow_the_rate():

@@ -4,9 +4,11 @@ From 0.13.0 to 0.18.0, the notes on the videos were in ``fingerprints.json``. Fr
 ``known_files.json`` held only the files. Before that, the files can only be recovered from the results.
 """
 
+import os
 from collections import Counter, defaultdict
 from collections.abc import Mapping
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
 from cocon.config.schema import FolderDataset
@@ -28,11 +30,29 @@ def has_notes(results: Path) -> bool:
     return (results / _NOTES).is_file()
 
 
-def read_notes(results: Path) -> VideoNotes:
+def read_former_ledger(path: Path) -> tuple[VideoNotes, KnownFiles | None]:
+    """Return the notes and the files, given the path of a ledger that is not of today's format."""
+    notes = _read_notes(path.parent)
+    files = _read_files(path)
+    return _without_videos_that_have_left(notes, files) if files else notes, files
+
+
+def _read_notes(results: Path) -> VideoNotes:
     """Read the separate file of notes. They are empty if it is missing or damaged."""
     with suppress(*UNREADABLE_JSON):
         return VideoNotes.from_json(read_json(results / _NOTES))
     return VideoNotes()
+
+
+def _without_videos_that_have_left(notes: VideoNotes, files: KnownFiles) -> VideoNotes:
+    """Count the videos that have left as former ones. 0.15.0 kept them among those of the last run."""
+    if not notes.place:
+        return notes
+    names = {known.file.video for known in files.gone} - {known.file.video for known in files.last}
+    paths = {os.path.normpath(os.path.join(notes.place[-1], name)) for name in names}
+    left = {key: note for key, note in notes.videos.items() if note.path in paths}
+    stayed = {key: note for key, note in notes.videos.items() if key not in left}
+    return replace(notes, videos=stayed, former={**notes.former, **left})
 
 
 def remove_notes(results: Path) -> None:
@@ -40,7 +60,7 @@ def remove_notes(results: Path) -> None:
     (results / _NOTES).unlink(missing_ok=True)
 
 
-def read_files(path: Path) -> KnownFiles | None:
+def _read_files(path: Path) -> KnownFiles | None:
     """Read a ``known_files.json`` that holds only the files; None if it is missing, damaged or a ledger."""
     with suppress(*UNREADABLE_JSON):
         stored = read_json(path)
