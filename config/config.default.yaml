@@ -193,7 +193,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # sets it
     use_unlabelled: false
     # each run updates the table that cocon run FOLDER has written with the clips that were added, moved or deleted, and
-    # keeps your edits; --follow-folders sets it for an earlier project
+    # keeps your edits; --follow-folders sets it
     follow_folders: false
     # where runs record the files of a dataset with use_unlabelled or untrimmed, so that moved ones keep their paired
     # files and splits; null: known_files.json among its results [path or null]

@@ -4,7 +4,7 @@ Up to 0.19.0 they were ``[roles, literal, region, corrects_skeletons]``. A proje
 0.14.0 lacks the last, and the results of 0.9.0 have no options at all.
 """
 
-from collections.abc import Mapping
+from collections.abc import Sequence
 from typing import Any
 
 from cocon.signals.options import ReadOptions
@@ -18,14 +18,9 @@ def upgraded_options(stored: Any) -> Any:
     return stored
 
 
-def had_former_reader(measures: Mapping[str, Any]) -> bool:
-    """Return whether stored measures are of files that were read as by a release before 0.14.0."""
-    match measures.get("options"):
-        case None:
-            return True
-        case [_, bool(), *_] as options:
-            return options[1] or len(options) < 4
-    return False
+def had_former_skeletons(stored: Sequence[Any] | None) -> bool:
+    """Return whether stored options are those of a project that read skeletons as 0.13.0 did."""
+    return stored is None or (isinstance(stored[1], bool) and len(stored) < 4)
 
 
 def options_in_keys(options: ReadOptions) -> list[object]:

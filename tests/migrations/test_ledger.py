@@ -45,5 +45,5 @@ def test_a_clip_that_had_left_does_not_stand_in_on_another_machine(tmp_path: Pat
     split_into_two_files(results)
     videos = project.section.videos
     shutil.rmtree(videos)
-    (files,) = stand_ins_of(project.section, results).files_by_folder.values()
+    files = stand_ins_of(project.section, results).files_by_folder[str(videos)]
     assert files == {str(videos / known["file"]["video"]) for known in stayed}
