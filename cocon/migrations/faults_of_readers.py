@@ -24,7 +24,7 @@ from cocon.datasets.precomputed import sampled_placements, with_precomputed
 from cocon.errors import CoConError, DatasetError, ShardError
 from cocon.migrations.correction import Correction, StoredResult, number
 from cocon.migrations.readers_listing import project_of
-from cocon.migrations.signals import had_former_skeletons
+from cocon.migrations.signals import has_furniture, has_unjoined_hands
 from cocon.registry.forms import CLIPS
 from cocon.registry.views import view_named
 from cocon.shards import Shard
@@ -113,12 +113,8 @@ def _has_misread_skeletons(result: StoredResult) -> bool:
 
 
 def _has_learned_misread_skeletons(model: Mapping[str, Any]) -> bool:
-    for parameters in model.get("extraction", {}).values():
-        points = {point for _, point in parameters.get("layout", {}).get("columns", ())}
-        has_skeletons = "spine_shoulder" in points or {"pose_0", "left_hand_0"} <= points
-        if has_skeletons and had_former_skeletons(parameters.get("options")):
-            return True
-    return False
+    by_view = model.get("extraction", {})
+    return any(has_furniture(parameters) or has_unjoined_hands(parameters) for parameters in by_view.values())
 
 
 def _has_misread_signals(result: StoredResult) -> bool:

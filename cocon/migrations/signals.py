@@ -4,7 +4,7 @@ Up to 0.19.0 they were ``[roles, literal, region, corrects_skeletons]``. A proje
 0.14.0 lacks the last, and the results of 0.9.0 have no options at all.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping
 from typing import Any
 
 from cocon.signals.options import ReadOptions
@@ -18,9 +18,22 @@ def upgraded_options(stored: Any) -> Any:
     return stored
 
 
-def had_former_skeletons(stored: Sequence[Any] | None) -> bool:
-    """Return whether stored options are those of a project that read skeletons as 0.13.0 did."""
-    return stored is None or (isinstance(stored[1], bool) and len(stored) < 4)
+def has_furniture(parameters: Mapping[str, Any]) -> bool:
+    """Return whether the stored parameters of a view are those of NTU RGB+D, read with its furniture."""
+    return "spine_shoulder" in _points_of_former_reader(parameters)
+
+
+def has_unjoined_hands(parameters: Mapping[str, Any]) -> bool:
+    """Return whether they are those of MediaPipe's pose and hands, each with a depth of its own."""
+    return {"pose_0", "left_hand_0"} <= _points_of_former_reader(parameters)
+
+
+def _points_of_former_reader(parameters: Mapping[str, Any]) -> set[str]:
+    """Return the names of a view's points if its skeletons were read as by 0.13.0, and else none."""
+    match parameters:
+        case {"options": [_, bool()] | [_, bool(), _], "layout": {"columns": [*columns]}}:
+            return {point for _, point in columns}
+    return set()
 
 
 def options_in_keys(options: ReadOptions) -> list[object]:
