@@ -217,7 +217,7 @@ def _has_other_pictures(result: StoredResult) -> bool:
 
 def _first_series(folder: Path) -> list[str]:
     """Return the names of the pictures that 0.11.0 took, which told neither cameras nor types apart."""
-    series = defaultdict(list)
+    series: dict[str, list[str]] = defaultdict(list)
     for pattern, names in series_in(folder).items():
         series[pattern.partition("/")[0]] += names
     patterns = [pattern for pattern, names in series.items() if len(names) > 1]

@@ -35,7 +35,7 @@ def upgraded_record(result: StoredResult) -> dict[str, Any]:
         return {}
     project = project_of(result.config)
     split = result.made_with.get("split", "")
-    successors = {}
+    successors: dict[str, str] = {}
     for dataset in {result.dataset, result.config.trained_on(result.dataset)}:
         successors |= _successors(project, dataset, split)
 
@@ -58,7 +58,7 @@ def _successors(project: Project, dataset: str, split: str) -> dict[str, str]:
     """Return today's fingerprint by the former one, for each view and each choice of its files."""
     section = project.config.datasets[dataset]
     listing = replace(project.lists.listing(dataset), pretrained=project.lists.pretrained(dataset))
-    successors = {}
+    successors: dict[str, str] = {}
     for view in project.config.stored_signals_of(dataset):
         files, layout = listing.observed[view.removesuffix(SIGNAL)]
         for chosen in {"", split, section.pretrained_on(section.first_split)}:
