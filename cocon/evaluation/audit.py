@@ -7,6 +7,7 @@ from cocon.errors import DatasetError
 from cocon.evaluation.metrics import Fraction
 from cocon.files import write_json
 from cocon.files.checked import as_type, read_object, reading
+from cocon.migrations.evaluations import upgraded_audit
 
 MOST_SCENES = 10_000
 """Scenes are compared among a random sample of this many videos: the time grows with the square."""
@@ -57,15 +58,12 @@ class CurvePoint:
     Attributes:
         per_class: the maximum number of labelled videos per class.
         videos: the total number of labelled videos.
-        accuracy: the mean accuracy per class. On unlabelled videos it is the agreement with a fit on all
-            labels.
-        on: where it was measured: ``folds`` of the training videos, ``test`` or ``unlabelled`` videos.
+        accuracy: the mean accuracy per class, on folds of the training videos.
     """
 
     per_class: int
     videos: int
     accuracy: Fraction
-    on: str = "folds"
 
 
 @dataclass(frozen=True)
@@ -111,4 +109,4 @@ def read_audit(path: Path) -> Audit:
     """
     hint = "delete it and run `cocon audit` again"
     with reading(path, "file of an audit", DatasetError, missing="run `cocon audit` first", damaged=hint):
-        return as_type(Audit, read_object(path))
+        return as_type(Audit, upgraded_audit(read_object(path)))

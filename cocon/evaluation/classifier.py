@@ -6,7 +6,7 @@ The files are like those of the encoders of :mod:`cocon.training.network_file`.
 import json
 import logging
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Literal
 
@@ -25,6 +25,7 @@ from cocon.evaluation.ensemble import mean_of_views, view_weights
 from cocon.evaluation.metrics import Task
 from cocon.features.clips.encode import apply_to_windows, usable_videos
 from cocon.files.checked import as_type, check_finite, reading
+from cocon.migrations.evaluations import shard_parameters
 from cocon.models.classifier import Classifier
 from cocon.models.network import build_network
 from cocon.registry.views import view_named
@@ -47,7 +48,7 @@ class ClassifierInfo:
         head: which features of the network are read.
         network: architecture of the network below.
         clip: the clips that it was trained on.
-        extraction: the parameters of its training shards; empty if the file lacks them.
+        extraction: the parameters of its training shards; empty if they are unknown.
         followed: the same of the view that its crops follow, if there is one.
         geometric: whether its protocol joins views by their geometric mean.
         mirror: whether it was trained on mirror images too.
@@ -88,6 +89,10 @@ def load_classifier(path: Path, view: str) -> tuple[Classifier, ClassifierInfo]:
         info = as_type(ClassifierInfo, document | {"network": network, "clip": clip})
         if info.task.view != view or not 0 < len(info.classes) == len(set(info.classes)):
             raise ValueError("its metadata are inconsistent")
+    if not info.extraction:
+        info = replace(info, extraction=shard_parameters(path, info.task.dataset, view))
+    if info.clip.follows and not info.followed:
+        info = replace(info, followed=shard_parameters(path, info.task.dataset, info.clip.follows))
 
     def build() -> Classifier:
         untrained = build_network(view, network)
@@ -255,26 +260,10 @@ def predict(
     return rows
 
 
-def training_extraction(path: Path, info: ClassifierInfo, view: str) -> dict[str, Any]:
-    """Return the parameters of a classifier's training shards, or nothing if they are unknown.
-
-    Args:
-        path: the file of the classifier.
-        info: its metadata.
-        view: its own view, or the one that its crops follow.
-    """
-    if recorded := (info.extraction if view == info.task.view else info.followed):
-        return recorded
-    # An older file; the training shards may still be in its project.
-    projects = [folder for folder in path.resolve().parents[:6] if folder.name == info.task.dataset]
-    files = [shard for folder in projects for shard in sorted(folder.glob(f"shards/{view}/[0-9]*.h5"))]
-    return ShardSet(files[:1]).shards[0].parameters if files else {}
-
-
 def check_extraction(path: Path, info: ClassifierInfo, shards: ShardSet) -> None:
     """Refuse shards that were extracted with other settings than the classifier's training shards."""
     view = info.task.view
-    expected = training_extraction(path, info, view)
+    expected = info.extraction
     if not expected:
         log.warning("%s does not record how its training shards were extracted: use the same settings", path)
         return

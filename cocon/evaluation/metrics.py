@@ -72,8 +72,7 @@ class Result:
         top1_without_same_scene: the accuracy without these.
         tradeoffs: the accuracy and cost of each classifier in :data:`TRADEOFFS`, if views were chosen by
             their cost. The other figures are then those of the model's default classifier.
-        groups: the number of groups that ``ci95`` rests on; None in rows of releases before 0.14, whose
-            intervals of clips counted all videos as independent.
+        groups: the number of groups that ``ci95`` rests on; None if it counts all videos as independent.
         all_splits: in a summary of several splits or seeds, the interval of the mean of this cell's rows.
     """
 

@@ -95,7 +95,7 @@ class MultiLabelResult:
         metrics: those of the model's encoders.
         weights: the share of each view in the first split.
         untrained_map: the mAP with untrained encoders in their place, if it was measured.
-        thresholds: that of each label in the tests, averaged over the splits; empty before release 0.19.0.
+        thresholds: that of each label in the tests, averaged over the splits; empty if they are unknown.
     """
 
     metrics: MultiLabelMetrics

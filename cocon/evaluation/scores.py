@@ -206,7 +206,7 @@ def read_scores(path: Path, *needed: str) -> dict[str, np.ndarray]:
 def groups_of(scores: Mapping[str, np.ndarray], known: Mapping[str, str]) -> dict[str, str]:
     """Return the group of each test video, or "", given the result of `read_scores`.
 
-    The ``known`` groups of a manifest come first. Releases before 0.14 stored no groups of clips.
+    The ``known`` groups of a manifest come first, and a file of scores may have none.
     """
     ids = scores["ids"].tolist()
     stored = scores["groups"].tolist() if "groups" in scores else [""] * len(ids)

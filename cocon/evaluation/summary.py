@@ -32,6 +32,7 @@ from cocon.evaluation.pretraining_gain import Gains, gain_sentence
 from cocon.evaluation.scores import groups_of, hits_in, read_scores
 from cocon.files import write_csv, write_json
 from cocon.files.checked import as_type, read_object, reading
+from cocon.migrations.evaluations import upgraded_summary
 from cocon.registry.encoders import ENCODERS
 from cocon.registry.pretrainings import RANDOM
 from cocon.registry.published_models import published_model
@@ -40,8 +41,6 @@ _HINT_IF_MISSING = "run the evaluation first"
 _HINT_IF_DAMAGED = "pass a .json file that CoCon wrote; if it is one, delete it and run the evaluation again"
 _IDENTITY = ["dataset", "pretraining", "view", "protocol", "split"]
 _FIGURES = ["top1", "ci95_low", "ci95_high", "coverage", "n", "chance", "seed"]
-#: Stored notes with this text are not shown, because the tables have the weights of the views.
-_VIEWS_OF_ENSEMBLE = ": the ensemble is of "
 
 
 @dataclass(frozen=True)
@@ -148,7 +147,7 @@ class Summary:
             warnings += headline.warnings()
         if self.setting and self.setting.other_classes and self.published:
             warnings.append(self.setting.note_on_classes)
-        warnings += [note for note in self.notes if _VIEWS_OF_ENSEMBLE not in note]
+        warnings += self.notes
         facts = self.facts_on(headline)
         return [warning for warning in warnings if without_advice(warning) not in facts]
 
@@ -334,7 +333,7 @@ def read_summary(path: Path) -> Summary:
         DatasetError: The file is missing, no summary, or has a setting that this version does not support.
     """
     with reading(path, "summary", DatasetError, missing=_HINT_IF_MISSING, damaged=_HINT_IF_DAMAGED):
-        document = read_object(path)
+        document = upgraded_summary(read_object(path))
         return as_type(Summary, document | {"results": [Result.from_row(row) for row in document["rows"]]})
 
 

@@ -9,7 +9,6 @@ from cocon.errors import CheckpointError
 from cocon.evaluation.classifier import (
     ClassifierInfo,
     load_classifiers,
-    training_extraction,
 )
 from cocon.evaluation.ensemble import mean_of_views, view_weights
 from cocon.inference.labeller import Labeller
@@ -62,7 +61,7 @@ def _extraction(files: Mapping[str, Path], infos: Mapping[str, ClassifierInfo]) 
     for view, info in infos.items():
         is_followed_only = info.clip.follows and info.clip.follows not in infos
         for stored in [view, info.clip.follows] if is_followed_only else [view]:
-            extraction[stored] = training_extraction(files[view], info, stored)
+            extraction[stored] = info.extraction if stored == view else info.followed
             if not extraction[stored]:
                 raise CheckpointError(
                     f"{files[view]} does not record how the view {stored} was extracted",

@@ -107,7 +107,7 @@ class Novelty:
         return self.distances(x) > self.limit
 
     def arrays(self) -> dict[str, np.ndarray]:
-        """Return named arrays, which are stored beside the classifier's. Earlier releases ignore them."""
+        """Return named arrays, which are stored beside the classifier's."""
         arrays = {_LIMIT_KEY: np.array([self.limit])}
         for view, scaler in self.scalers.items():
             arrays[f"{view}.novelty"] = np.array([scaler.mean_D, scaler.scale_D], np.float32)

@@ -15,8 +15,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     for issue in audit.label_issues[:_PICTURED]:
         with missing.on_failure(f"The video {issue.video} cannot be shown"):
             films[issue.video] = inputs.filmstrip(issue.video)
-    # Earlier releases stored other curves beside unlabelled videos, which lacked the model's self-training.
-    curve = [point for point in audit.learning_curve if point.on == "folds"]
+    curve = audit.learning_curve
     if curve and inputs.summary.protocol:  # the model is fine-tuned, and no ridge regression
         curve = []
     return {

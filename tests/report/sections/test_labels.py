@@ -4,6 +4,7 @@ from pathlib import Path
 import pytest
 
 from cocon.evaluation.audit import Audit, CurvePoint, write_audit
+from cocon.files import read_json, write_json
 from cocon.report.inputs import Inputs
 from cocon.report.sections import labels
 from tests.report.page import shown
@@ -16,8 +17,13 @@ from tests.report.page import shown
 def test_only_a_curve_of_the_models_classifier_is_shown(
     inputs: Inputs, tmp_path: Path, measured_on: str, protocol: str, is_shown: bool
 ) -> None:
-    curve = [CurvePoint(50, 100, 0.6, measured_on), CurvePoint(100, 200, 0.7, measured_on)]
-    write_audit(Audit({}, learning_curve=curve, training_videos=(250, 250)), tmp_path / "audit.json")
+    curve = [CurvePoint(50, 100, 0.6), CurvePoint(100, 200, 0.7)]
+    path = tmp_path / "audit.json"
+    write_audit(Audit({}, learning_curve=curve, training_videos=(250, 250)), path)
+    stored = read_json(path)
+    for point in stored["learning_curve"]:
+        point["on"] = measured_on  # as earlier releases have stored it
+    write_json(path, stored)
     inputs.summary = replace(inputs.summary, protocol=protocol)
     inputs.results = tmp_path
     assert bool(shown(labels, inputs).texts(".advice")) == is_shown

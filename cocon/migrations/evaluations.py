@@ -1,0 +1,37 @@
+"""Upgrades summaries, audits and the metadata of fine-tuned classifiers."""
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from cocon.shards import ShardSet
+
+#: Such notes once named the views of an ensemble. The tables have their weights.
+_VIEWS_OF_ENSEMBLE = ": the ensemble is of "
+
+
+def upgraded_summary(stored: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the content of a ``summary.json`` without the notes that are no warnings."""
+    notes = [note for note in stored.get("notes", ()) if _VIEWS_OF_ENSEMBLE not in note]
+    return {**stored, "notes": notes}
+
+
+def upgraded_audit(stored: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the content of an ``audit.json`` with a learning curve only if that is of training folds.
+
+    Curves of test videos and of unlabelled ones lacked the model's self-training.
+    """
+    curve = stored.get("learning_curve", ())
+    if all("on" not in point or point["on"] == "folds" for point in curve):
+        return dict(stored)
+    return {**stored, "learning_curve": []}
+
+
+def shard_parameters(classifier: Path, dataset: str, view: str) -> dict[str, Any]:
+    """Return how a view was extracted, for a classifier that does not say it; nothing if that is unknown.
+
+    Its training shards may still be in the project that it lies in.
+    """
+    projects = [folder for folder in classifier.resolve().parents[:6] if folder.name == dataset]
+    files = [shard for folder in projects for shard in sorted(folder.glob(f"shards/{view}/[0-9]*.h5"))]
+    return ShardSet(files[:1]).shards[0].parameters if files else {}
