@@ -211,7 +211,7 @@ def _why_pip_failed(printed: str, index: str) -> Cause:
                 os.strerror(number), "free some space, or set TMPDIR and COCON_CACHE to another disk"
             )
     lines = printed.strip().splitlines() or ["pip gave no reason"]
-    return cause_of(printed, index, variable="PIP_CERT") or Cause(lines[-1], "connect to a package index")
+    return cause_of(printed, index) or Cause(lines[-1], "connect to a package index")
 
 
 def _python_with_pip(scratch: Path) -> str:
@@ -272,7 +272,7 @@ def _download_from_publisher(asset: Asset, path: Path) -> bool:
 
 
 def _asset_folder(name: str) -> Path:
-    # The key changes with the pinned content, so an update never finds an older version's files.
+    # The name changes with the pinned content, so files of another pin are never found.
     return cache_folder() / f"{name}-{fingerprint([ASSETS[name].wheel.sha256, ASSETS[name].members])[:8]}"
 
 

@@ -1,6 +1,7 @@
 """Downloads pinned files; resumes broken connections and verifies size and hash.
 
-Downloaded bytes are never overwritten. A response must repeat the last of them before anything is appended.
+It needs only the standard library, so it works in the smallest installation and in a backend's environment.
+The hub's client is not used for the archives that lie there, since it starts again from zero after a stop.
 """
 
 import logging
@@ -16,8 +17,7 @@ from concurrent.futures import Future, wait
 from dataclasses import dataclass
 from http.client import HTTPException, HTTPResponse
 from pathlib import Path
-from typing import Any, NamedTuple
-from urllib.parse import urlsplit
+from typing import NamedTuple
 
 from cocon.errors import AssetError
 from cocon.files import full_disk_named, no_room, sha256_of
@@ -39,20 +39,12 @@ OVERLAP = 256
 _BLOCK_BYTES = 1 << 20
 _AGENT = {"User-Agent": f"cocon/{__version__}"}
 _HUB = "https://huggingface.co"
-_RANGE = re.compile(r"bytes[ =](\d+)-(\d+)/(?:(\d+)|\*)", re.I)
+_RANGE = re.compile(r"bytes[ =](\d+)-(\d+)/(\d+)?", re.I)
 _WEB_PAGE = re.compile(rb"\s*<(!doctype html|html)", re.I)
 
 
 class RefusedError(AssetError):
     """The server does not have the file, or is not trusted: a retry would not help."""
-
-
-class _OtherFileError(RefusedError):
-    """The server's bytes do not fit the partial download or the pin. Either side may be the wrong one."""
-
-
-class _UnreachableError(AssetError):
-    """The host did not answer at all."""
 
 
 @dataclass(frozen=True)
@@ -96,20 +88,14 @@ def bytes_in(partial: Path) -> int:
 def is_offered(url: str) -> bool:
     """Return whether the server begins to send the file within :data:`PATIENCE` seconds."""
     try:
-        _open(url, 0, PATIENCE, _Redirects()).close()
+        _open(url, 0, PATIENCE).close()
     except (OSError, HTTPException):
         return False
     return True
 
 
 def download(urls: Sequence[str], path: Path, pin: Pin) -> str:
-    """Download a file from the first URL that has it, and return that URL. See :func:`download_any`.
-
-    Args:
-        urls: mirrors of the file, the preferred one first.
-        path: where to save it.
-        pin: its expected size and hash.
-    """
+    """Download a file from the first mirror that has it, and return that URL. See :func:`download_any`."""
     return download_any([Offer(url, path, pin) for url in urls]).url
 
 
@@ -133,10 +119,8 @@ def download_any(offers: Sequence[Offer]) -> Offer:
     faults: dict[Offer, AssetError] = {}
     rounds = (False, True) if len(offers) > 1 else (True,)
     for patient in rounds:
-        unreachable = set()
         for offer in offers:
-            host = urlsplit(offer.url)[:2]
-            if host in unreachable or isinstance(faults.get(offer), RefusedError):
+            if isinstance(faults.get(offer), RefusedError):
                 continue
             log.info("getting %s", offer.url)
             try:
@@ -144,12 +128,9 @@ def download_any(offers: Sequence[Offer]) -> Offer:
             except AssetError as error:
                 log.info("%s", error.message)
                 faults[offer] = error
-                if isinstance(error, _UnreachableError):
-                    unreachable.add(host)
                 continue
             for alternative in offers:
-                for partial in _partial_paths(alternative.path):
-                    partial.unlink(missing_ok=True)
+                partial_path(alternative.path).unlink(missing_ok=True)
             return offer
     names = " or ".join(dict.fromkeys(offer.path.name for offer in offers))
     reasons = [fault.message for fault in faults.values()]
@@ -169,162 +150,98 @@ def _apply_hf_endpoint(url: str) -> str:
     return endpoint + url.removeprefix(_HUB)
 
 
-def _partial_paths(path: Path) -> tuple[Path, Path]:
-    """Return the usual path of a partial download, and a second one for bytes that contradict it."""
-    return partial_path(path), path.with_name(f"{path.name}.other.part")
-
-
 def _download_offer(offer: Offer, patient: bool) -> None:
-    """Download one offer. If it does not continue the partial file, start again in a second file."""
-    offer.path.parent.mkdir(parents=True, exist_ok=True)
-    first, second = _partial_paths(offer.path)
-    try:
-        return _finish_download(offer, first, patient)
-    except _OtherFileError:
-        if not (first.exists() and offer.pin.sha256):  # only a hash can tell which of the two is right
-            raise
-    try:
-        return _finish_download(offer, second, patient=True)
-    except _OtherFileError:
-        second.unlink(missing_ok=True)
-        raise
-
-
-def _finish_download(offer: Offer, partial: Path, patient: bool) -> None:
-    """Fetch the missing bytes, verify the file and rename it. If it is wrong, drop the new bytes."""
-    initial_size = bytes_in(partial)
+    """Fetch the missing bytes of a file, verify it and rename it. A wrong file is deleted."""
+    partial = partial_path(offer.path)
+    partial.parent.mkdir(parents=True, exist_ok=True)
     failures = 0
-    while True:
+    is_complete = False
+    while not is_complete:
         size_before = bytes_in(partial)
         try:
-            fetch_rest(offer.url, partial, offer.pin.size, None if patient else PATIENCE)
-            break
-        except RefusedError:
-            raise
-        except AssetError as error:
+            is_complete = _fetch_more(offer, partial, None if patient else PATIENCE)
+        except (OSError, HTTPException) as error:
+            if no_room(error):
+                raise
             if bytes_in(partial) > size_before:
                 patient = True
                 failures = 0
             failures += 1
-            if not patient or failures >= ATTEMPTS:
-                raise
-            log.warning("%s; trying again", error.message)
+            fault = _as_asset_error(error, offer.url, partial)
+            if isinstance(fault, RefusedError) or not patient or failures >= ATTEMPTS:
+                raise fault from error
+            log.warning("%s; trying again", fault.message)
             time.sleep(PAUSE * 2 ** (failures - 1))
-    if fault := offer.pin.fault(partial):
-        if initial_size:
-            os.truncate(partial, initial_size)
-        else:
-            partial.unlink()
-        raise _OtherFileError(f"{offer.url} is not the pinned file: {fault}")
+    if difference := offer.pin.fault(partial):
+        partial.unlink()
+        raise RefusedError(f"{offer.url} is not the pinned file: {difference}")
     partial.replace(offer.path)
 
 
-def fetch_rest(url: str, partial: Path, size: int = 0, patience: float | None = None) -> None:
-    """Append the bytes of ``url`` that ``partial`` lacks, in one attempt.
+def _fetch_more(offer: Offer, partial: Path, patience: float | None) -> bool:
+    """Append the new bytes of one response to ``partial``, and return whether the file is complete.
 
-    A server that cannot resume sends the file from its start, which is compared with what is there. One
-    that sends only a part of the range (RFC 9110, 15.3.7) is asked for the next.
-
-    Args:
-        url: the address of the file.
-        partial: the file with the bytes of earlier attempts. It need not exist.
-        size: the expected size in bytes, or 0 if unknown. A file of another size is refused unread.
-        patience: seconds to wait for a response. With None, wait :data:`TIMEOUT` for each IP address.
+    The response must first repeat the last bytes that are there, or all if the server cannot resume.
 
     Raises:
-        RefusedError: the server sends something else, or has a bad certificate; ``partial`` is unchanged.
-        AssetError: it cannot be reached, or the connection broke; what came is kept.
-        OSError: the disk is full; what came is kept.
+        RefusedError: the server sends something else; ``partial`` is unchanged.
     """
-    is_complete = False
-    redirects = _Redirects()
-    try:
-        while not is_complete:
-            start = max(0, bytes_in(partial) - OVERLAP)
-            with _open(url, start, patience, redirects) as response:
-                is_complete = _append(response, url, partial, start, size)
-    except (OSError, HTTPException) as error:
-        if no_room(error):
-            raise
-        raise _as_asset_error(error, url, partial, redirects.last_url or url) from error
-
-
-def _append(response: HTTPResponse, url: str, partial: Path, requested_start: int, size: int) -> bool:
-    """Append the new bytes of a response to ``partial``, and return whether the file is complete."""
+    url, _, pin = offer
     old_size = bytes_in(partial)
-    start, end, total = _byte_range(response, requested_start)
-    log.debug("%s: status %s, bytes %d to %d of %d", url, response.status, start, end, total)
-    if not start and _WEB_PAGE.match(response.peek(100)):
-        redirect = f" ({response.url})" if response.url != url else ""
-        raise RefusedError(
-            f"{url} sent a web page{redirect}, not the file",
-            "open the address in a browser: the network may ask for a login, or the file may have moved",
-        )
-    if size and total not in (0, size):
-        raise RefusedError(f"{url} has {total:,} bytes, not {size:,}")
-    if start > requested_start:
-        raise RefusedError(f"{url} sent its bytes from {start:,} on, not from {requested_start:,}")
-    total = total or size
-    if 0 < total < old_size or not _matches_partial(response, partial, start):
-        raise _mismatch_error(url, partial)
-    with full_disk_named(partial), partial.open("ab") as sink:
-        while block := response.read1(
-            _BLOCK_BYTES
-        ):  # read() would drop what it has when the connection stalls
-            sink.write(block)
-            sink.flush()
-        os.fsync(sink.fileno())
+    wanted_start = max(0, old_size - OVERLAP)
+    with _open(url, wanted_start, patience) as response:
+        start, end, total = _byte_range(response, wanted_start)
+        if not start and _WEB_PAGE.match(response.peek(100)):
+            raise RefusedError(
+                f"{url} sent a web page, not the file",
+                "open the address in a browser: the network may ask for a login, or the file may have moved",
+            )
+        if pin.size and total not in (0, pin.size):
+            raise RefusedError(f"{url} has {total:,} bytes, not {pin.size:,}")
+        total = total or pin.size
+        if start > wanted_start or 0 < total < old_size or not _matches_partial(response, partial, start):
+            raise _mismatch_error(url, partial)
+        with full_disk_named(partial), partial.open("ab") as sink:
+            while block := response.read1(_BLOCK_BYTES):  # read() would drop what it has at a stall
+                sink.write(block)
+                sink.flush()
+            os.fsync(sink.fileno())
     new_size = bytes_in(partial)
-    if new_size < (end or total) or old_size == new_size < total:
-        raise AssetError(f"the connection broke after {new_size} of {total or end} bytes of {url}")
+    if new_size < end or old_size == new_size < total:
+        raise ConnectionError(f"the connection broke after {new_size:,} bytes")
     if total:
         return new_size >= total
-    # If the size is unknown, only a partial response without new bytes shows that the end is reached.
+    # A range may come in parts. If the size is unknown, only a part without new bytes shows the end.
     return response.status != 206 or new_size == old_size
 
 
-def _byte_range(response: HTTPResponse, requested_start: int) -> tuple[int, int, int]:
+def _byte_range(response: HTTPResponse, wanted_start: int) -> tuple[int, int, int]:
     """Return the start and end of a response within the file, and the file's size. 0 means unknown."""
-    match = _RANGE.fullmatch(response.headers.get("Content-Range", "").strip())
+    match = _RANGE.match(response.headers.get("Content-Range", "").strip())
     if response.status == 206 and match:
         return int(match[1]), int(match[2]) + 1, int(match[3] or 0)
-    start = requested_start if response.status == 206 else 0
+    start = wanted_start if response.status == 206 else 0
     length = response.headers.get("Content-Length", "")
     end = start + int(length) if length.isdecimal() else 0
     return start, end, end
 
 
-class _Redirects(urllib.request.HTTPRedirectHandler):
-    """Remembers where a request was sent last, which the errors of urllib do not tell."""
-
-    last_url = ""
-
-    def redirect_request(self, *arguments: Any, **options: Any) -> urllib.request.Request | None:
-        request = super().redirect_request(*arguments, **options)
-        if request:
-            self.last_url = request.full_url
-        return request
-
-
-def _open(url: str, start: int, patience: float | None, redirects: _Redirects) -> HTTPResponse:
+def _open(url: str, start: int, patience: float | None) -> HTTPResponse:
     """Request the bytes from ``start`` on, and wait at most ``patience`` seconds for the response."""
-    headers = dict(_AGENT)
+    request = urllib.request.Request(url, headers=_AGENT)
     if start:
-        headers["Range"] = f"bytes={start}-"
-    request = urllib.request.Request(url, headers=headers)
+        request.add_header("Range", f"bytes={start}-")
     response: Future[HTTPResponse] = Future()
 
     def ask() -> None:
         try:
             # urlopen would keep the proxies of its first call, also after a notebook has corrected them.
-            https = urllib.request.HTTPSHandler(context=_certificates())
-            opener = urllib.request.build_opener(https, redirects)
+            opener = urllib.request.build_opener(urllib.request.HTTPSHandler(context=_certificates()))
             response.set_result(opener.open(request, timeout=TIMEOUT))
         except Exception as error:
             response.set_exception(error)
 
-    # A thread limits the total wait. A socket's timeout applies to each IP address, and not to the DNS
-    # lookup.
+    # A thread limits the total wait. A socket's timeout applies to each IP address, and not to the lookup.
     threading.Thread(target=ask, daemon=True).start()
     if not wait([response], patience).done:
         raise urllib.error.URLError(f"no answer within {patience:g} s")
@@ -360,24 +277,23 @@ def _matches_partial(response: HTTPResponse, partial: Path, start: int) -> bool:
     return True
 
 
-def _mismatch_error(url: str, partial: Path) -> AssetError:
-    return _OtherFileError(
-        f"{url} sent a different file from the one begun in {partial}; delete that to take it"
+def _mismatch_error(url: str, partial: Path) -> RefusedError:
+    return RefusedError(
+        f"{url} sent a different file from the one begun", f"try again later; or delete {partial}"
     )
 
 
-def _as_asset_error(error: Exception, url: str, partial: Path, last_url: str) -> AssetError:
-    """Convert a connection error to an AssetError whose class says whether a retry can help."""
-    kind = AssetError
-    reason: object = error
+def _as_asset_error(error: Exception, url: str, partial: Path) -> AssetError:
+    """Convert a connection error to an AssetError, which is a RefusedError if no retry can help."""
     if isinstance(error, urllib.error.HTTPError):
         if error.code == 416:  # its file is shorter than what has arrived
             return _mismatch_error(url, partial)
-        if error.code < 500 and error.code not in (408, 429):
-            kind = RefusedError
-    elif isinstance(error, urllib.error.URLError):
-        reason = error.reason
-        kind = RefusedError if isinstance(reason, ssl.SSLCertVerificationError) else _UnreachableError
-    if cause := cause_of(error, last_url):
+        reason: object = error
+        is_final = error.code < 500 and error.code not in (408, 429)
+    else:
+        reason = error.reason if isinstance(error, urllib.error.URLError) else error
+        is_final = isinstance(reason, ssl.SSLCertVerificationError)
+    kind = RefusedError if is_final else AssetError
+    if cause := cause_of(error, url):
         return kind(f"cannot download {url}: {cause.problem}", cause.way_round)
     return kind(f"cannot download {url}: {reason}")

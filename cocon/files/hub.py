@@ -12,14 +12,13 @@ import os
 import re
 from collections.abc import Iterable
 from dataclasses import asdict, dataclass, replace
-from functools import partial
 from pathlib import Path
 from typing import Any
 
 from cocon.errors import AssetError
 from cocon.files import fingerprint, read_json, sha256_of, write_json
 from cocon.files.assets import cache_folder, cache_lock
-from cocon.files.hub_client import WITHOUT, asked
+from cocon.files.hub_client import WITHOUT, download_file, model_info
 from cocon.files.model_config import VIDEO_ENCODERS, check_config
 from cocon.installation import how_to_install
 from cocon.registry.published_models import PINNED, is_student, published_model
@@ -325,10 +324,7 @@ def _has_weights(source: str, folder: str) -> bool:
 
 def _ask_hub(source: str, repository: str, revision: str) -> _Snapshot:
     """Ask the hub for a revision's commit, licence and files, and check the model's configuration."""
-    from huggingface_hub import HfApi
-
-    ask = partial(HfApi().model_info, repository, revision=revision, files_metadata=True)
-    info = asked(source, lambda timeout: ask(timeout=timeout))
+    info = model_info(source, repository, revision)
     sizes = {
         file.rfilename: file.size or 0
         for file in info.siblings or ()
@@ -338,16 +334,10 @@ def _ask_hub(source: str, repository: str, revision: str) -> _Snapshot:
     licence = getattr(info.card_data, "license", None) or published_model(source).licence
     snapshot = _Snapshot(repository, str(info.sha), str(licence), sorted(sizes), size=sum(sizes.values()))
     # A gated model shows its list of files to everybody, so only a file proves the access.
-    config = _read_document(source, _download(source, snapshot, "config.json"))
+    config = _read_document(source, download_file(source, repository, snapshot.commit, "config.json"))
     if not is_student(source):  # it has the layout of timm, and our own code runs it
         check_config(source, config)
     return snapshot
-
-
-def _download(source: str, snapshot: _Snapshot, name: str) -> Path:
-    from huggingface_hub import hf_hub_download
-
-    return Path(asked(source, lambda _: hf_hub_download(snapshot.repository, name, revision=snapshot.commit)))
 
 
 def _fetch_and_verify(source: str) -> ModelFiles:
@@ -368,7 +358,7 @@ def _fetch_and_verify(source: str) -> ModelFiles:
         amount = f"{snapshot.size / 1e6:,.0f} MB" if snapshot.size else "size not stated"
         log.info("downloading %s, %s, licence: %s", snapshot.repository, amount, snapshot.licence)
         for name in snapshot.names:
-            folder = str(_download(source, snapshot, name).parent)
+            folder = str(download_file(source, snapshot.repository, snapshot.commit, name).parent)
     if not model.repository:
         return _hash_files(
             f"{snapshot.repository}@{snapshot.commit}", folder, snapshot.licence, _model_file_names(folder)

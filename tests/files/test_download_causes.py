@@ -67,17 +67,12 @@ def closed() -> Iterator[str]:
 
 
 @contextlib.contextmanager
-def answering(status: int, location: str = "") -> Iterator[str]:
-    """A proxy or a host that gives one answer to everything."""
+def answering(status: int) -> Iterator[str]:
+    """A proxy that gives one answer to everything."""
 
     class Handler(BaseHTTPRequestHandler):
         def do_CONNECT(self) -> None:
             self.send_error(status)
-
-        def do_GET(self) -> None:
-            self.send_response(status)
-            self.send_header("Location", location)
-            self.end_headers()
 
         def log_message(self, *_: object) -> None:
             pass
@@ -98,44 +93,34 @@ def test_the_certificate_of_a_company(fails: Client, tmp_path: Path) -> None:
     tls.load_cert_chain(tmp_path / "certificate", tmp_path / "key")
     with serving(tls) as untrusted:
         error = fails(f"https://127.0.0.1:{untrusted.server_port}")
-    assert "a certificate that is not trusted: self" in error.message
-    assert ("PIP_CERT" if "pip could" in error.message else "SSL_CERT_FILE") in error.hint
+    assert "a certificate that is not trusted" in error.message
+    assert "SSL_CERT_FILE and PIP_CERT" in error.hint
 
 
-def test_a_proxy_that_is_down_is_named_without_its_password(
+def test_a_proxy_that_is_down_is_blamed_without_its_password(
     fails: Client, closed: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("https_proxy", f"http://me:secret@{closed}")
     error = fails(f"https://{closed}")
-    assert f"the proxy {closed} refuses the connection" in error.message
+    assert "the proxy refuses the connection" in error.message
     assert "unset https_proxy" in error.hint
     assert "secret" not in str(error)
 
 
-@pytest.mark.parametrize(
-    ("status", "words"), [(407, "asks for a login"), (403, "does not connect to it (403)")]
-)
+@pytest.mark.parametrize(("status", "words"), [(407, "asks for a login"), (403, "does not connect to it")])
 def test_a_proxy_that_refuses(
     fails: Client, closed: str, monkeypatch: pytest.MonkeyPatch, status: int, words: str
 ) -> None:
     with answering(status) as proxy:
         monkeypatch.setenv("https_proxy", f"http://{proxy}")
-        assert f"the proxy {proxy} {words}" in fails(f"https://{closed}").message
-
-
-@pytest.mark.parametrize("fails", ["urllib", "hub"], indirect=True)
-def test_after_a_redirect_the_second_host_is_named(fails: Client, closed: str) -> None:
-    with answering(302, f"http://{closed.replace('127.0.0.1', 'localhost')}/file") as host:
-        assert ": localhost refuses the connection" in fails(f"http://{host}").message
+        assert f"the proxy {words}" in fails(f"https://{closed}").message
 
 
 @pytest.mark.parametrize("fails", ["hub"], indirect=True)
-def test_a_sound_proxy_is_not_blamed_for_another(
-    fails: Client, closed: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_proxy_of_another_kind(fails: Client, closed: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("https_proxy", f"http://{closed}")
     monkeypatch.setenv("ALL_PROXY", f"socks://me:secret@{closed}")
-    assert f"the proxy {closed} in all_proxy is not an HTTP proxy" in fails(f"https://{closed}").message
+    assert "a proxy is not an HTTP proxy" in fails(f"https://{closed}").message
 
 
 def test_a_host_that_is_down_is_not_blamed_on_a_proxy_that_is_passed_by(
@@ -143,7 +128,7 @@ def test_a_host_that_is_down_is_not_blamed_on_a_proxy_that_is_passed_by(
 ) -> None:
     monkeypatch.setenv("https_proxy", f"http://{closed}")
     monkeypatch.setenv("no_proxy", "127.0.0.1")
-    assert ": 127.0.0.1 refuses the connection" in fails(f"https://{closed}").message
+    assert ": the host refuses the connection" in fails(f"https://{closed}").message
 
 
 @pytest.mark.parametrize(
@@ -151,13 +136,11 @@ def test_a_host_that_is_down_is_not_blamed_on_a_proxy_that_is_passed_by(
     [
         (
             socket.gaierror(-3, "Temporary failure in name resolution"),
-            "a.example cannot be found by its name",
+            "the host cannot be found by its name",
         ),
-        (TimeoutError("timed out"), "a.example does not answer"),
+        (TimeoutError("timed out"), "the host does not answer"),
         (OSError(101, "Network is unreachable"), "cannot be reached from this network"),
         (ssl.SSLError("certificate verify failed: certificate has expired (_ssl.c:1)"), "computer's date"),
-        (ssl.SSLError("certificate verify failed: Hostname mismatch (_ssl.c:1)"), "log in to the network"),
-        (ssl.SSLError(1, "[SSL: WRONG_VERSION_NUMBER] wrong version number"), "http:// or https://"),
     ],
 )
 def test_other_causes(monkeypatch: pytest.MonkeyPatch, error: Exception, words: str) -> None:

@@ -90,6 +90,7 @@ def hub(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Hub]:
         monkeypatch.setattr(constants, "ENDPOINT", address)
         monkeypatch.setattr(constants, "HF_HUB_CACHE", str(tmp_path / "hub"))
         monkeypatch.setattr(constants, "HF_HUB_OFFLINE", False)
+        monkeypatch.setattr(hub_client, "_PAUSE_SECONDS", 0)
         huggingface_hub.close_session()
         threading.Thread(target=server.serve_forever, args=(0.01,)).start()
         yield server
@@ -135,11 +136,11 @@ def test_files_that_are_put_where_the_hint_says_are_used(
 ) -> None:
     pins = {name: hashlib.sha256(FILES[name]).hexdigest() for name in ("config.json", "model.safetensors")}
     monkeypatch.setitem(PINNED, "dinov2", replace(PINNED["dinov2"], files=pins))
-    hub.refusals["/api/"] = [(503, {"Retry-After": "3600"})] * 9
+    hub.refusals["/api/"] = [(503, {})] * 9
     if is_down:
         hub.shutdown()
         hub.server_close()
-    with pytest.raises(AssetError, match="refuses the connection" if is_down else "too busy") as error:
+    with pytest.raises(AssetError, match="refuses the connection" if is_down else "Unavailable") as error:
         model_files(source)
     assert "model.safetensors" in error.value.hint
     folder = Path(re.search(r"put them into (.*?);", error.value.hint)[1])
@@ -207,29 +208,22 @@ def test_a_model_stays_at_its_commit_when_its_files_are_copied_or_lost(hub: Hub,
     assert replace(model_files("owner/name"), states=first.states) == first
 
 
-def test_a_busy_hub_is_asked_again(hub: Hub, monkeypatch: pytest.MonkeyPatch) -> None:
-    waits: list[float] = []
-    monkeypatch.setattr(hub_client.time, "sleep", waits.append)
-    hub.refusals["/api/"] = [(429, {"Retry-After": "7"}), (503, {})]
+def test_a_busy_hub_is_asked_again(hub: Hub) -> None:
+    hub.refusals["/api/"] = [(429, {}), (503, {})]
     check_available(["owner/name"])
-    assert waits == [7, 1]
+    assert hub.fetched == [("config.json", COMMIT)]
 
 
 @pytest.mark.parametrize(
     ("part", "status", "headers", "words"),
     [
-        ("/api/", 429, {"Retry-After": "3600"}, "too busy"),
+        ("/api/", 429, {}, "Too Many Requests (429) try again later"),
         ("/resolve/", 403, {"X-Error-Code": "GatedRepo"}, "accept its terms"),
-        ("/resolve/", 403, {}, "refuses the model owner/name (403)"),
-        (
-            "/api/",
-            401,
-            {"X-Error-Message": "Token is expired"},
-            "token for the model owner/name (401: Token is",
-        ),
-        ("/api/", 401, {"X-Error-Code": "RepoNotFound"}, "has no model owner/name"),
+        ("/resolve/", 403, {}, "refuses it: Forbidden (403)"),
+        ("/api/", 401, {"X-Error-Message": "Token is expired"}, "refuses it: Token is expired (401)"),
+        ("/api/", 401, {"X-Error-Code": "RepoNotFound"}, "a private model needs a valid HF_TOKEN"),
         ("/api/", 404, {"X-Error-Code": "RevisionNotFound"}, "no such revision"),
-        ("/api/", 404, {}, "lacks the hub's API"),
+        ("/api/", 404, {}, "Not Found (404) check the name, HF_ENDPOINT"),
     ],
 )
 def test_a_refusal_is_explained(hub: Hub, part: str, status: int, headers: dict, words: str) -> None:
