@@ -6,6 +6,7 @@ channels:
 dependencies:
   - python >=3.11,<3.15
   - av >=17,<19
+  - filelock >=3.30
   - h5py >=3.11
   - immutables # for Snakemake; pip would need a compiler on Python 3.14
   - jinja2 >=3.1
@@ -31,8 +32,6 @@ dependencies:
       # not on conda-forge
       - ai-edge-litert>=2.0; sys_platform != 'darwin' or platform_machine == 'arm64'
       - snakemake>=9.10,<10
-      # for locks on Windows
-      - filelock>=3.30; sys_platform == 'win32'
       # conda-forge's builds would hold Python back at 3.13
       - onnx>=1.17
       - onnxruntime>=1.20

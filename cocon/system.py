@@ -137,43 +137,6 @@ def exchange(first: Path, second: Path) -> bool:
     return False
 
 
-def lock(descriptor: int, *, wait: bool) -> bool:
-    """Lock an open file exclusively. Return False if another holds the lock and ``wait`` is false.
-
-    Raises:
-        OSError: the file system has no locks.
-    """
-    if sys.platform == "win32":
-        import filelock
-
-        return filelock.lock_descriptor(descriptor, blocking=wait)
-    else:
-        # filelock makes the same call, but waits by polling, and would be needed in every environment.
-        import fcntl
-
-        try:
-            fcntl.flock(descriptor, fcntl.LOCK_EX | (0 if wait else fcntl.LOCK_NB))
-        except BlockingIOError:
-            return False
-        return True
-
-
-def close_lock(descriptor: int, remove: Path | None = None) -> None:
-    """Close a locked file. Delete it too if its path is given, but never under its next holder."""
-    if sys.platform == "win32":
-        import filelock
-
-        filelock.unlock_descriptor(descriptor)  # closing alone releases it some time later
-        os.close(descriptor)
-        if remove:
-            with contextlib.suppress(OSError):  # the next holder has opened it, or is done with it
-                remove.unlink()
-    else:
-        if remove:
-            remove.unlink(missing_ok=True)
-        os.close(descriptor)
-
-
 def is_held_open(path: Path) -> bool:
     """Return whether a program keeps others from writing a file, as Excel does on Windows."""
     if CAN_DELETE_OPEN_FILES or not os.access(path, os.W_OK):

@@ -1,4 +1,8 @@
-"""Advisory locks that end with their process, with a fallback for file systems without locks."""
+"""Advisory locks that end with their process, with a fallback for file systems without locks.
+
+filelock takes the locks, but the files are opened here. Its ``FileLock`` fails on NFS without lockd, waits
+forever on Lustre once a job was killed on another node, and cannot lock a file that another user has made.
+"""
 
 import contextlib
 import errno
@@ -37,7 +41,16 @@ class Lock:
 
     def release(self, *, remove: bool = False) -> None:
         """Release the lock. With ``remove``, also delete the file."""
-        system.close_lock(self.descriptor, self.path if remove else None)
+        from filelock import unlock_descriptor
+
+        if remove and system.CAN_DELETE_OPEN_FILES:
+            self.path.unlink(missing_ok=True)  # while it is ours, and so never under its next holder
+        if self.works:
+            unlock_descriptor(self.descriptor)
+        os.close(self.descriptor)
+        if remove and not system.CAN_DELETE_OPEN_FILES:
+            with contextlib.suppress(OSError):  # the next holder has opened it, or is done with it
+                self.path.unlink()
 
 
 def hold(path: Path, *, wait: bool) -> Lock | None:
@@ -70,10 +83,12 @@ def hold(path: Path, *, wait: bool) -> Lock | None:
 
 
 def _hold(path: Path, wait: bool) -> Lock | None:
+    from filelock import lock_descriptor  # not at the top: it adds an audit hook to the whole process
+
     while True:
         descriptor = _open(path)
         try:
-            is_ours = system.lock(descriptor, wait=wait)
+            is_ours = lock_descriptor(descriptor, blocking=wait)
         except BaseException:
             os.close(descriptor)
             raise

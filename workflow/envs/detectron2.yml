@@ -7,6 +7,7 @@ dependencies:
   - python =3.12
   - av >=17,<19
   - detectron2 =0.6
+  - filelock >=3.30
   - h5py >=3.11
   - lz4 >=4.3
   - numba >=0.61

@@ -6,6 +6,7 @@ channels:
 dependencies:
   - python =3.12
   - av >=17,<19
+  - filelock >=3.30
   - h5py >=3.11
   - lz4 >=4.3
   - numba >=0.61
