@@ -5,12 +5,13 @@ kept (surrogateescape), and each caller decides whether they are a file name, a 
 """
 
 import json
+import re
 from collections.abc import Iterator
 from pathlib import Path
 
 from cocon.errors import CoConError, DatasetError
-from cocon.text.words import from_latin_1
 
+_UNDECODED_BYTE = re.compile("[\udc80-\udcff]")
 _FIRST_BYTES = 4096
 _OLD_EXCEL = b"\xd0\xcf\x11\xe0"
 
@@ -32,6 +33,8 @@ def encoding_of(path: Path, start: bytes, error: type[CoConError] = DatasetError
             f"{path} is an Excel workbook in the old format, or has a password", "save it as CSV in UTF-8"
         )
     encoding = json.detect_encoding(start)  # it serves any text, with or without a byte order mark
+    if encoding.endswith(("-le", "-be")) and start.count(0) <= len(start) // 16:
+        return "utf-8"  # a serial logger may begin with a stray zero
     text = start.decode(encoding, "ignore")
     if text.count("\0") > len(text) // 8:  # some programs pad their cells with a few
         raise error(f"{path} is not a text file", "save it as text in UTF-8")
@@ -63,3 +66,26 @@ def read_lines(path: Path) -> Iterator[str]:
     with path.open(encoding=encoding, errors=errors) as file:
         for line in file:
             yield from_latin_1(line.removesuffix("\n"))
+
+
+def from_latin_1(text: str) -> str:
+    """Decode as Latin-1 the bytes that surrogateescape has left in a text."""
+    return _decode_left_bytes(text, "latin-1")
+
+
+def from_windows_1252(text: str) -> str:
+    """Decode the bytes that surrogateescape has left in a text as Excel writes them in Western Europe."""
+    return _decode_left_bytes(text, "cp1252")
+
+
+def has_no_decoded_letters(text: str) -> bool:
+    """Return whether a text has only ASCII, and bytes that surrogateescape has left in it."""
+    return _UNDECODED_BYTE.sub("", text).isascii()
+
+
+def _decode_left_bytes(text: str, encoding: str) -> str:
+    if text.isascii():
+        return text
+    return _UNDECODED_BYTE.sub(
+        lambda byte: byte[0].encode("ascii", "surrogateescape").decode(encoding, "surrogateescape"), text
+    )

@@ -9,9 +9,9 @@ from itertools import chain, pairwise
 from pathlib import Path
 
 from cocon.errors import DatasetError, OutputError
+from cocon.text.decoding import from_windows_1252, has_no_decoded_letters
 from cocon.text.dialects import Dialect
 from cocon.text.tables import Table, open_sheets
-from cocon.text.words import from_windows_1252, has_no_decoded_letters
 
 _LINE_END = re.compile(r"\r\n|\r|\n")
 

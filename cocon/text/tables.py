@@ -18,13 +18,13 @@ from itertools import chain, dropwhile
 from pathlib import Path
 
 from cocon.errors import DatasetError
-from cocon.text.decoding import encoding_of, first_bytes, read_text
+from cocon.text.decoding import encoding_of, first_bytes, from_latin_1, read_text
 from cocon.text.dialects import SEPARATORS, CsvFile, Dialect, Rows
 from cocon.text.headers import Header, Names, find_header, rate_by_names, rate_by_words, unquoted
 from cocon.text.json_rows import JSON_SUFFIXES, json_rows
 from cocon.text.lists import is_list, list_rows
 from cocon.text.messages import log_once
-from cocon.text.words import counted, from_latin_1, look_alike
+from cocon.text.words import counted, look_alike
 from cocon.text.workbooks import Uncalculated, read_sheets
 
 log = logging.getLogger(__name__)

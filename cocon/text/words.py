@@ -1,4 +1,4 @@
-"""Compares words as people read them, whatever their capitals, Unicode form or encoding."""
+"""Compares words as people read them, and lists and counts things for messages."""
 
 import re
 import unicodedata
@@ -6,31 +6,11 @@ from collections.abc import Iterable
 from decimal import Decimal
 from functools import lru_cache
 
-_UNDECODED_BYTE = re.compile("[\udc80-\udcff]")
 #: Matches a number, also with an exponent as spreadsheets write it: 1E+00.
 _NUMBER = re.compile(r"(?:(?<![^\W_])-)?[0-9]+(?:\.[0-9]+)?(?:e[+-][0-9]{1,2}(?![0-9]))?")
 #: These characters are ignored when words are compared.
 _VARIATION_SELECTOR = re.compile(r"[\ufe00-\ufe0f]")
 _PUNCTUATION = re.compile(r"[\s._'\u2018\u2019\u02bc`\u00b4-]+")
-
-
-def from_latin_1(text: str) -> str:
-    """Decode as Latin-1 the bytes that surrogateescape has left in a text."""
-    return text if text.isascii() else _UNDECODED_BYTE.sub(lambda byte: chr(ord(byte[0]) - 0xDC00), text)
-
-
-def from_windows_1252(text: str) -> str:
-    """Decode the bytes that surrogateescape has left in a text as Excel writes them in Western Europe."""
-
-    def letter(byte: re.Match[str]) -> str:
-        return bytes([ord(byte[0]) - 0xDC00]).decode("cp1252", "surrogateescape")
-
-    return _UNDECODED_BYTE.sub(letter, text)
-
-
-def has_no_decoded_letters(text: str) -> bool:
-    """Return whether a text has only ASCII, and bytes that surrogateescape has left in it."""
-    return _UNDECODED_BYTE.sub("", text).isascii()
 
 
 @lru_cache(maxsize=1024)  # the usual names of columns are compared with every table

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from cocon.errors import ConfigError, DatasetError
-from cocon.text.decoding import read_text
+from cocon.text.decoding import read_lines, read_text
 from cocon.text.lists import read_list
 from cocon.text.tables import open_sheets, open_table
 from cocon.text.words import look_alike
@@ -146,6 +146,11 @@ def test_text_is_unicode(tmp_path: Path) -> None:
     path.write_bytes("a\ngrün\n".encode("latin-1"))
     with pytest.raises(ConfigError, match=r"t\.txt, line 2: a character is not in UTF-8"):
         read_text(path, ConfigError)
+
+
+def test_a_stray_zero_at_the_start_makes_no_utf_16(tmp_path: Path) -> None:
+    (tmp_path / "t.txt").write_bytes(b"\0time,temperature\r\n0.0,21.5\xb0\r\n")
+    assert list(read_lines(tmp_path / "t.txt")) == ["\0time,temperature", "0.0,21.5°"]
 
 
 def test_a_list_has_names_and_perhaps_numbers(tmp_path: Path) -> None:

@@ -38,8 +38,8 @@ from cocon.errors import DatasetError
 from cocon.files.absent_videos import is_absent
 from cocon.files.videos import left_out_in_words, videos_below
 from cocon.signals.recordings import recording_id, signal_at, signals_below
+from cocon.text.decoding import from_latin_1
 from cocon.text.tables import SECOND_VIDEO_COLUMN, Table, check_text
-from cocon.text.words import from_latin_1
 
 log = logging.getLogger(__name__)
 

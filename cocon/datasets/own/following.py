@@ -39,7 +39,7 @@ from cocon.datasets.own.levels import FolderLevels, Place, role_in_name
 from cocon.datasets.own.new_clips import SplitClip, groups_of_names, named_group, place_new_clips
 from cocon.errors import DatasetError
 from cocon.files.videos import video_id
-from cocon.text.words import from_windows_1252
+from cocon.text.decoding import from_windows_1252
 
 
 @dataclass(frozen=True)

@@ -4,7 +4,7 @@ import unicodedata
 from itertools import pairwise
 from pathlib import Path
 
-from cocon.text.words import from_latin_1
+from cocon.text.decoding import from_latin_1
 
 
 def with_likely_file(path: Path) -> str:

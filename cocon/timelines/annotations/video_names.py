@@ -14,8 +14,8 @@ from cocon.files.absent_videos import stands_in
 from cocon.files.videos import videos_below
 from cocon.signals.finding import recording_name
 from cocon.signals.recordings import signal_at, signals_below
+from cocon.text.decoding import from_latin_1
 from cocon.text.tables import Sheet
-from cocon.text.words import from_latin_1
 from cocon.video import Footage
 
 #: Matches what tools append to a recording's name for its annotations, such as the language in a.en.vtt.
