@@ -64,7 +64,8 @@ def _has_videos(folder: Path) -> bool:
     if not folder.is_dir():
         return folder.exists()
     try:
-        return any(map(os.path.exists, videos_below(folder)))  # a copy may hold links that lead nowhere
+        videos = videos_below(folder, only_on_disk=True)
+        return any(map(os.path.exists, videos))  # a copy may hold links that lead nowhere
     except OSError:  # a table may name the videos of folders that cannot be listed
         return True
 
