@@ -154,7 +154,7 @@ def _similarity(model: Model, observed: bool) -> Similarity:
             return model.observed_similarity
         remedy = "add --view NAME=FOLDER"
     else:
-        remedy = "the model is from an earlier release, and `cocon run --forcerun model` rewrites it"
+        remedy = "`cocon run --forcerun model` in its project adds that to the model"
     if observed:
         raise ConfigError(f"this model cannot compare by {names}", remedy)
     if names:

@@ -18,6 +18,7 @@ from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, reasons_
 from cocon.inference.views.observed import MeasuredRecording, ObservedModel, about_absence
 from cocon.inference.views.second_video import second_features
 from cocon.inference.views.windows import Windows
+from cocon.migrations.event_classifiers import read_decoding
 from cocon.registry.views import SECOND_VIDEO, shards_of, view_named
 from cocon.shards import ShardSet
 from cocon.shards.codecs import without_numba
@@ -26,7 +27,6 @@ from cocon.text.words import joined_clauses
 from cocon.timelines.classifier.classifier import StepClassifier
 from cocon.timelines.classifier.curve import Curve, TrackScores
 from cocon.timelines.classifier.intervals import interpolated
-from cocon.timelines.compat.read import read_decoding
 from cocon.timelines.features.encode import source_of
 from cocon.timelines.features.frames import step_times
 from cocon.timelines.features.observed import times_of_steps

@@ -5,5 +5,9 @@ from typing import Any
 
 
 def upgraded_video(stored: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the entry of a video with the keys that the first files lack."""
-    return {"cells": {}, "file_size": 0, "model": "", **stored}
+    """Return the entry of a video in today's form."""
+    video = {"cells": {}, "file_size": 0, "model": "", **stored}
+    # This was no word in the names of pictures, but stood for the first series by the alphabet.
+    if stored.get("reading", {}).get("series") == "first":
+        video["reading"] = stored["reading"] | {"series": None}
+    return video

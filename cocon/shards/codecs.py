@@ -130,7 +130,7 @@ def decode_into(frames: Sequence[bytes], out_THWC: np.ndarray) -> None:
     bodies = (data[_HEADER.size :] for data in frames)
     try:
         if codec == "dct":
-            from cocon.compat import dct
+            from cocon.migrations import dct
 
             return dct.decode(bodies, quality, out_THWC)
         _decode_delta(bodies, out_THWC.reshape(len(frames), height, -1))

@@ -9,6 +9,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from cocon.inference.in_memory import write_losslessly
+from cocon.video.borders import without_borders
 from tests import warm
 from tests.releases.archives import PAIRED, oldest_and_newest, unpacked
 
@@ -20,7 +22,7 @@ TOLERANCE = 0.005
 OF_A_STEP = 0.015
 #: of the times at which scores cross a threshold, in seconds: less than half a frame
 SECONDS = 0.04
-WITH_RECORDINGS = oldest_and_newest(["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.12.0"])
+WITH_RECORDINGS = oldest_and_newest(["0.6.0", "0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.12.0", "0.19.0"])
 _TIMES = ("start", "end", "total_duration", "mean_duration", "latency")
 
 
@@ -97,6 +99,8 @@ def test_fine_tuned_classifiers_give_the_same_labels(tmp_path: Path) -> None:
             ("0.18.0", "predict clips/ --model results/clips/model", "labels.csv"),
             ("0.18.0", "predict several/ --model results/several/model", "several_predicted.csv"),
             ("0.18.0", "predict several_scores.npz", "several_predicted.csv"),
+            ("0.19.0", "predict scores.npz --timeline", "timeline.csv"),
+            ("0.19.0", "predict unmarked/ --model results/unmarked/model --timeline", "motifs.csv"),
         ]
     ),
 )
@@ -159,3 +163,20 @@ def test_a_program_that_loads_a_model_prints_the_same(
     today, then = json.loads(capsys.readouterr().out), json.loads(Path("used.json").read_text())
     np.testing.assert_allclose(today.pop("probabilities"), then.pop("probabilities"), atol=TOLERANCE)
     assert today == then
+
+
+def test_a_model_of_0_17_no_longer_cuts_a_person_off(tmp_path: Path) -> None:
+    """Two recordings show a bright doorway between dark walls. In one, somebody briefly passes a wall."""
+    folder = unpacked("0.17.0", tmp_path)
+    frames = np.full((120, 96, 160, 3), 4, np.uint8)
+    doorway = np.random.default_rng(0).integers(60, 200, (6, 4, 3), np.uint8)
+    frames[:, :, 48:112] = doorway.repeat(16, axis=0).repeat(16, axis=1)
+    write_losslessly(folder / "empty.mov", frames, 10)
+    for step, frame in enumerate(frames[56:59]):
+        frame[28:88, 125 + step : 139 + step] = (200, 90, 60)
+    write_losslessly(folder / "person.mov", frames, 10)
+    assert without_borders(folder / "person.mov", check_all=False).name != "person.mov", "as 0.17.0 cut it"
+
+    cocon(folder, "predict empty.mov person.mov --model results/clips/model --timeline --output today.npz")
+    with np.load(folder / "today.npz") as scores:
+        assert np.abs(scores["0.probabilities"] - scores["1.probabilities"]).max() > TOLERANCE

@@ -13,7 +13,7 @@ import pytest
 from scipy.fft import idctn
 from xxhash import xxh64_intdigest
 
-from cocon.compat.dct import quantisation
+from cocon.migrations.dct import quantisation
 from cocon.shards import Shard
 from cocon.shards.codecs import encode_as
 from tests.shards.written import MASKS, PICTURES, recorded, write_shard

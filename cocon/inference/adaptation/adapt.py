@@ -34,10 +34,10 @@ from cocon.inference.saved_model.config import CLASSIFIER, FAST_CLASSIFIER, Adap
 from cocon.inference.saved_model.load import Model
 from cocon.inference.views.kept_chunks import KeptChunks, kept_beside
 from cocon.inference.views.reference import IN_VIEW
+from cocon.migrations.event_classifiers import read_classifier
 from cocon.text.terminal import printable
 from cocon.text.words import clauses_of, listed
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
-from cocon.timelines.compat.read import read_classifier
 from cocon.timelines.features.components import Projection
 from cocon.video.reading import Reading
 
@@ -72,7 +72,7 @@ def adapt_model(model: Model, videos: Sequence[Video], output: Path) -> Outcome:
     """Write a copy of a model that is adapted to some videos. An adapted one starts from its unadapted state.
 
     Args:
-        model: a model of any release. It is only read.
+        model: the model to adapt. It is only read.
         videos: clips or uncut videos as for a prediction, with distinct ids. Any of them may have a label.
         output: the folder to write. Finished features stay beside it until that has succeeded.
 

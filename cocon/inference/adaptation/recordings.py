@@ -89,7 +89,7 @@ def shift_of_place(projection: Projection, x_ND: np.ndarray) -> float:
 
 
 def recentred_arrays(arrays: Mapping[str, np.ndarray], x: Mapping[str, np.ndarray]) -> dict[str, np.ndarray]:
-    """Return the arrays of a classifier's file, of any release, centred on some views' features (N, D)."""
+    """Return the arrays of a classifier's file, centred on some views' features (N, D)."""
     changed = dict(arrays)
     for view, x_ND in x.items():
         mean_key = f"{view}.mean_D"

@@ -3,7 +3,7 @@
 Its classifier is fitted on all labelled videos. Without classes it has none: it then embeds and searches.
 With --bundle, it copies a model with all networks that it runs, for use offline:
 `cocon model --bundle results/videos/model --output shipped/`.
-With --output alone, it adds the ONNX files to a model that an earlier release wrote.
+With --output alone, it adds the ONNX files to a model that lacks them.
 """
 
 import argparse

@@ -65,7 +65,7 @@ def write_bundle(model: Path, output: Path) -> list[Network]:
     """Write the copy, and return the networks in it. Those that are missing are downloaded and converted.
 
     Args:
-        model: the folder of a model of any release. It is only read.
+        model: the folder of a model. It is only read.
         output: the folder to write; an earlier bundle of the same project is replaced.
 
     Raises:

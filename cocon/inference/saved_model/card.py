@@ -37,7 +37,6 @@ from cocon.timelines.evaluation.summary import (
     class_tables,
     held_out_in_words,
     overview,
-    self_training_in_words,
 )
 from cocon.timelines.motifs.result import NO_ACCURACY, Motifs
 from cocon.training.network_file import EncoderInfo
@@ -226,8 +225,7 @@ def _timelines(evaluation: Evaluation) -> str:
             f"{_table(rows)}\n\n"
             for rows in (overview(evaluation), *class_tables(evaluation.delivered.figures))
         )
-        + f"{' '.join(views)} "
-        f"{self_training_in_words(evaluation)}\n\n"
+        + f"{' '.join(views)}\n\n"
     )
 
 

@@ -45,10 +45,10 @@ from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.observed import ObservedModel
 from cocon.inference.views.probabilities import WindowProbabilities
 from cocon.inference.views.reference import Reference
+from cocon.migrations.event_classifiers import read_classifier
 from cocon.registry.views import MOBILENET, view_named
 from cocon.text.words import counted
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
-from cocon.timelines.compat.read import read_classifier
 from cocon.training.source_code import extraction_code, warn_of_changed_plugins
 
 log = logging.getLogger(__name__)
@@ -156,7 +156,7 @@ class Model:
 
     @cached_property
     def learned(self) -> Learned | None:
-        """The footage whose labels it has learned; None for a model of a release that did not note it."""
+        """The footage whose labels it has learned; None if the model does not say."""
         if LEARNED not in self.config.files:
             return None
         return Learned.model_validate_json(self._files.path(LEARNED).read_bytes())

@@ -225,8 +225,8 @@ class StepClassifier:
 
         Args:
             arrays: the result of :meth:`arrays`.
-            decoding: replaces the stored decoding, for files of earlier releases.
-            head: restores one head; files of earlier releases need another function.
+            decoding: the decoder; None: the :class:`Decoding` in the arrays.
+            head: restores one head from its arrays.
 
         Raises:
             KeyError: an array is missing.
@@ -242,7 +242,7 @@ class StepClassifier:
             decoding or Decoding.model_validate_json(str(arrays["decoding"])),
             json.loads(str(arrays["familiar"])),
             float(arrays["step"]),
-            consequences=json.loads(str(arrays.get("losses", "{}"))),
+            consequences=json.loads(str(arrays["losses"])),
             reductions={
                 view: Reduction(*(arrays[f"{view}.{name}"] for name in Reduction._fields))
                 for view in views

@@ -13,7 +13,7 @@ from cocon.timelines.classifier.stillness import Stillness
 
 
 class Decoder(Protocol):
-    """The interface that :class:`Decoding` shares with the decodings of earlier releases."""
+    """Turns scores into events. A saved model may bring another one than :class:`Decoding`."""
 
     @property
     def smoothing(self) -> float:
@@ -39,7 +39,7 @@ class Decoder(Protocol):
 class Decoding(Record):
     """The decoder, with the parameters that :mod:`cocon.timelines.classifier.tuning` learns from a table."""
 
-    smoothing: float = Field(0, ge=0, description="time steps of a Gaussian filter, in models of 0.8.0")
+    smoothing: float = Field(0, ge=0, description="time steps of a Gaussian filter; 0: none")
     delay: float = Field(0, ge=0, description="from a time step to the moment that it scores, s")
     exclusive: tuple[ExclusiveClasses, ...] = Field(description="sets of mutually exclusive classes")
     peaks: dict[int, Peaks] = Field(description="the detector of each class of point events, by class index")

@@ -87,7 +87,7 @@ class RecordingsGuide(Guide):
     def _check_names(self, table: Path) -> None:
         """Raise DatasetError if the names of motifs have a fault, and warn if their motifs are not there."""
         former = former_motifs(self.results / MOTIFS)
-        read_motif_names(table, former.last_number if former else None)
+        read_motif_names(table, former.highest_number if former else None)
         if not former:
             log.warning("the motifs are renumbered: check in the report that the names in %s fit", table)
 

@@ -8,6 +8,7 @@ import numpy as np
 
 from cocon.errors import DatasetError
 from cocon.files.checked import read_object, reading
+from cocon.migrations.timeline_results import upgraded_evaluation
 from cocon.registry.protocols import STEP
 from cocon.timelines.classifier.annotated import Annotated
 from cocon.timelines.classifier.files import Record
@@ -66,9 +67,6 @@ class Classifier(Record):
     views: tuple[str, ...]
     cost: float
     figures: Figures
-    # Only in files up to 0.8.0: the seconds that it has labelled itself, and whether it has a network.
-    self_labelled: float = 0.0
-    temporal_network: bool = False
 
 
 class Source(Record):
@@ -159,7 +157,7 @@ def read_evaluation(path: Path) -> Evaluation:
     """Read ``events.json``; raises DatasetError if it is missing or damaged."""
     hint = "delete its folder, and run `cocon run` in the project"
     with reading(path, "evaluation of events", DatasetError, missing="run `cocon run` first", damaged=hint):
-        return Evaluation.model_validate(read_object(path))
+        return Evaluation.model_validate(upgraded_evaluation(read_object(path)))
 
 
 def measure(data: Annotated, prediction: Prediction, frame: FrameSeconds) -> Figures:

@@ -86,16 +86,6 @@ def caveat(evaluation: Evaluation) -> str:
     return " ".join(reasons)
 
 
-def self_training_in_words(evaluation: Evaluation) -> str:
-    """Return how much time a model of an earlier release has labelled for itself; empty if none."""
-    if not (seconds := evaluation.delivered.self_labelled):
-        return ""
-    folds = "" if evaluation.held_out == "test" else "; the classifiers of the folds have not"
-    return (
-        f"The model has also learned from {duration(seconds)} of unknown time that it labelled itself{folds}."
-    )
-
-
 def overview(evaluation: Evaluation) -> list[list[str]]:
     """Return a table with its headings: the classifiers beside always saying the most frequent class."""
     rows = {"this model": evaluation.delivered.figures}
@@ -270,7 +260,7 @@ def format_evaluation(evaluation: Evaluation) -> str:
     for sentence in sources_in_words(evaluation):
         views += "\n" + textwrap.fill(f"  {sentence}", 100, subsequent_indent="    ")
     tables = "\n\n".join(map(aligned, [*class_tables(evaluation.delivered.figures), overview(evaluation)]))
-    notes = textwrap.fill(f"{self_training_in_words(evaluation)} {caveat(evaluation)}".strip(), 100)
+    notes = textwrap.fill(caveat(evaluation), 100)
     failures = [
         textwrap.fill(
             printable(f"  {failure.label}: {' '.join(failure.causes)}"), 100, subsequent_indent="    "

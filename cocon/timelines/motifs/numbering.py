@@ -53,7 +53,7 @@ def number_motifs(found: Sequence[Sequence[Bout]], recorded: _Recorded, former: 
     pairs = zip(*linear_sum_assignment(is_match_KF * (1 + shared_KF), maximize=True), strict=True)
     partners = {new: old for new, old in pairs if is_match_KF[new, old]}
 
-    highest = former.last_number
+    highest = former.highest_number
     numbers = []
     kept = {}
     for new in range(len(found)):

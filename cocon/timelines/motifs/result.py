@@ -8,6 +8,7 @@ from typing import NamedTuple
 from cocon.datasets.manifest import TRAIN
 from cocon.errors import DatasetError
 from cocon.files.checked import read_object, reading
+from cocon.migrations.timeline_results import upgraded_motifs
 from cocon.text.terminal import aligned, duration, printable
 from cocon.text.words import counted
 from cocon.timelines.classifier.files import Record
@@ -68,7 +69,7 @@ class Motifs(Record):
         requested: how many motifs were asked for; there may be fewer.
         recorded: by recording, the start and the end of each uninterrupted part that is stored, s.
         before_naming: the bouts of each motif by its number, if some have been named.
-        highest_number: the highest that this or a former run has given; 0 in files of release 0.10.0.
+        highest_number: the highest that this or a former run has given.
         changes: sentences on how the motifs differ from those of the run before.
     """
 
@@ -85,11 +86,6 @@ class Motifs(Record):
         return self.before_naming or {
             int(motif.name.rpartition("_")[2]): motif.bouts for motif in self.motifs
         }
-
-    @property
-    def last_number(self) -> int:
-        """The highest number that a motif has ever had."""
-        return self.highest_number or len(self.motifs)
 
     @property
     def classes(self) -> tuple[str, ...]:
@@ -152,7 +148,7 @@ def read_motifs(path: Path) -> Motifs:
     """Read ``motifs.json``; raises DatasetError if it is missing or damaged."""
     hint = "delete its folder, and run `cocon run` in the project"
     with reading(path, "file of motifs", DatasetError, missing="run `cocon run` first", damaged=hint):
-        return Motifs.model_validate(read_object(path))
+        return Motifs.model_validate(upgraded_motifs(read_object(path)))
 
 
 def former_motifs(path: Path) -> Motifs | None:

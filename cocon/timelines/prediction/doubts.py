@@ -107,7 +107,7 @@ def about_frames(
 
 
 def _short_events(decoding: Decoder) -> dict[int, float]:
-    """Return how many seconds the short events of each class last; nothing for older models."""
+    """Return how many seconds the short events of each class last; nothing if the decoder does not know."""
     if not isinstance(decoding, Decoding):
         return {}
     return dict.fromkeys(decoding.peaks, 0.0) | {

@@ -48,7 +48,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     return {
         "evaluation": evaluation,
         "held_out": summary.held_out_in_words(evaluation),
-        "caveat": f"{summary.self_training_in_words(evaluation)} {summary.caveat(evaluation)}",
+        "caveat": summary.caveat(evaluation),
         "overview": summary.overview(evaluation),
         "sources": summary.sources_in_words(evaluation),
         "baseline": summary.baseline(evaluation),

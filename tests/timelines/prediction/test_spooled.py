@@ -5,10 +5,10 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
+from cocon.migrations.event_classifiers import former_tracks
+from cocon.migrations.event_network import read_head
 from cocon.timelines.classifier.classifier import StepClassifier
 from cocon.timelines.classifier.fit import Effort, fit
-from cocon.timelines.compat.classifier import former_tracks
-from cocon.timelines.compat.network import read_head
 from cocon.timelines.features.components import Projection
 from cocon.timelines.features.presence import ABSENT, MOVING
 from cocon.timelines.features.tracks import Chunk, tracks_of

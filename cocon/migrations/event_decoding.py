@@ -11,10 +11,10 @@ from typing import Self
 import numpy as np
 from pydantic import Field
 
+from cocon.migrations.event_transitions import RULED_OUT, Transitions
 from cocon.timelines.classifier.curve import NEVER, Curve
 from cocon.timelines.classifier.files import Record
 from cocon.timelines.classifier.intervals import holding, merged, runs_of
-from cocon.timelines.compat.transitions import RULED_OUT, Transitions
 from cocon.timelines.features.presence import ABSENT
 
 #: Rival events with fewer seconds between them are made to touch.

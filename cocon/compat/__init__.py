@@ -1,1 +1,0 @@
-"""Keeps the scripts and results of earlier releases working. A new project needs none of it."""
