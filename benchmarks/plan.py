@@ -70,7 +70,7 @@ def write_data_set(folder: Path, classes: int) -> int:
 
 def shipped() -> dict[str, Any]:
     """Return the shipped configuration, with what it includes."""
-    document, _ = stacked([REPOSITORY / "config.yaml"])
+    document = stacked([REPOSITORY / "config.yaml"])[0]
     del document["include"]
     return document
 

@@ -1,13 +1,14 @@
 """The version of the program, and the version of each stage's results.
 
 Raise the version of a stage when the same settings give another result. Unfinished work of another version is
-not continued. Finished results note their version and stay: nothing is computed again unasked.
+not continued. Finished results note their version and stay, unless they were wrong: such a fault gets an
+entry in :mod:`cocon.migrations.corrections`.
 """
 
 from cocon.registry.backends import BACKENDS
 from cocon.registry.views import view_named
 
-__version__ = "0.19.0"
+__version__ = "0.20.0"
 
 STAGES: dict[str, int] = {
     "get": 1,

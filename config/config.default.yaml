@@ -17,9 +17,6 @@ views: [rgb, flow, mask, pose]  # what is extracted, pretrained and evaluated [l
 # torchvision, detectron2, movenet or mmpose: path]
 interpreters: {}
 container: ''  # image that jobs run in with --sdm apptainer: a file, or a place such as docker://...; empty: none
-# in config.yaml and its copies, the release whose recipes the file came with: a value that differs from them is yours,
-# and applies to existing projects too
-release: ''
 paper: []  # datasets that fill the paper's table of results [list, each text]
 
 jobs:  # How the stages run: threads, memory and time. Only the number of GPUs can change a result.
@@ -214,6 +211,7 @@ datasets:  # by name; each gives the targets extract_<name>, pretrain_<name> and
     # the rest favours chunks with events [number > 0]
     max_hours: 10
     multi_label: false  # a clip may have several labels, or none; cocon run FOLDER sets it for such a table
+    literal_labels: false  # every text in the column label is a class, also 'talk;walk' and 'nan'
     columns:  # how the table is read, where its names are unusual; --column sets it
       video: ''  # the column with the video
       # the columns, tiers or Label Studio's tags with the labels; tier: the names of ELAN's tiers are the labels [list,

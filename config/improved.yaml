@@ -8,7 +8,6 @@ datasets:
   ucf101_improved: {kind: ucf101, based_on: ucf101, recipe: improved}
   hmdb51_improved: {kind: hmdb51, based_on: hmdb51, recipe: improved, pretrain_on: ucf101_improved}
 
-release: 0.19.0  # the last release that changed this recipe; an existing project keeps its own
 recipes:
   # Only what differs from the recipe of the dataset under based_on.
   improved:

@@ -53,7 +53,6 @@ ablations:
     protocols: [linear]
     sweep: {pretraining.loss.centred: [false, true], pretraining.loss.sync: [l1, squared]}
 
-release: 0.19.0  # the last release that changed these recipes; an existing project keeps its own
 recipes:
   miniature: &miniature
     extraction: &extraction

@@ -53,7 +53,6 @@ ablations:
   ucf101: {dataset: ucf101, seeds: 1, splits: ["1"], protocols: [linear, retrieval, finetune]}
 
 # ------------------------------------------------------------------------------------------ recipes
-release: 0.13.0  # the last release that changed these recipes; an existing project keeps its own
 recipes:
   # ---- CoCon on UCF101, ResNet-18 at 128 px (Rai et al., CVPR workshop 2021, arXiv 2104.14764).
   # Command:   snakemake --cores all eval_ucf101 eval_hmdb51

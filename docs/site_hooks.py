@@ -16,7 +16,7 @@ ROOT_FILES = {
     "CONTRIBUTING.md": "contributing.md",
     "cocon/README.md": "packages.md",
     ".github/SECURITY.md": "security.md",
-    "config.yaml": "config.yaml",
+    "config/recipes.yaml": "config/recipes.yaml",
     "CITATION.cff": "CITATION.cff",
     "cocon/losses/cocon.py": "cocon/losses/cocon.py",
     "cocon/losses/cpc.py": "cocon/losses/cpc.py",

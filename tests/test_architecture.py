@@ -63,7 +63,6 @@ PIPELINE = (
     "export report workflow",
     "workflow.records workflow.setup",
     "workflow.project",
-    "workflow.compat",
     "workflow.stages",
     "workflow.checks",
     "planning",

@@ -17,7 +17,7 @@ from pydantic import BaseModel
 
 from cocon import system
 from cocon.config.schema import Extraction
-from cocon.config.schema.extraction import DECODING
+from cocon.config.schema.extraction import DECODING, MAX_FAILED_FRACTION
 from cocon.datasets.known.original_times import use_original_states
 from cocon.datasets.manifest import PICTURES_PREFIX, Video
 from cocon.errors import CoConError
@@ -129,7 +129,7 @@ def _add_view(parser: argparse.ArgumentParser, view: str) -> None:
     videos(
         "--max-failed-fraction",
         type=float,
-        default=Extraction().max_failed_fraction,
+        default=MAX_FAILED_FRACTION,
         metavar="F",
         help="write the shard if at most this fraction of its videos failed (default %(default)s)",
     )

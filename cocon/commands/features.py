@@ -104,7 +104,7 @@ def _keys(
     encoder = sha256_of(args.checkpoint) if args.checkpoint and view != MOBILENET else args.pretraining
     if view in TAUGHT_VIEWS:  # unlike an encoder, the student does not name a pretraining
         encoder += args.pretraining
-    # The caches of earlier releases have keys without the new setting.
+    # A switch that is off is no part of the key, so stored caches stay valid.
     keys = settings.model_dump(
         mode="json", exclude=set() if settings.learn_direction else {"learn_direction"}
     )

@@ -210,7 +210,7 @@ def run(args: argparse.Namespace) -> None:
     progress = Progress()
     with stops_raised_again(progress.stop), contextlib.ExitStack() as running:
         if args.new_defaults:
-            running.enter_context(new_defaults(config, options.targets, keep=runs_jobs))
+            running.enter_context(new_defaults(config, options.targets))
         # What Snakemake itself says is wanted; our display would also draw over a debugger.
         if not runs_jobs or level() == logging.DEBUG or options.debug:
             errors = [] if level() == logging.DEBUG else running.enter_context(errors_held_back())

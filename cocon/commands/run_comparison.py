@@ -53,7 +53,7 @@ class _Outcome:
 
 
 def note_first_accuracy(config: Config, name: str) -> None:
-    """Before a run, note the result of a data set that ``snakemake`` or an earlier release has finished."""
+    """Before a run, note the result of a data set that ``snakemake`` has finished."""
     if not (config.results / name / _FILE).exists():
         compare_accuracy(config, name)
 

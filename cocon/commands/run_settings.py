@@ -1,25 +1,22 @@
 """Finds the settings that the folders, targets and options of ``cocon run`` stand for."""
 
 import argparse
-import contextlib
 import json
 import logging
-import os
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
+from contextlib import AbstractContextManager
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from cocon.commands.arguments import CONFIG
 from cocon.commands.run_folder import chosen_keys, describe_folder, names_folder, stored_settings
 from cocon.commands.run_guide import Choices
 from cocon.commands.run_tables import one_table
-from cocon.config.compat.releases import FILE, keep_release
+from cocon.config.defaults import with_new_defaults
 from cocon.config.load import first_file, load_settings
 from cocon.config.schema import Columns, Config
 from cocon.errors import ConfigError
-from cocon.system import ignore_unsupported
 
 log = logging.getLogger(__name__)
 
@@ -87,8 +84,6 @@ def with_settings_of_targets(
     if overrides := _differing_choices(config, targets, choices):
         options.config = [*(options.config or ()), f"datasets={json.dumps(overrides)}"]
         config = configuration()
-    if not CONFIG.exists():  # rules out the reading of cocon.workflow.compat.standalone
-        options.configfile = [base_file, *options.configfile]
     return config
 
 
@@ -151,14 +146,8 @@ def data_sets_of(config: Config, targets: Sequence[str]) -> list[str]:
     return [name for name in names if name in config.datasets]
 
 
-@contextlib.contextmanager
-def new_defaults(config: Config, targets: Sequence[str], *, keep: bool) -> Iterator[None]:
-    """Let the defaults of this release count for the data sets of some targets.
-
-    Args:
-        config: the configuration.
-        targets: for instance ``eval_demo``.
-        keep: whether they still count after the block; a dry run puts the former ones back.
+def new_defaults(config: Config, targets: Sequence[str]) -> AbstractContextManager[None]:
+    """Return a context in which the data sets of some targets have the current defaults. A run stores these.
 
     Raises:
         ConfigError: no target names a data set.
@@ -166,19 +155,4 @@ def new_defaults(config: Config, targets: Sequence[str], *, keep: bool) -> Itera
     names = data_sets_of(config, targets)
     if not names:
         raise ConfigError("--new-defaults needs a dataset", "name its folder, or a target such as eval_demo")
-    files = [config.results / name / FILE for name in names]
-    former = {file: (file.read_bytes(), file.stat()) for file in files if file.exists()}
-    for file in files:
-        file.unlink(missing_ok=True)
-        keep_release(file.parent)
-    try:
-        yield
-    finally:
-        for file in [] if keep else files:
-            if file in former:
-                content, state = former[file]
-                file.write_bytes(content)
-                with ignore_unsupported():
-                    os.utime(file, ns=(state.st_atime_ns, state.st_mtime_ns))
-            else:
-                file.unlink()
+    return with_new_defaults(names)

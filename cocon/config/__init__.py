@@ -1,6 +1,6 @@
 """The typed configuration, and helpers for the documents (nested dictionaries) that it is read from.
 
-- ``load`` is the entry point. It merges the files and applies the defaults that a project keeps.
+- ``load`` is the entry point. It merges the files, and ``defaults`` applies those that a project has stored.
 - ``reading`` parses YAML, and records the line of each key.
 - ``typed`` converts the text of a value to the type of its key.
 - ``schema`` validates the result, and ``problems`` turns its errors into sentences.
@@ -37,3 +37,15 @@ def flat(document: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:
         else:
             values[f"{prefix}{key}"] = list(value) if isinstance(value, tuple) else value
     return values
+
+
+def nested(values: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the document with some dotted keys, so that ``{"a.b": 1}`` becomes ``{"a": {"b": 1}}``."""
+    document: dict[str, Any] = {}
+    for key, value in values.items():
+        section = document
+        *parents, last = key.split(".")
+        for parent in parents:
+            section = section.setdefault(parent, {})
+        section[last] = value
+    return document

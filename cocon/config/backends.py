@@ -9,7 +9,6 @@ from pathlib import Path
 
 import yaml
 
-from cocon.config.compat.releases import is_chosen
 from cocon.config.reading import read_file
 from cocon.config.schema import Config, Extraction
 from cocon.errors import CoConError, ConfigError
@@ -95,10 +94,10 @@ def store_backends(config: Config, dataset: str) -> None:
 
 
 def _has_begun(folder: Path) -> bool:
-    """Return whether a data set has masks or poses, or is from a release that made no choice."""
+    """Return whether a data set has masks or poses."""
     # Shards on S3 leave only their records here.
     traces = [folder / parent / view for parent in ("shards", "made/shards") for view in GPU_BACKENDS]
-    return any(trace.exists() for trace in traces) or not is_chosen("backends", folder)
+    return any(trace.exists() for trace in traces)
 
 
 def _read(file: Path) -> dict[str, str]:

@@ -1,18 +1,15 @@
-"""Finds the keys that a user has set but that have no effect, or that have moved to another section."""
+"""Finds the keys that a user has set but that have no effect."""
 
 from collections.abc import Iterator
 
-from pydantic import BaseModel
-
 from cocon.config import flat
 from cocon.config.backends import GPU_BACKENDS
-from cocon.config.compat.defaults import frozen_recipes
-from cocon.config.keys_read import RUNNING, defaults_of
-from cocon.config.schema import Config, Running, Section
+from cocon.config.bundled import bundled_recipes
+from cocon.config.keys_read import defaults_of
+from cocon.config.schema import Config, Section
 from cocon.config.schema.evaluation import NO_HEADS
 from cocon.registry.encoders import TCN
 from cocon.registry.protocols import FRAMES, PROTOCOLS
-from cocon.versions import __version__
 
 #: Our own recipes set these keys for the usual backends, so they are not reported when another is used.
 _SHIPPED = ("halve_short", "follow", "motion")
@@ -28,19 +25,17 @@ _FOLDER_RECIPES = (
 
 
 def notices(config: Config) -> Iterator[str]:
-    """Yield the notices to show when a configuration is read, about moved and about ignored keys."""
-    for line in moved_keys(config):
-        yield f"{line}; it is still read in its old place"
+    """Yield the notices to show when a configuration is read, about ignored keys."""
     yield from ignored_keys(config)
     yield from _overruled_weights(config)
 
 
 def _overruled_weights(config: Config) -> Iterator[str]:
     """Yield a line for each recipe with changed weights of views, if all its ensembles learn their own."""
-    shipped = frozen_recipes(__version__)
+    shipped = bundled_recipes()
     for name, recipe in config.recipes.items():
         evaluation = recipe.evaluation
-        as_shipped = defaults_of() | shipped.get(name, shipped["small"])
+        as_shipped = defaults_of() | flat(shipped.get(name, shipped["small"]))
         has_weights = any(
             weight not in (0, as_shipped.get(f"evaluation.ensemble.{view}", 1))
             for view, weight in evaluation.ensemble.items()
@@ -84,7 +79,7 @@ def _is_set(section: Section, key: str, prefix: str) -> bool:
 def _is_as_shipped(section: Section, protocol: str) -> bool:
     """Return whether a protocol has exactly the settings that the recipe ``small`` holds ready for it."""
     prefix = f"evaluation.{protocol}."
-    small = frozen_recipes(__version__)["small"]
+    small = flat(bundled_recipes()["small"])
     shipped = {key: value for key, value in small.items() if key.startswith(prefix)}
     return bool(shipped) and shipped == flat(section.model_dump(mode="json", exclude_unset=True), prefix)
 
@@ -157,21 +152,3 @@ def _unused_recipe_keys(config: Config, name: str) -> Iterator[str]:
     processes = max(config.jobs.pretrain_stage1.processes, config.jobs.pretrain_stage2.processes)
     if recipe.pretraining.sync_batch_norm and processes == 1:
         yield f"{prefix}.pretraining.sync_batch_norm is not read: one process trains (jobs: gpus, nodes)"
-
-
-def moved_keys(config: Config) -> Iterator[str]:
-    """Yield a line for each key that is set in a recipe but belongs under ``jobs``."""
-    for name, recipe in config.recipes.items():
-        evaluation = recipe.evaluation
-        if "max_failed_fraction" in recipe.extraction.model_fields_set:
-            yield f"recipes.{name}.extraction.max_failed_fraction is now jobs.extract.max_failed_fraction"
-        pretraining_jobs = "pretrain_stage1 and jobs.pretrain_stage2"
-        places: list[tuple[str, BaseModel, str]] = [("pretraining", recipe.pretraining, pretraining_jobs)]
-        for protocol in sorted({*evaluation.model_fields_set, *evaluation.own} - {"own"}):
-            section = evaluation.own.get(protocol) or getattr(evaluation, protocol)
-            if isinstance(section, Running):
-                job = PROTOCOLS[evaluation.kind(protocol)].job
-                places.append((f"evaluation.{protocol}", section, job))
-        for place, section, job in places:
-            for key in sorted(RUNNING & section.model_fields_set):
-                yield f"recipes.{name}.{place}.{key} is now under jobs.{job}"

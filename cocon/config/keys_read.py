@@ -32,12 +32,6 @@ Document = dict[str, Any]
 RUNNING: frozenset[str] = frozenset({*Running.model_fields, *Probing.model_fields})
 """Keys that set how a training runs and do not change its result."""
 
-WITHOUT_GLOBAL_BATCH: Document = {
-    "pretraining.stage1.global_batch_size": None,
-    "pretraining.stage2.global_batch_size": None,
-}
-"""What a training was made with whose record or checkpoint lacks these keys."""
-
 
 class Learning(Protocol):
     """The sections that pretraining depends on: of a recipe, or of ``cocon pretrain --settings``."""
@@ -225,7 +219,7 @@ def running_settings(job: BaseModel, section: BaseModel) -> dict[str, Any]:
 
     Args:
         job: a section of ``jobs``; what is set there counts.
-        section: the section of the recipe, where the same keys are still read.
+        section: the section of the recipe.
     """
     document: dict[str, Any] = {}
     for source in (section, job):

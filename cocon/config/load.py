@@ -3,13 +3,13 @@
 A key has the value of the last of these that sets it:
 
 1. the defaults of the schema;
-2. the files that are included;
+2. the files that are included, such as those with our recipes;
 3. ``config.yaml``, see :func:`first_file`;
 4. the settings that were written for a new project, see :mod:`cocon.workflow.setup.new_project`;
 5. the files of ``--configfile``;
 6. ``--config``, or the ``settings`` of ``fit``.
 
-An existing project keeps 1, and the unchanged recipes of 3, as they were when it was made.
+A project stores 1 and our recipes when it begins, see :mod:`cocon.config.defaults`.
 """
 
 import json
@@ -24,16 +24,16 @@ from pydantic import BaseModel, Field
 
 from cocon.config import PROGRAM, flat, merged
 from cocon.config.backends import apply_stored_backends
-from cocon.config.compat.defaults import with_kept_defaults
-from cocon.config.compat.demo import with_former_demo
-from cocon.config.compat.releases import release_of
+from cocon.config.bundled import bundled_recipes, is_bundled
+from cocon.config.defaults import apply_stored_defaults
 from cocon.config.problems import SectionT, validated
 from cocon.config.reading import parse, read_file
 from cocon.config.schema import AnyDataset, Config, FolderDataset, Section, ViewExtraction
 from cocon.config.schema.datasets import KNOWN_FILES
 from cocon.config.typed import as_meant, expanded
 from cocon.config.under_snakemake import as_snakemake_reads, different
-from cocon.errors import CoConError, ConfigError
+from cocon.errors import ConfigError
+from cocon.migrations.settings import defaults_in_copy, without_retired
 from cocon.registry.plugins import load_plugins
 from cocon.text.words import listed
 
@@ -94,8 +94,7 @@ def load_config(
     name = " + ".join(map(_display_name, paths))
     log.debug("reading %s", name)
     _refuse_foreign(paths[0])
-    document, places = stacked(paths, overrides)
-    document = with_former_demo(document, paths)
+    document, places, sources = stacked(paths, overrides)
     named = validated(_Plugins, {"plugins": document.get("plugins", ())}, name, places)
     load_plugins(workdir / file for file in named.plugins)
     config = validated(Config, document, name, places, lenient=lenient)
@@ -103,18 +102,29 @@ def load_config(
         if os.path.lexists(part) and not part.is_dir():
             fault = f"{name}: 'results' is {config.results}, but {part} is a file"
             raise ConfigError(fault, "give the name of a folder")
-    if lenient:
-        for dataset in list(config.datasets):
-            try:
-                release_of(config.results / dataset)
-            except CoConError as error:
-                config.set_aside(f"datasets.{dataset}", error)
     apply_stored_backends(config, lenient=lenient)
     for dataset, section in config.datasets.items():
         if isinstance(section, FolderDataset):
             config.datasets[dataset] = with_known_files(section, config.results / dataset)
-    included = [file.path for path in paths for file in _read(path, _display_name(path)).included()]
-    return with_kept_defaults(config, [*included, *paths], lenient=lenient)
+    config.note_sources(*_defaults_and_users_keys(sources))
+    apply_stored_defaults(config, lenient=lenient)
+    return config
+
+
+def _defaults_and_users_keys(sources: Sequence["_File"]) -> tuple[dict[str, Any], set[str]]:
+    """Return our recipes among some sources of settings, and the dotted keys that the user sets in any."""
+    defaults: dict[str, Any] = {}
+    users_keys: set[str] = set()
+    for source in sources:
+        recipes = source.document.get("recipes") or {}
+        if is_bundled(source.path):
+            defaults |= {name: bundled_recipes()[name] for name in recipes}
+        elif "release" in source.document and (in_copy := defaults_in_copy(source.path)):
+            defaults = merged(defaults, in_copy[0])
+            users_keys |= flat(recipes).keys() - in_copy[1]
+        else:
+            users_keys |= flat(recipes).keys()
+    return defaults, users_keys
 
 
 def with_known_files(section: FolderDataset, results: Path) -> FolderDataset:
@@ -140,8 +150,8 @@ def _refuse_foreign(path: Path) -> None:
 
 def stacked(
     paths: Sequence[Path], overrides: Mapping[str, Any] | None = None
-) -> tuple[dict[str, Any], dict[str, str]]:
-    """Merge several files, and return the document and the file and line of each dotted key.
+) -> tuple[dict[str, Any], dict[str, str], list["_File"]]:
+    """Merge several files, and return the document, the file and line of each dotted key, and its sources.
 
     Later files override earlier ones, key by key, and all of them override what they include. The keys of
     included files come last, so that the first data set is one of the files themselves.
@@ -157,15 +167,18 @@ def stacked(
     files = [_read(path, _display_name(path)) for path in paths]
     document = merged(*(file.document for file in files))
     included = [included_file for file in files for included_file in file.included()]
+    sources = list(files)
     if overrides is not None:
         snakemake_document = merged(*map(as_snakemake_reads, paths))
         # The overrides lack keys of the files, as after a template or in a module. They then replace the
         # files.
         if merged(snakemake_document, overrides) != overrides:
             document = snakemake_document = {}
+            sources = []
         changes = different(overrides, snakemake_document)
         document = merged(document, changes)
         command_line = _File(Path("--config"), "--config", changes, {})
+        sources.append(command_line)
         included += command_line.included(known=[name for file in files for name in file.includes])
     included_by_path: dict[Path, _File] = {}
     for file in included:
@@ -178,7 +191,8 @@ def stacked(
         places |= {key: f"{prefix}line {line}" for key, line in file.lines.items()}
     # The document comes first for the order of the keys, and last for their values.
     included_document = merged(*(file.document for file in included_by_path.values()))
-    return merged(document, included_document, document), places
+    document = without_retired(merged(document, included_document, document))
+    return document, places, [*included_by_path.values(), *sources]
 
 
 @dataclass(frozen=True)

@@ -116,7 +116,7 @@ class _Key(NamedTuple):
 
 
 def _section_lines(section: Node, path: tuple[str, ...], seen: dict[str, list[_Key]]) -> Iterator[str]:
-    """Yield the lines for a section's keys, except deprecated ones, and then for its subsections.
+    """Yield the lines for a section's keys, and then for its subsections.
 
     Args:
         section: its part of the schema.
@@ -124,7 +124,7 @@ def _section_lines(section: Node, path: tuple[str, ...], seen: dict[str, list[_K
         seen: the keys of the sections before it; its own are added.
     """
     indent = "  " * len(path)
-    nodes = {name: node for name, node in section["properties"].items() if not node.get("deprecated")}
+    nodes = section["properties"]
     subsections = {
         name: subsection for name, node in nodes.items() if (subsection := _as_section(name, node))
     }

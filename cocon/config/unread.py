@@ -8,12 +8,11 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any
 
 from cocon.config import flat
-from cocon.config.compat.defaults import frozen_recipes
+from cocon.config.bundled import bundled_recipes
 from cocon.config.schema import Config
 from cocon.registry.pretrainings import PRESETS, STAGE1, keys_read, start_of
 from cocon.registry.views import VIEWS, view_named
 from cocon.text.words import listed
-from cocon.versions import __version__
 
 #: the loss that every view has by itself in stage 1
 _OF_STAGE1 = "cpc"
@@ -94,10 +93,10 @@ def unread_loss_keys(config: Config, pretrainings: Mapping[str, Collection[str]]
                 read[recipe] |= keys_read(name, values, together=together)
             if name == STAGE1 or start_of(name) == STAGE1:
                 read[recipe] |= keys_read(_OF_STAGE1, values, together=False)
-    shipped = frozen_recipes(__version__)
+    shipped = bundled_recipes()
     for recipe, names in sorted(trained.items()):
         loss = config.recipes[recipe].pretraining.loss
-        as_shipped = shipped.get(recipe, shipped["small"])  # which a recipe of one's own usually starts from
+        as_shipped = flat(shipped.get(recipe, shipped["small"]))  # one's own usually starts from that
         for key, value in flat(loss.model_dump(mode="json", exclude_unset=True)).items():
             is_changed = value != as_shipped.get(f"pretraining.loss.{key}")
             if is_changed and key.partition(".")[0] not in {*read[recipe], *loss.idle}:

@@ -11,7 +11,6 @@ import torch
 from pydantic import Field, field_validator
 
 from cocon.config.keys_read import (
-    WITHOUT_GLOBAL_BATCH,
     defaults_of,
     pooling,
     pretraining_settings,
@@ -27,6 +26,7 @@ from cocon.files import check_output, fingerprint, sha256_of
 from cocon.losses.clip_vectors import ClipQueue
 from cocon.losses.cocon import CoConLoss, canonical_order
 from cocon.machine.host import processor
+from cocon.migrations.former_defaults import WITHOUT_GLOBAL_BATCH
 from cocon.models.network import ViewNetwork
 from cocon.registry.pretrainings import PRESETS, STAGE1
 from cocon.registry.views import view_named

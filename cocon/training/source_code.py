@@ -12,7 +12,6 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from cocon.config.compat.releases import has_comparable_plugins
 from cocon.config.schema import Loss, Network
 from cocon.registry.parts import PARTS, Part, parts_of
 from cocon.registry.plugin_source import sources_of
@@ -108,8 +107,6 @@ def upgraded(recorded: Mapping[str, str], current: Mapping[str, str]) -> CodeVer
     """Return a recorded version as one of today's release: our code counts as unedited, and plugins stay."""
     former = {_without_file(name): value for name, value in recorded.items()}
     code = dict(current)
-    if not has_comparable_plugins(recorded.get("release")):
-        return code
     for name, value in current.items():
         if name != "release" and not name.startswith("cocon/"):
             code[name] = former.get(_without_file(name), value)

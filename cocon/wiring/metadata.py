@@ -8,20 +8,21 @@ import math
 import os
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable
+from contextlib import suppress
 from graphlib import TopologicalSorter
-from pathlib import Path
 from typing import Any
 
+from cocon.config.defaults import defaults_to_store, store_defaults
 from cocon.datasets.shard_lists import remove_shard_lists, write_shard_lists
+from cocon.errors import OutputError
+from cocon.migrations.defaults import name_first_release
 from cocon.shards.writer import forget
 from cocon.wiring.patches import planning
 from cocon.wiring.repairs import Repairs
 from cocon.wiring.reruns import MARKER, Reruns
-from cocon.workflow.compat.records import keep_former_release, take_over
 from cocon.workflow.project import Project
 from cocon.workflow.records.moved import keep_frames
 
-_SNAKEMAKE_METADATA = Path(".snakemake/metadata")
 #: the data set of results that combine several
 _COMBINED = ""
 
@@ -33,32 +34,59 @@ class Metadata:
         self._workflow = workflow
         self._project = project
         self._reruns = reruns
-        self._taken_over: list[str] = []
         self._planned_nodes: set[Any] = set()
+        self._unwritable: set[str] = set()
 
     def before_planning(self, own_rules: Collection[str]) -> None:
-        """Let results count with the times of their content, and give records to those of early releases."""
+        """Let results count with the times of their content."""
         planning.count_with_times(self._workflow, self._time_of, own_rules)
         for dataset, section in self._project.config.datasets.items():
-            if take_over(self._project.records, dataset, _SNAKEMAKE_METADATA):
-                self._taken_over.append(dataset)
             if section.rendered:
                 self._project.times.load(dataset)
 
     def _time_of(self, path: str) -> float | None:
         return math.inf if path == str(MARKER) else self._project.times.of(path)
 
+    @property
+    def datasets(self) -> list[str]:
+        """The data sets whose records the planning has read."""
+        used = self._reruns.datasets | self._project.records.upgraded
+        return sorted(used & self._project.config.datasets.keys())
+
+    @property
+    def has_unsaved_records(self) -> bool:
+        """Whether :meth:`save_records` has anything to write."""
+        config = self._project.config
+        has_other_defaults = any(defaults_to_store(config, name) for name in self._begun())
+        return has_other_defaults or self._project.records.has_unsaved_notes
+
+    def _begun(self) -> list[str]:
+        return [name for name in self.datasets if (self._project.config.results / name).is_dir()]
+
     def save_records(self) -> None:
-        """Write what the planning has added to the records."""
-        for dataset in self._taken_over:
-            keep_former_release(self._project.config.results / dataset)
+        """Write what the planning has added to the records, and then the defaults, which end an upgrade.
+
+        Results that are read-only stay as they are, and every run upgrades them in memory.
+        """
+        for dataset in self._project.records.upgraded:
+            with suppress(OSError, OutputError):
+                name_first_release(self._project.config.results / dataset)
         for node, job in self._reruns.with_jobs(self._workflow.dag.jobs):
             if len(node.output) > len(job.results) and self._project.records.has_notes_on(job):
                 files = [*node.output, *filter(os.path.exists, job.side_outputs)]
                 self._project.records.note(job.results, {"files": files})
         if self._project.records.has_unsaved_notes:
-            self._project.records.save()
+            self._unwritable |= self._project.records.save()
             self._project.times.read_new_records()
+        self.save_defaults(self._begun())
+
+    def save_defaults(self, datasets: Iterable[str]) -> None:
+        """Store the defaults of some data sets, unless they are stored already."""
+        config = self._project.config
+        for dataset in set(datasets) - self._unwritable:
+            if document := defaults_to_store(config, dataset):
+                with suppress(OSError, OutputError):
+                    store_defaults(config.results / dataset, document)
 
     def save(self, free_datasets: Collection[str]) -> None:
         """Store what the jobs and later runs need to recognise the videos and the results of the plan.

@@ -7,7 +7,6 @@ from typing import Any
 from snakemake.logging import logger
 
 from cocon.config.backends import GPU_BACKENDS, store_backends
-from cocon.config.compat.releases import keep_release, release_for
 from cocon.machine.debugging import passed_over_by_debugger
 from cocon.registry.parts import PARTS
 from cocon.registry.pretrainings import STAGE1
@@ -137,10 +136,8 @@ class Plan:
         prerequisites.fetch_weights(self._config, views)
         prerequisites.fetch_other_files(self._config, jobs)
 
-    def keep_defaults(self, datasets: Iterable[str]) -> None:
-        """Note the release and the backends that apply to some data sets, for later runs."""
-        for dataset in datasets:
-            keep_release(self._config.results / dataset, release_for(self._config, dataset))
+    def keep_backends(self) -> None:
+        """Store the backends of the planned extractions, for later runs."""
         views = prerequisites.extracted_views(self.jobs())
         for dataset in {dataset for dataset, view in views if view in GPU_BACKENDS}:
             store_backends(self._config, dataset)

@@ -8,7 +8,7 @@ from typing import Any
 from snakemake.logging import logger
 
 from cocon.config.advised_commands import run_command
-from cocon.config.compat.defaults import kept_keys
+from cocon.config.defaults import kept_keys
 from cocon.config.ignored import notices
 from cocon.config.schema import Config
 from cocon.config.unread import unread_files, unread_loss_keys
@@ -70,7 +70,7 @@ class Request:
         return trial.goals_of(self._config, targets)
 
     def report_settings(self) -> None:
-        """Name the keys that nothing reads, and the defaults of earlier releases that still apply."""
+        """Name the keys that nothing reads, and the stored defaults that differ from the current ones."""
         for line in (*notices(self._config), *self._unread_by_targets()):
             logger.warning(f"config: {line}")
         for dataset in self._config.datasets:

@@ -225,7 +225,7 @@ class Reruns:
 
     def starts_afresh(self, node: Any, job: Job) -> bool:
         """Return whether a job must not take over any of its former work."""
-        return self._is_node_forced(node) or bool(self._records.edited_code(job))
+        return self._is_node_forced(node) or bool(self._records.edited_code(job) or self._records.fault(job))
 
     def _is_node_forced(self, node: Any) -> bool:
         return node.rule in self._forced_rules or not self._forced_files.isdisjoint(node.output)

@@ -26,6 +26,7 @@ from cocon.machine.debugging import handle_breakpoints
 from cocon.machine.host import put_commands_on_path
 from cocon.machine.run_guard import guarded_processes
 from cocon.machine.storage import keep_bucket, why_no_room
+from cocon.migrations.projects import upgrade
 from cocon.registry.parts import PARTS
 from cocon.text import messages
 from cocon.wiring import checked, cluster_jobs
@@ -87,6 +88,8 @@ class Session:
 
         self.config, self.default_datasets = read_settings(workflow, document)
         self.project = Project(self.config, look=workflow.is_main_process)
+        if workflow.is_main_process:
+            self.project.records.upgrade = partial(upgrade, self.config, self.project.records)
         extraction.set_aside_faulty_demos(self.project)
         add_variants(self.config)
         if self.config.variants:
@@ -156,11 +159,11 @@ class Session:
         self._check_plan()
         if not self.request.is_real_run:
             return
-        if self._plan.has_jobs or self.project.records.has_unsaved_notes:
+        if self._plan.has_jobs or self._metadata.has_unsaved_records:
             self._lock()
             self._metadata.save_records()
         if not self._plan.has_jobs:
-            self._save_metadata()  # the project may be a copy, or that of an earlier release
+            self._save_metadata()  # the project may be a copy
             self._metadata.forget_shards(self._free_datasets())
             return
         # From here on, since Snakemake creates conda environments before the jobs.
@@ -188,7 +191,7 @@ class Session:
     def _lock(self) -> None:
         if self._plan.uses_shared_files:
             self._locks.lock(SHARED)
-        for dataset in sorted(self.reruns.datasets):
+        for dataset in self._metadata.datasets:
             self._locks.lock(dataset)
 
     def _free_datasets(self) -> list[str]:
@@ -229,7 +232,8 @@ class Session:
 
     def _prepare_results(self) -> None:
         """Guard the results of the planned jobs against an interruption."""
-        self._plan.keep_defaults(self.reruns.datasets)
+        self._metadata.save_defaults(self._metadata.datasets)
+        self._plan.keep_backends()
         if not self.workflow.touch:
             self._metadata.remember_shards()
             self.reruns.before_jobs()
@@ -251,6 +255,7 @@ class Session:
         self.machine.prepare_conda()
         self._lock()
         self._plan.check_prerequisites()
+        self._metadata.save_records()
         self._prepare_results()
 
     def _settle(self) -> None:

@@ -46,7 +46,7 @@ class Job:
         names_videos: whether a run says that its videos have changed. Otherwise only the manifest's job does.
         gone: the ids of the videos that it would extract, and whose files are gone.
         side_outputs: files that its record describes, but that its rule does not declare. So a finished job
-            of an earlier release, which has not written them, does not run again.
+            does not run again for the lack of one.
     """
 
     results: tuple[str, ...]

@@ -17,15 +17,13 @@ from cocon.commands.run_folder import describe_folder
 from cocon.commands.run_guide import Choices
 from cocon.commands.run_progress import Progress, RunningJob, sentence
 from cocon.config import PROGRAM
-from cocon.config.compat.defaults import kept_keys
-from cocon.config.compat.releases import keep_release, release_of
+from cocon.config.defaults import kept_keys
 from cocon.config.load import load_config
 from cocon.datasets.own.following import is_followed
-from cocon.datasets.own.unlabelled import uses_unlabelled
 from cocon.errors import ConfigError
 from cocon.machine.gpu import Card, Survey
-from cocon.versions import __version__
 from tests import warm
+from tests.releases.archives import begin_with
 from tests.workflow.conftest import jobs_in, official_lists, shipped_with_few_shards, stand_in_videos
 
 CONFIG = PROGRAM / "config.yaml"
@@ -114,18 +112,6 @@ def test_the_example_in_the_settings_is_one_and_published_models_use_a_gpu(
     assert ("--published-models xclip,mobilenet,vjepa2 adds it" in capsys.readouterr().out) != bool(gpus)
 
 
-def test_only_earlier_projects_have_small_batches_in_their_settings(clips: Path) -> None:
-    put(clips, [*WALKING, *RUNNING])
-    described(clips)
-    assert "batch_size" not in Path("my_clips.yaml").read_text()
-    Path("my_clips.yaml").unlink()
-    keep_release(Path("results/my_clips"), "0.14.0")
-    described(clips)
-    recipe = load_config(CONFIG, Path("my_clips.yaml")).recipes["small"]
-    assert recipe.pretraining.stage2.batch_size == 6
-    assert recipe.pretraining.stage2.steps == load_config(CONFIG).recipes["small"].pretraining.stage2.steps
-
-
 def test_an_unknown_recipe_writes_nothing(clips: Path) -> None:
     put(clips, WALKING)
     with pytest.raises(ConfigError, match="there is no recipe 'smal'"):
@@ -197,9 +183,9 @@ def test_another_table_changes_one_value_of_the_settings(clips: Path) -> None:
         assert settings.read_text() == before.replace("my_clips.csv", value)
 
 
-@pytest.mark.parametrize("release", ["0.5.0", __version__])
+@pytest.mark.parametrize("release", ["0.5.0", "0.19.0"])
 def test_a_value_that_follows_from_the_views_is_no_kept_default(clips: Path, release: str) -> None:
-    keep_release(Path("results/demo"), release)
+    begin_with(Path("results/demo"), release)
     Path("two.yaml").write_text("views: [rgb, flow]")
     assert "clip.framing" not in kept_keys(load_config(CONFIG, Path("two.yaml")), "demo")
 
@@ -241,22 +227,9 @@ def test_a_file_may_change_single_keys_of_the_data_set_of_a_folder(clips: Path) 
     assert graph.startswith("digraph"), "what is said about the folder is no part of the graph"
 
 
-def test_new_defaults_are_those_of_this_release(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.chdir(tmp_path)
-    results = Path("results", "demo")
-    results.mkdir(parents=True)
-    (results / "manifest.csv").write_text("id,path\n")  # as the first release wrote it
-    assert release_of(results) == "0.1.0"
-    config = load_config(CONFIG)
-    for keep, afterwards in ((False, "0.1.0"), (True, __version__)):  # a dry run, a run
-        with new_defaults(config, ["eval_demo"], keep=keep):
-            assert release_of(results) == __version__
-        assert release_of(results) == afterwards
-    with (
-        pytest.raises(ConfigError, match="--new-defaults needs a dataset"),
-        new_defaults(config, ["reproduce_paper"], keep=True),
-    ):
-        pass
+def test_new_defaults_need_a_data_set() -> None:
+    with pytest.raises(ConfigError, match="--new-defaults needs a dataset"):
+        new_defaults(load_config(CONFIG), ["reproduce_paper"])
 
 
 def cocon_run(*arguments: str, status: int = 0) -> str:
@@ -269,10 +242,9 @@ def cocon_run(*arguments: str, status: int = 0) -> str:
 def test_results_without_their_settings_get_no_published_models(clips: Path) -> None:
     put(clips, [*WALKING, *RUNNING])
     Path("results/my_clips").mkdir(parents=True)
-    keep_release(Path("results/my_clips"), "0.5.0")
+    begin_with(Path("results/my_clips"), "0.5.0")
     section = load_config(CONFIG, *described(clips)[1]).datasets["my_clips"]
     assert section.published_models == ()
-    assert not uses_unlabelled(section), "its features would be computed again"
 
 
 def test_without_a_network_one_option_goes_without_published_models(
@@ -291,7 +263,7 @@ def test_without_a_network_one_option_goes_without_published_models(
 def test_options_that_differ_from_the_settings_are_named(clips: Path) -> None:
     put(clips, [*WALKING, *RUNNING])
     described(clips)
-    keep_release(Path("results/my_clips"))
+    begin_with(Path("results/my_clips"))
     output = cocon_run(str(clips), "--published-models", "none", "--recipe", "large", "-n")
     assert "--recipe large is ignored: the settings of my_clips have `recipe: small`" in output
     assert "write `published_models: []` into the settings of my_clips" in output

@@ -6,7 +6,6 @@ from typing import Any
 import pytest
 
 from cocon.config import PROGRAM
-from cocon.config.compat.releases import keep_release
 from cocon.config.ignored import notices
 from cocon.config.load import load_settings
 from cocon.config.schema import Config
@@ -15,6 +14,7 @@ from cocon.workflow.checks.trial import goals_of
 from cocon.workflow.checks.used_encoders import warnings_of_pretrain_on
 from cocon.workflow.project import Paths
 from cocon.workflow.stages.evaluated import cells_of
+from tests.releases.archives import begin_with
 from tests.workflow.conftest import with_keys
 
 MINIATURE = PROGRAM / "config" / "miniature.yaml"
@@ -102,7 +102,7 @@ def test_the_miniature_tests_frozen_encoders_on_three_splits_and_fine_tunes_on_o
 
 def test_a_miniature_of_the_last_release_keeps_its_trainings_and_gets_our_recipe() -> None:
     for name in ("ucf101", "hmdb51"):
-        keep_release(Path("results/miniature", name), "0.18.0")
+        begin_with(Path("results/miniature", name), "0.18.0")
     config = settings(MINIATURE)
     evaluation = config.recipe_of("hmdb51").evaluation
     assert evaluation.pretrainings == ("random", "stage1", "cocon")

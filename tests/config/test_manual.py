@@ -36,10 +36,10 @@ def test_what_the_command_writes_is_in_step(option: str, name: str) -> None:
 
 
 def keys_of(value: Any) -> Any:
-    """A section as a document, with all keys but the deprecated ones."""
+    """A section as a document, with all keys but those of ``jobs``."""
     if isinstance(value, Section):
         fields = type(value).model_fields
-        value = {fields[key].alias or key: item for key, item in value if key not in value.deprecated}
+        value = {fields[key].alias or key: item for key, item in value if key not in value.of_jobs}
     if isinstance(value, dict):
         return {key: keys_of(item) for key, item in value.items()}
     return str(value) if isinstance(value, Path) else value
@@ -88,9 +88,8 @@ def test_the_page_has_no_key_of_old_results() -> None:
 
 def test_editors_hear_of_keys_that_have_moved() -> None:
     definitions = json_schema()["$defs"]
-    assert definitions["Pretraining"]["properties"]["workers"]["deprecated"]
-    assert definitions["Extraction"]["properties"]["max_failed_fraction"]["deprecated"]
-    assert "deprecated" not in definitions["PretrainingJob"]["properties"]["workers"]
+    assert "workers" not in definitions["Pretraining"]["properties"]
+    assert "workers" in definitions["PretrainingJob"]["properties"]
 
 
 @functools.cache

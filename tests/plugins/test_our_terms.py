@@ -5,10 +5,7 @@ import torch
 import torch.nn.functional as F
 
 from cocon import plugins
-from cocon.config.compat.defaults import unrecorded
-from cocon.config.compat.losses import with_kept_terms
-from cocon.config.keys_read import differences, loss_settings
-from cocon.config.schema import Loss, Pretraining
+from cocon.config.schema import Loss
 from cocon.losses.cocon import CoConLoss
 from cocon.registry.pretrainings import PRESETS
 
@@ -27,14 +24,3 @@ def test_the_same_terms_are_the_same_loss(name: str) -> None:
     ours = CoConLoss(LOSS, name)(outputs, list("aabb"), measures=measures)
     torch.testing.assert_close(vars(mine), vars(ours))
     assert (PRESETS["mine"].start, PRESETS["mine"].clips) == (PRESETS[name].start, PRESETS[name].clips)
-
-
-@pytest.mark.parametrize("terms", [["cpc", "sync"], ["cmc", "sync"]])
-def test_an_existing_project_does_not_train_again(terms: list[str]) -> None:
-    plugins.pretraining("mine", terms=terms)
-    settings = Pretraining(loss=LOSS)
-    kept = with_kept_terms(settings, "mine", "0.14.0")
-    now = {"pretraining": {"loss": loss_settings(kept.loss, "mine", VIEWS)}}
-    assert not differences({"pretraining": {"loss": {"earned": 20}}}, now, unrecorded("0.14.0"))
-    assert with_kept_terms(settings, "mine", "0.15.0") == settings
-    assert with_kept_terms(settings, "cmc_sync", "0.14.0") == settings

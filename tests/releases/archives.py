@@ -98,6 +98,12 @@ def oldest_and_newest(cases: Sequence[Case]) -> list[object]:
     return parameters
 
 
+def begin_with(results: Path, release: str = "0.19.0") -> None:
+    """Make a folder that of a data set which a release up to 0.19.0 has begun."""
+    results.mkdir(parents=True, exist_ok=True)
+    (results / "defaults.yaml").write_text(f"release: {release}\n")
+
+
 def unpacked(release: str, folder: Path) -> Path:
     """The working folder of a release, below a new or empty folder."""
     shutil.copytree(_extracted(release).name, folder, symlinks=True, dirs_exist_ok=True)

@@ -12,8 +12,9 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from cocon.config.compat.releases import release_of
+from cocon.migrations.defaults import corrected_up_to
 from cocon.shards import Shard
+from cocon.versions import __version__
 from tests import warm
 from tests.releases.archives import PAIRED, RELEASES, oldest_and_newest, unpacked
 from tests.workflow.conftest import Workflow
@@ -304,7 +305,7 @@ def test_a_refused_run_leaves_an_early_project_as_it_is(project: Callable[[str],
     assert sorted(results.rglob("*")) == before
     table.rename(early.folder / early.table)
     assert "Nothing to be done" in early.run("eval_mine")
-    assert release_of(results) == "0.1.0"
+    assert corrected_up_to(results) == __version__
     make_all_files_new(early.folder)
     assert early.plan("eval_mine") == {}
 

@@ -7,7 +7,6 @@ import pytest
 import torch
 from torch import Tensor, nn
 
-from cocon.config.compat.defaults import recipe_of_release
 from cocon.config.schema import Loss, Network, Recipe, Stage
 from cocon.errors import ConfigError
 from cocon.losses.cocon import CoConLoss
@@ -64,9 +63,9 @@ def test_the_contrasted_clips(keys: dict[str, Any], clips_by_processes: dict[int
     assert {count: stage.contrasted_clips(count) for count in clips_by_processes} == clips_by_processes
 
 
-def test_earlier_projects_and_the_single_command_keep_one_batch_per_process() -> None:
+def test_the_single_command_keeps_one_batch_per_process() -> None:
     longer = PretrainSettings(pretraining={"stage2": {"epochs": 70}})
-    for settings in (recipe_of_release("0.9.0"), PretrainSettings(), longer):
+    for settings in (PretrainSettings(), longer):
         assert settings.pretraining.stage2.contrasted_clips(1) == 16
 
 

@@ -90,7 +90,7 @@ def official_lists(folder: Path, place: str = "{}", takes: int = 1) -> None:
 
 def shipped_with_few_shards() -> dict[str, Any]:
     """config.yaml with what it includes; the public data sets have one shard."""
-    document, _ = stacked([REPOSITORY / "config.yaml"])
+    document = stacked([REPOSITORY / "config.yaml"])[0]
     del document["include"]
     for settings in document["datasets"].values():
         if settings["kind"] != "demo":

@@ -98,15 +98,15 @@ def completed_by(usual: Mapping[str, Any]) -> BeforeValidator:
 
 def _complete_schema(schema: dict[str, Any], section: type["Section"]) -> None:
     schema["additionalProperties"] = False  # the published schema knows no plugins
-    for key in section.deprecated:
-        schema["properties"][key]["deprecated"] = True
+    for key in section.of_jobs:
+        del schema["properties"][key]
 
 
 class Section(BaseModel):
     """Base of all sections: immutable; an unknown key, a name twice in a list, and NaN are errors.
 
     Attributes:
-        deprecated: keys that only existing projects need. The reference leaves them out.
+        of_jobs: keys that only the ``--settings`` of a command have here, and a configuration under ``jobs``.
         as_default: further values that count as defaults when settings are compared, so that results which
             were made with them stay valid.
     """
@@ -118,7 +118,7 @@ class Section(BaseModel):
         json_schema_extra=_complete_schema,
         protected_namespaces=(),  # before 2.10, pydantic warns of keys that begin with model_
     )
-    deprecated: ClassVar[frozenset[str]] = frozenset()
+    of_jobs: ClassVar[frozenset[str]] = frozenset()
     as_default: ClassVar[Mapping[str, Any]] = {}
 
     @property

@@ -14,7 +14,7 @@ from pydantic import (
     model_validator,
 )
 
-from cocon.config import flat, merged
+from cocon.config import flat, merged, nested
 from cocon.config.schema.base import Name, Place, PositiveInt, Section, ViewName
 from cocon.config.schema.clip import Clip
 from cocon.config.schema.datasets import Dataset, DemoDataset, FolderDataset
@@ -59,16 +59,18 @@ class Recipe(Section):
 
     def document_with(self, changes: Mapping[str, Any]) -> dict[str, Any]:
         """Return the keys that are set, with other values for some dotted keys; it is not validated."""
-        document = self.model_dump(mode="json", by_alias=True, exclude_unset=True)
-        for key, value in changes.items():
-            *sections, name = key.split(".")
-            change = {name: value}
-            if name in ("epochs", "steps"):  # either replaces the other
-                change = {"epochs": None, "steps": None} | change
-            for section in reversed(sections):
-                change = {section: change}
-            document = merged(document, change)
-        return document
+        return with_changes(self.model_dump(mode="json", by_alias=True, exclude_unset=True), changes)
+
+
+def with_changes(recipe: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the document of a recipe with other values for some dotted keys."""
+    document = dict(recipe)
+    for key, value in changes.items():
+        section, _, name = key.rpartition(".")
+        if name in ("epochs", "steps"):  # either replaces the other
+            document = merged(document, nested({f"{section}.epochs": None, f"{section}.steps": None}))
+        document = merged(document, nested({key: value}))
+    return document
 
 
 class Variant(NamedTuple):
@@ -142,12 +144,6 @@ class Config(Section):
         description="image that jobs run in with --sdm apptainer: a file, or a place such as docker://...; "
         "empty: none",
     )
-    release: str = Field(
-        "",
-        pattern=r"^([0-9]+\.[0-9]+\.[0-9]+)?$",
-        description="in config.yaml and its copies, the release whose recipes the file came with: a value "
-        "that differs from them is yours, and applies to existing projects too",
-    )
     jobs: Jobs = Jobs()
     datasets: dict[Name, Dataset] = Field(
         description="by name; each gives the targets extract_<name>, pretrain_<name> and eval_<name>"
@@ -157,6 +153,8 @@ class Config(Section):
     )
     ablations: dict[Name, Ablation] = Field({}, description="by name; each gives the target ablation_<name>")
     paper: tuple[str, ...] = Field((), description="datasets that fill the paper's table of results")
+    _default_recipes: dict[str, Any] = PrivateAttr(default_factory=dict)
+    _users_keys: Collection[str] = PrivateAttr(default=())
     _kept: dict[str, Recipe] = PrivateAttr(default_factory=dict)
     _completed_recipes: dict[str, Recipe] = PrivateAttr(default_factory=dict)
     _chosen_backends: dict[str, dict[str, str]] = PrivateAttr(default_factory=dict)
@@ -383,7 +381,7 @@ class Config(Section):
         """Return the recipe that a data set is processed with.
 
         If the model's crops would follow a view that it lacks, they show whole frames, in pretraining too.
-        Without ``kept_defaults``, the recipe has the current defaults, not those of the data set's release.
+        Without ``kept_defaults``, the recipe has the current defaults, not the data set's stored ones.
         """
         recipe = self.written_recipe_of(dataset)
         recipe = self._kept.get(dataset, recipe) if kept_defaults else recipe
@@ -421,8 +419,24 @@ class Config(Section):
         return self._variant_recipes[key]
 
     def keep_recipe(self, dataset: str, recipe: Recipe) -> None:
-        """Give a data set the defaults that it was made with, see :mod:`cocon.config.compat.defaults`."""
+        """Give a data set its recipe on top of its stored defaults, see :mod:`cocon.config.defaults`."""
         self._kept[dataset] = recipe
+
+    def note_sources(self, default_recipes: dict[str, Any], users_keys: Collection[str]) -> None:
+        """Note our recipes among those of the files, and the user's keys, such as ``small.clip.stride``."""
+        self._default_recipes = default_recipes
+        self._users_keys = users_keys
+
+    @property
+    def default_recipes(self) -> dict[str, Any]:
+        """The keys that our recipes set, by recipe, without the changes of the user."""
+        return self._default_recipes
+
+    def users_values(self, recipe: str) -> dict[str, Any]:
+        """Return the values that the user has given to a recipe, by dotted key."""
+        given = tuple(f"{key}." for key in self._users_keys)
+        values = flat(self.recipes[recipe].document_with({}))
+        return {key: value for key, value in values.items() if f"{recipe}.{key}.".startswith(given)}
 
     def extraction_of(self, dataset: str) -> Extraction:
         """Return how a data set is extracted. A public one keeps its borders, as in all published results."""
@@ -436,12 +450,6 @@ class Config(Section):
     def shard_count(self, dataset: str) -> int:
         """Return the number of shards per view that a data set reads."""
         return self.datasets[self.owner_of_shards(dataset)].shards
-
-    def max_failed_fraction(self, dataset: str) -> float:
-        """Return the fraction of a shard's videos that may fail, from ``jobs`` or else from the recipe."""
-        if "max_failed_fraction" in self.jobs.extract.model_fields_set:
-            return self.jobs.extract.max_failed_fraction
-        return self.recipe_of(dataset).extraction.max_failed_fraction
 
     def finetuned_splits(self, dataset: str, splits: Sequence[str]) -> list[str]:
         """Return those of a data set's evaluated ``splits`` on which protocols train on frames."""

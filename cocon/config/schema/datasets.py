@@ -427,8 +427,6 @@ class OwnDataset(_Dataset):
 class FolderDataset(OwnDataset):
     """Your own videos: a folder and a CSV table with the columns video, label, split (or split_1, ...)."""
 
-    deprecated: ClassVar[frozenset[str]] = frozenset({"literal_labels"})
-
     kind: Literal["folder"] = Field(description="your own videos and their table")
     videos: Path = Field(
         examples=["/path/to/videos"], description="folder that the paths of the table are relative to"

@@ -2,11 +2,11 @@
 
 from collections.abc import Iterable, Mapping
 from functools import cache
-from typing import TYPE_CHECKING, Any, ClassVar, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
 from pydantic import Field, create_model
 
-from cocon.config.schema.base import Extensible, Fraction, PositiveInt, ViewExtraction, name_in
+from cocon.config.schema.base import Extensible, PositiveInt, ViewExtraction, name_in
 from cocon.config.schema.flow import FlowExtraction
 from cocon.config.schema.persons import MaskExtraction, PoseExtraction
 from cocon.config.schema.published import PublishedExtraction
@@ -51,8 +51,6 @@ class RgbExtraction(ViewExtraction):
 class Extraction(Extensible):
     """How the views are made from videos; one sub-section per view."""
 
-    deprecated: ClassVar[frozenset[str]] = frozenset({"max_failed_fraction"})
-
     brighten: bool = Field(
         False, description="amplify dark frames, up to 16 times, before any view is extracted"
     )
@@ -91,10 +89,6 @@ class Extraction(Extensible):
     mask: MaskExtraction = MaskExtraction()
     pose: PoseExtraction = PoseExtraction()
     published: PublishedExtraction = PublishedExtraction()
-    max_failed_fraction: Fraction = Field(
-        MAX_FAILED_FRACTION,
-        description="a shard fails if more than this fraction of its videos cannot be read",
-    )
 
     @classmethod
     def added_keys(cls) -> dict[str, Any]:

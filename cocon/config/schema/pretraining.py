@@ -285,7 +285,7 @@ class SecondStage(Stage):
 class Pretraining(Probing, Training):
     """Two stages: every view alone with L_cpc, then all views together."""
 
-    deprecated: ClassVar[frozenset[str]] = Training.deprecated | frozenset(Probing.model_fields)
+    of_jobs: ClassVar[frozenset[str]] = Training.of_jobs | frozenset(Probing.model_fields)
 
     stage1: FirstStage = FirstStage()
     stage2: SecondStage = SecondStage()

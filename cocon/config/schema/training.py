@@ -141,8 +141,8 @@ class Length(Section):
 class Training(Running):
     """How networks are trained; pretraining and fine-tuning share these keys."""
 
-    deprecated: ClassVar[frozenset[str]] = frozenset(Running.model_fields)
-    #: These were the defaults in earlier releases. On a CPU they act like the current defaults.
+    of_jobs: ClassVar[frozenset[str]] = frozenset(Running.model_fields)
+    #: On a CPU these act like the defaults.
     as_default: ClassVar[Mapping[str, Any]] = {"amp": "off", "channels_last_3d": False}
 
     weight_decay: WeightDecay = 1e-5

@@ -1,11 +1,8 @@
 """Chooses the settings of a new project of recordings."""
 
 from collections.abc import Sequence
-from functools import partial
 from pathlib import Path
 
-from cocon.config import merged
-from cocon.config.compat.releases import is_chosen
 from cocon.config.schema import FolderDataset, Recipe
 from cocon.config.schema.datasets import USUAL_MOTIFS
 from cocon.config.schema.observed import ObservedView
@@ -18,7 +15,6 @@ from cocon.errors import ConfigError, DatasetError
 from cocon.registry.protocols import STEP
 from cocon.registry.views import SWAY, WHOLE
 from cocon.signals.finding import signal_files
-from cocon.timelines.compat.choices import former_choice
 from cocon.timelines.recordings.listing import Untrimmed
 from cocon.timelines.recordings.rows import has_times, read_table
 from cocon.timelines.recordings.time_step import TimeStep
@@ -51,30 +47,27 @@ class RecordingsChooser(Chooser):
             self._choose_signals(given.views, wants_motifs=bool(given.motifs))
         elif given.motifs:
             self._choose_recordings("you have asked for motifs")
-        elif self._uses_whole_folder(given) and (sign := sign_of_recordings(section)):
+        elif given.is_folder and (sign := sign_of_recordings(section)):
             self._choose_recordings(sign)
         return self.new.section.untrimmed
 
     def choose_training(self, listing: Listing, given: Given) -> None:
-        """Choose all that depends on the recordings: motifs, recipe, views, shards, time step and batches."""
+        """Choose all that depends on the recordings: motifs, recipe, views, shards and time step."""
         assert isinstance(listing, Untrimmed)
         new = self.new
         self._choose_motifs(listing, given.motifs)
-        recordings = listing if is_chosen("time_step", self.results) else None
-        step = step_for(recordings, self.settings_of_shards, new.name)
+        step = step_for(listing, self.settings_of_shards, new.name)
         if not new.section.in_place_of_videos:
-            if given.names_recipe or not is_chosen("recipe", self.results):
+            if given.names_recipe:
                 self._keep_usual_or_named_recipe(listing, given)
             elif reason := why_clips(self.config):
                 self._keep_recipe(reason, listing, given.subjects)
             else:
-                self._choose_recipe_for_recordings(listing, given.subjects, step)
+                self._choose_recipe_for_recordings(listing, given.subjects)
             self._choose_shards_by_time(listing)
         self._choose_precision()
-        recipe = _choose_step(new, self._recipe_as_begun(), step)
-        self._choose_batches(recipe, listing, "chunks")
-        if is_chosen("extra_views", self.results):
-            _choose_extra_views(new, listing)
+        _choose_step(new, self._recipe_as_begun(), step)
+        _choose_extra_views(new, listing)
 
     def _choose_signals(self, views: GivenViews, wants_motifs: bool) -> None:
         """Take the folder's tracks or sensors as the recordings, unless each file has a class or is brief."""
@@ -87,7 +80,7 @@ class RecordingsChooser(Chooser):
                 are_clips = not has_times(section) and any(row.label for row in read_table(section).rows)
         else:
             are_clips = not wants_motifs and len({path.parent for path in signal_files(new.folder)}) > 1
-            if not (are_clips or wants_motifs) and is_chosen("clips_of_signals", self.results):
+            if not (are_clips or wants_motifs):
                 are_clips = are_brief_signals(section)
         if not are_clips:
             reason = "The folder has no videos, so its tracks or channels are the recordings."
@@ -99,15 +92,13 @@ class RecordingsChooser(Chooser):
         self.new.choose_for_dataset(reason, untrimmed=True)
 
     def _usual_models(self, are_used: bool) -> tuple[str, Sequence[str]]:
-        if is_chosen("published_models", self.results):
-            return "Pretrained models do not improve the timelines of recordings.", ()
-        return super()._usual_models(are_used)
+        return "Pretrained models do not improve the timelines of recordings.", ()
 
     def _choose_motifs(self, listing: Untrimmed, count: int | None) -> None:
         """Let recordings without events get motifs: as many as the user asks for, or the usual number."""
         if count:
             check_motifs_possible(self.new.section, listing)
-        elif not listing.has_events and is_chosen("motifs", self.results):
+        elif not listing.has_events:
             _check_annotated_files(self.new.folder, listing)
             count = USUAL_MOTIFS
         if count:
@@ -121,21 +112,11 @@ class RecordingsChooser(Chooser):
         shards = min(len(listing.stored), round(max(1, minutes / 10, min(8, minutes / 2))))
         self._choose_shards(shards, f"{minutes:,.1f} minutes")
 
-    def _choose_recipe_for_recordings(
-        self, listing: Untrimmed, subjects: Subjects | None, step: TimeStep
-    ) -> None:
+    def _choose_recipe_for_recordings(self, listing: Untrimmed, subjects: Subjects | None) -> None:
         """Choose the recipe, views and crops that suit the subject of long recordings."""
-        name = self.new.name
-        detect = partial(self._detect_subjects, self.config, RECIPE, listing)
-        if is_chosen("crops", self.results):
-            subjects = subjects or detect()
-            choice = choice_for(self.config, name, listing.stored, subjects, share_of_subject(listing.stored))
-        else:
-            stored = self.settings_of_shards
-            choice = former_choice(
-                self.config, name, listing, self.results, stored, step.seconds, subjects, detect
-            )
-        self.new.choose(*choice)
+        subjects = subjects or self._detect_subjects(self.config, RECIPE, listing)
+        share = share_of_subject(listing.stored)
+        self.new.choose(*choice_for(self.config, self.new.name, listing.stored, subjects, share))
 
 
 def check_motifs_possible(section: FolderDataset, listing: Untrimmed) -> None:
@@ -158,16 +139,15 @@ def _check_annotated_files(folder: Path, listing: Untrimmed) -> None:
         )
 
 
-def _choose_step(new: NewSettings, recipe: Recipe, step: TimeStep) -> Recipe:
-    """Choose a finer time step unless the recipe names its own, and return the recipe with that step."""
+def _choose_step(new: NewSettings, recipe: Recipe, step: TimeStep) -> None:
+    """Choose a finer time step unless the recipe names its own."""
     if step.seconds >= STEP or "time_step" in recipe.evaluation.model_fields_set:
-        return recipe
+        return
     if new.section.in_place_of_videos:
         keys = {"evaluation": {"time_step": step.seconds}}
     else:
         keys = keys_of_step(recipe, step.seconds)
     new.choose_for_recipe(f"The time step is {step.seconds:.2g} s, since {step.reason}.", **keys)
-    return Recipe.model_validate(merged(recipe.model_dump(by_alias=True, exclude_unset=True), keys))
 
 
 def _choose_extra_views(new: NewSettings, listed: Untrimmed) -> None:

@@ -22,7 +22,6 @@ from cocon.registry.views import (
     view_named,
 )
 from cocon.timelines.classifier.files import EVALUATION
-from cocon.timelines.compat.choices import former_whole_views
 from cocon.timelines.recordings.listing import Untrimmed
 from cocon.timelines.workflow.time_step import frame_of, step_of_timelines
 from cocon.versions import STAGES, version_of
@@ -73,9 +72,8 @@ def views_of_steps(config: Config, dataset: str) -> dict[str, str]:
     if follows_mask and recipe.evaluation.time_step <= STEP / 2:
         views.append(SPARSE_SILHOUETTE)
     views += [name for name in (MOTION, DIFFERENCES) if recipe.evaluation.motion and shards_of(name) in views]
-    whole = former_whole_views(config, dataset, views)
     views += config.observed_views_of(dataset)
-    return {view: view for view in views} | whole | _extra_views(config, dataset, views)
+    return {view: view for view in views} | _extra_views(config, dataset, views)
 
 
 def _extra_views(config: Config, dataset: str, views: Sequence[str]) -> dict[str, str]:

@@ -38,7 +38,7 @@ def motifs(project: Project, dataset: str) -> Job:
     depends = {
         "version": STAGES["motifs"],
         "views": sorted(files),
-        # A key of its own would not be compared with the records of release 0.10.0, which lack it.
+        # A key of its own would not be compared with a record that lacks it.
         "motifs": f"{count} with the names {fingerprint(names)[:8]}" if names else count,
         "groups": fingerprint(listing.groups),
     }

@@ -5,7 +5,6 @@ from pathlib import Path
 from typing import Any
 
 from cocon.config import flat
-from cocon.config.compat.releases import is_chosen
 from cocon.config.reading import read_file
 from cocon.config.schema import Config, FolderDataset, Recipe
 from cocon.datasets.manifest import TRAIN
@@ -61,20 +60,17 @@ def _follows_labels(config: Config, name: str) -> bool:
     section = config.datasets[name]
     if not (isinstance(section, FolderDataset) and section.in_place_of_videos):
         return False
-    is_set = "time_step" in config.recipe_of(name, kept_defaults=False).evaluation.model_fields_set
-    return not is_set and is_chosen("time_step_of_signals", config.results / name)
+    return "time_step" not in config.recipe_of(name).evaluation.model_fields_set
 
 
-def step_for(listed: Untrimmed | None, stored: Path | None, name: str) -> TimeStep:
+def step_for(listed: Untrimmed, stored: Path | None, name: str) -> TimeStep:
     """Return the time step for new settings. Frames that are already stored keep theirs.
 
     Args:
-        listed: the recordings and their events; None gives the usual step.
+        listed: the recordings and their events.
         stored: the file of the settings with which frames were stored, if any were.
         name: the name of the data set.
     """
-    if not listed:
-        return TimeStep(STEP, "")
     if not stored:
         return needed_step(listed)
     keys = flat(read_file(stored, str(stored))[0] or {})

@@ -32,7 +32,7 @@ def check_extractions(project: Project, jobs: Iterable[tuple[Job, bool]]) -> Non
         total = len(project.lists.listing(dataset).stored)
         views = listed(sorted(titles), 4, quoted=False)
         files = named(dict.fromkeys(str(video.location) for video in gone))
-        if are_too_many(settings, len(gone), total, project.config.max_failed_fraction(dataset)):
+        if are_too_many(settings, len(gone), total, project.config.jobs.extract.max_failed_fraction):
             advice = advice_on_missing(dataset, settings) if settings.published else "put them back"
             raise DatasetError(
                 f"{views} must be extracted, but {len(gone):,} of {total:,} videos are missing: {files}",

@@ -27,7 +27,6 @@ class Contents:
 
     def __init__(self, folder: Path) -> None:
         notes = read_notes(folder)
-        self._notes = {**notes.former, **notes.videos}
         # The stretches of a recording have no notes of their own.
         self._notes_by_file = notes_by_file([notes.videos, notes.former])
 
@@ -35,17 +34,17 @@ class Contents:
         """Return the content of a video. Its file is read only if it is new or has changed."""
         notes = self._notes_of(video.id, origin)
         if notes and absent_videos.is_absent(video.path):
-            return _content_of_note(video.id, notes[0])
+            return content_of_note(video.id, notes[0])
         state = FileState.on_disk(video.path)
         noted = next((note.fingerprint for note in notes if describes(note, state)), "")
-        return _content(
+        return content_name(
             video.id, _size_by_content(video.path, state.size), noted or fingerprint_of(video.path)
         )
 
     def as_stored(self, video_id: str, source: FileState, origin: str = "") -> str:
         """Return the content of a video in a shard or a manifest, or "" if no run has noted it."""
         note = self._note_as_stored(video_id, source, origin)
-        return _content_of_note(video_id, note) if note else ""
+        return content_of_note(video_id, note) if note else ""
 
     def differs_between_samples(self, video: Video, stored_id: str, source: FileState, origin: str) -> bool:
         """Return whether a video may differ from a stored one that has the same name by content.
@@ -55,14 +54,6 @@ class Contents:
         note = self._note_as_stored(stored_id, source, origin)
         digest = noted_digest(note, video.path) if note else ""
         return digest != digest_of_video(video.path) if digest else stored_id == video.id
-
-    def renamed(self) -> dict[str, str]:
-        """Return today's names of the contents that release 0.14.0 has named after their paths too."""
-        names = {}
-        for key, note in self._notes.items():
-            if (size := _size_by_content(Path(note.path), note.size)) != note.size:
-                names[_content(key, note.size, note.fingerprint)] = _content(key, size, note.fingerprint)
-        return names
 
     def _note_as_stored(self, video_id: str, source: FileState, origin: str) -> VideoNote | None:
         notes = self._notes_of(video_id, origin)
@@ -82,11 +73,13 @@ def _size_by_content(path: Path, size: int) -> int:
     return size - name_in_size(path) + name_in_size(nameless.path)
 
 
-def _content_of_note(video_id: str, note: VideoNote) -> str:
-    return _content(video_id, _size_by_content(Path(note.path), note.size), note.fingerprint)
+def content_of_note(video_id: str, note: VideoNote) -> str:
+    """Return the name of the content that a note describes."""
+    return content_name(video_id, _size_by_content(Path(note.path), note.size), note.fingerprint)
 
 
-def _content(video_id: str, size: int, fingerprint: str) -> str:
+def content_name(video_id: str, size: int, fingerprint: str) -> str:
+    """Return the name of a content, which has the range of time that the video's id ends with."""
     if not size:  # empty and missing files are not copies of each other
         return video_id
     time_range = RANGE.search(video_id)

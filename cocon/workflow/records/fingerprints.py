@@ -250,7 +250,7 @@ def noted_digest(note: VideoNote, path: Path) -> str:
 
 
 def _unproven_match(path: str, state: FileState, notes: Sequence[VideoNote]) -> VideoNote | None:
-    """Return the note of an earlier release that agrees with a file in the little that it says."""
+    """Return a note without a hash of all content that agrees with a file in the little that it says."""
     for note in notes:
         may_fit = note.size == state.size and not note.digest
         if may_fit and (not note.fingerprint or note.fingerprint == fingerprint_of(Path(path))):

@@ -142,7 +142,7 @@ class VideoLists:
                 return False
             return self._fingerprints(dataset).knows(video) if tracked(settings) else is_extracted
 
-        tolerance = self.config.max_failed_fraction(dataset)
+        tolerance = self.config.jobs.extract.max_failed_fraction
         self._gone[dataset] = check_videos(dataset, settings, listing.videos, tolerance, is_stored)
         if isinstance(settings, FolderDataset) and is_absent(settings.videos):
             self._gone[dataset] = listing.stored

@@ -17,15 +17,13 @@ from typing import Any, NamedTuple
 from cocon.config.keys_read import Document
 from cocon.errors import CoConError
 from cocon.files import fingerprint, write_json
+from cocon.migrations.pretrained_clips import opened_clips
 from cocon.text.words import listed
-from cocon.workflow.records.store import read
 
 #: With this share of new and gone clips, the encoders are pretrained again. It is a compromise between hours
 #: of training and stale encoders; the classifier learns from all clips in any case.
 LIMIT = 0.25
 _FOLDER = "pretrained_on"
-#: Release 0.14.0 hid the folder, so a copy of the project could lack it.
-_FORMER_FOLDER = ".pretrained_on"
 _STORED_SETS = ("trained", "listed", "trained_ids")
 
 
@@ -105,7 +103,6 @@ class RetrainingThreshold:
         may_test_seen: whether a clip that the encoders have seen may be held out. The summary then says so.
         is_inherited: whether the training clips are those that an earlier release has left. Its decision
             stands, for which a clip that had only changed its split was not new.
-        renamed: returns today's names of contents that an earlier release has noted under others.
         noun: what a clip is called.
     """
 
@@ -116,7 +113,6 @@ class RetrainingThreshold:
     is_waived: bool = False
     may_test_seen: bool = True
     is_inherited: bool = False
-    renamed: Callable[[], Mapping[str, str]] = dict
     noun: str = "clip"
 
     def excused(self, recorded: Document) -> Collection[str]:
@@ -133,7 +129,7 @@ class RetrainingThreshold:
         return clips.trained if clips and self.may_test_seen else ()
 
     def note(self, recorded: Document, *, will_run: bool) -> None:
-        """Store the clips of a training that is about to run, or that an earlier release has finished."""
+        """Store the clips of a training that is about to run, or that has finished without that."""
         for key, value in self.depends.items():
             if not will_run:
                 value = recorded.get(key)
@@ -162,22 +158,17 @@ class RetrainingThreshold:
         return Drift(len(new) + len(gone), len(then.trained), tuple(sorted(leaked)), self.noun)
 
     def _then(self, key: str, value: Any) -> Clips | None:
-        if noted := read(self._file(key, value)):
+        if noted := opened_clips(self._file(key, value)):
             trained, every, ids = (frozenset(noted[name]) for name in _STORED_SETS)
             return Clips(trained, every, noted["form"], ids)
-        if noted := read(self._file(key, value, _FORMER_FOLDER)):
-            renamed = self.renamed()
-            trained = frozenset(renamed.get(content, content) for content in noted["trained"])
-            every = frozenset(renamed.get(content, content) for content in noted["listed"])
-            return Clips(trained, every, noted["form"])
         return self.recover(key, value)
 
-    def _file(self, key: str, value: Any, folder: str = _FOLDER) -> Path:
-        return self.folder / folder / f"{fingerprint([key, value])}.json"
+    def _file(self, key: str, value: Any) -> Path:
+        return self.folder / _FOLDER / f"{fingerprint([key, value])}.json"
 
 
 def forget_pretrained_clips(folder: Path) -> None:
     """Let every change of the training clips count, if a data set's results have no table of them."""
     if not any(folder.glob("pretraining*.csv")):
-        for name in (_FOLDER, _FORMER_FOLDER):
-            shutil.rmtree(folder / name, ignore_errors=True)
+        for lists in folder.glob(f"*{_FOLDER}"):  # it may be hidden
+            shutil.rmtree(lists, ignore_errors=True)

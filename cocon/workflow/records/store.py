@@ -7,6 +7,7 @@
 * ``contents``: the hashes of the outputs, which a run adds; see :mod:`cocon.workflow.records.outputs`.
 * ``gone``: the videos of a shard whose files were gone when it was written.
 * ``code``: the version of the source code, for results of neural networks.
+* ``fault``: why the result is out of date, if a mended fault has touched it; see :mod:`cocon.migrations`.
 * ``pending``: true if a rerun of the job has been asked for, and has not finished.
 """
 
@@ -15,20 +16,19 @@ import os
 import shlex
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping
-from contextlib import suppress
 from functools import cache
 from pathlib import Path
 from typing import Any
 
 from cocon.config import flat, merged
-from cocon.config.compat.defaults import unrecorded
-from cocon.config.compat.releases import release_of
-from cocon.config.keys_read import Document, differences
+from cocon.config.keys_read import Document, defaults_of, differences
 from cocon.files import full_disk_named
 from cocon.training.source_code import edited_folders, upgraded
 from cocon.workflow.jobs import GIVEN_ENCODERS, LABELLED_VIDEOS, Job
 
 FOLDER = "made"
+#: the entries that identify the data of a job
+_IDENTITIES = ("videos", LABELLED_VIDEOS)
 _BEFORE_FEATURES = ("received", "downloads/", "manifest", "shards/", "pretrain")
 
 
@@ -38,15 +38,21 @@ class Records:
     What the planning adds to a record is only noted in memory. A run calls :meth:`save`; a dry run does not.
 
     Attributes:
+        upgrade: is called with the name of a data set before any of its records is read.
+        upgraded: the data sets whose records were changed by ``upgrade``.
         repeats_edited_code: whether an edit of the source code is a reason to repeat a job.
         excused_changes: returns the entries that differ from a job's record, but too little to repeat it.
     """
 
     def __init__(self, root: Path) -> None:
         self.root = root
+        self.upgrade: Callable[[str], None] = lambda dataset: None
+        self.upgraded: set[str] = set()
+        self._opened: set[str] = set()
+        self._adopted: set[str] = set()
+        self._defaults = defaults_of()
         self.repeats_edited_code = False
         self.excused_changes: Callable[[Job], Collection[str]] = lambda job: ()
-        self._defaults = cache(self._read_defaults)
         self.path = cache(self._path)  # a plan asks for each record many times
         self._notes: dict[Path, Document] = {}
         self._stored_when_noted: dict[Path, Document] = {}
@@ -72,7 +78,9 @@ class Records:
         recorded = self.settings(job)
         if not recorded:
             return []
-        changes = differences(recorded, job.depends, self._defaults(job.dataset))
+        if fault := self.fault(job):
+            return [fault]
+        changes = differences(recorded, job.depends, self._defaults)
         if recorded.get(GIVEN_ENCODERS) != job.depends.get(GIVEN_ENCODERS):  # also if only one has the key
             return ["other encoders"]
         excused = self.excused_changes(job)
@@ -82,6 +90,16 @@ class Records:
             reasons += [f"{folder} was edited" for folder in self.edited_code(job)]
         return list(dict.fromkeys(reasons))
 
+    def fault(self, job: Job) -> str:
+        """Return the mended fault that has touched a job's results, in words; "" if none has."""
+        return next(filter(None, (self._record(result).get("fault") for result in job.results)), "")
+
+    def has_made(self, job: Job) -> bool:
+        """Return whether this project has made a job's results, which may otherwise be a user's copies."""
+        result = job.results[0]
+        self._open(result)
+        return result in self._adopted or self.path(result).exists()
+
     def has_other_videos(self, job: Job) -> bool:
         """Return whether a job has other videos than its record."""
         return self.settings(job).get("videos") != job.depends.get("videos")
@@ -89,14 +107,16 @@ class Records:
     def has_only_other_videos(self, job: Job) -> bool:
         """Return whether a job has finished before, and has nothing but other videos to run again for."""
         recorded = self.settings(job)
-        changes = differences(recorded, job.depends, self._defaults(job.dataset))
-        return bool(recorded and changes) and all(key.startswith("videos.") for key in changes)
+        changes = differences(recorded, job.depends, self._defaults)
+        are_of_videos = all(key.startswith("videos.") for key in changes)
+        return bool(recorded and changes) and are_of_videos and not self.fault(job)
 
     def has_other_settings(self, job: Job) -> bool:
         """Return whether a job has never finished, or has more than other videos to run again for."""
         recorded = self.settings(job)
-        changes = differences(recorded, job.depends, self._defaults(job.dataset))
-        return not recorded or not all(key.startswith(("videos.", "version")) for key in changes)
+        changes = differences(recorded, job.depends, self._defaults)
+        has_other = not all(key.startswith(("videos.", "version")) for key in changes)
+        return has_other or not recorded or bool(self.fault(job))
 
     def returned_videos(self, job: Job) -> set[str]:
         """Return the ids of the videos that were missing when a job ran, and are back."""
@@ -143,6 +163,14 @@ class Records:
             self._stored_when_noted.setdefault(path, read(path))
             self._notes[path] = {"at": made_at, "files": [str(file)], **self._record(result), **entries}
 
+    def adopt(self, result: str, record: Mapping[str, Any]) -> None:
+        """Give a result its record in today's form, in memory."""
+        dataset = result.partition("/")[0]
+        self.upgraded.add(dataset)
+        self._opened.add(dataset)
+        self._adopted.add(result)
+        self.note([result], record)
+
     def has_notes_on(self, job: Job) -> bool:
         """Return whether :meth:`save` would write the record of a job."""
         return self.path(job.results[0]) in self._notes
@@ -152,26 +180,43 @@ class Records:
         """Whether :meth:`save` has anything to write."""
         return bool(self._notes)
 
-    def save(self) -> None:
-        """Write the noted records, except those that are read-only or that a job has replaced meanwhile."""
+    def save(self) -> set[str]:
+        """Write the noted records, except those that a job has replaced meanwhile.
+
+        Returns:
+            The data sets of the records that are read-only.
+        """
+        unwritable = set()
         for path, record in self._notes.items():
             if read(path) == self._stored_when_noted[path]:
-                with suppress(OSError):
+                try:
                     write_record(path, record)
+                except OSError:
+                    unwritable.add(path.relative_to(self.root).parts[0])
         self._notes.clear()
         self._stored_when_noted.clear()
+        return unwritable
+
+    def _open(self, result: str) -> None:
+        """Upgrade the records of a result's data set, once."""
+        dataset = result.partition("/")[0]
+        if dataset not in self._opened:
+            self.upgrade(dataset)
+            self._opened.add(dataset)
 
     def _record(self, result: str) -> Document:
+        self._open(result)
         path = self.path(result)
         return self._notes.get(path) or read(path)
 
     def _complete(self, job: Job, touch: bool) -> None:
-        """Note what the record of existing results lacks, because an earlier release has made them."""
+        """Note what the record of existing results lacks, from the results themselves."""
         if touch:
-            self.note(job.results, {"with": job.depends, "code": job.code, "pending": False, "gone": []})
+            accepted = {"with": job.depends, "code": job.code, "pending": False, "gone": [], "fault": ""}
+            self.note(job.results, accepted)
             return
         recorded = self.settings(job)
-        if not recorded or ("videos" in job.depends and "videos" not in recorded):
+        if not recorded or any(key in job.depends.keys() - recorded.keys() for key in _IDENTITIES):
             is_cut_short = not self._record(job.results[0]) and self.is_damaged(job)
             if is_cut_short and not job.is_training and not is_costly(job.results[0]):
                 self.note(job.results, {"pending": True})  # nothing tells which run has made its results
@@ -179,10 +224,6 @@ class Records:
         code = self._record(job.results[0]).get("code", {})
         if job.code and code.get("release") != job.code["release"]:
             self.note(job.results, {"code": upgraded(code, job.code)})
-
-    def _read_defaults(self, dataset: str) -> Mapping[str, Any]:
-        """Return the values of the settings that the records of a data set leave out, by dotted key."""
-        return unrecorded(release_of(self.root / dataset))
 
 
 def is_costly(result: str) -> bool:

@@ -56,7 +56,7 @@ class _Note(NamedTuple):
     Attributes:
         size: its size in bytes.
         modified: its time on the disk, ns since 1970.
-        digest: a hash of its content. Release 0.16.0 has also noted folders, without one.
+        digest: a hash of its content. The note of a folder may have none.
         time: the one that it counts with, seconds since 1970.
         ended: that of its ``Output``. It shows whether the job has run again since.
     """
@@ -169,7 +169,7 @@ class ResultTimes:
         return self._verdicts.get(path)
 
     def _expected(self, path: str, output: Output) -> Content:
-        """Return what an output should hold. Records of killed runs and early releases lack it."""
+        """Return what an output should hold. A record may lack it, as after a killed run."""
         if output.content:
             return output.content
         if note := self._notes[output.dataset].get(output.name):

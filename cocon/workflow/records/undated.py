@@ -1,6 +1,6 @@
 """Judges the videos and results of which no run has noted a hash, by the little that is known of them.
 
-They are those of releases before 0.16.0, and the results of a run that was killed. The next run notes them.
+That is so after a run was killed, and in a project without a ledger. The next run notes them.
 """
 
 import os

@@ -7,14 +7,11 @@ from pathlib import Path
 from typing import NamedTuple, NoReturn
 
 from cocon.classifiers.costs import cost_of
-from cocon.config.compat.defaults import recipe_as_of
-from cocon.config.compat.releases import is_chosen, release_of
-from cocon.config.load import first_file
+from cocon.config.defaults import recipe_as_begun
 from cocon.config.schema import Config, Recipe
 from cocon.config.schema.observed import ObservedView
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.listing import Listing
-from cocon.datasets.manifest import TRAIN
 from cocon.datasets.own.signal_folders import name_of_view
 from cocon.datasets.own.subjects import Subjects, has_colours, subjects_in
 from cocon.datasets.own.table_survey import sign_of_several_labels
@@ -22,13 +19,12 @@ from cocon.errors import ConfigError
 from cocon.files.hub import check_available
 from cocon.machine.gpu import find_gpus
 from cocon.registry.forms import CLIPS
-from cocon.registry.pretrainings import PRESETS, RANDOM
+from cocon.registry.pretrainings import RANDOM
 from cocon.registry.published_models import PINNED, view_name
 from cocon.registry.views import PHOTOGRAPH
 from cocon.text.words import counted
 from cocon.workflow.setup.new_settings import NewSettings
 from cocon.workflow.setup.recipe_choice import (
-    FORMER_PUBLISHED_MODELS,
     OF_OBSERVED_VIEWS,
     PUBLISHED_MODELS,
     RECIPE,
@@ -109,7 +105,7 @@ class Chooser:
             reason = "If your table has no column split, a quarter of its groups is tested."
             new.choose_for_dataset(reason, auto_split=True)
             self._choose_multi_label()
-        if self._uses_whole_folder(given):
+        if given.is_folder:
             reason = "Videos of the folder that the table lacks are used for training, without a label."
             new.choose_for_dataset(reason, use_unlabelled=True)
         return True
@@ -128,7 +124,7 @@ class Chooser:
             reason, models = self._usual_models(are_used=not model_views)
         self.new.choose_for_dataset(reason, published_models=list(models))
         left_out = [model for model in named or () if model_views and view_name(model) not in model_views]
-        if left_out and self.new.section.form == CLIPS and is_chosen("published_teachers", self.results):
+        if left_out and self.new.section.form == CLIPS:
             reason = "Pretrained models outside model_views help to label the unlabelled clips."
             self.new.choose_for_dataset(reason, published_teachers=True)
         if self.download and not overwrite:
@@ -137,7 +133,7 @@ class Chooser:
             check_available([source for view, source in sources.items() if section.model_may_use(view)])
 
     def choose_training(self, listing: Listing, given: Given) -> None:
-        """Choose all that depends on the listed videos: recipe, views, shards and batches."""
+        """Choose all that depends on the listed videos: recipe, views and shards."""
         if self.new.section.observed and not given.names_recipe:
             self._choose_recipe_for_observed_views(listing, given.subjects)
         elif not given.is_signals:
@@ -149,7 +145,6 @@ class Chooser:
         videos = len(listing.stored)
         self._choose_shards(max(math.ceil(videos / 200), min(8, videos // 30)), counted(videos, "video"))
         self._choose_precision()
-        self._choose_batches(self._recipe_as_begun(), listing, "videos")
 
     def _choose_multi_label(self) -> None:
         section = self.new.section
@@ -159,23 +154,17 @@ class Chooser:
             deletion = "" if self.is_fit else f" and delete {self.settings.name}"
             self.tell(f"{reason} If that is a mistake, correct the table{deletion}.")
 
-    def _uses_whole_folder(self, given: Given) -> bool:
-        return given.is_folder and is_chosen("use_unlabelled", self.results)
-
     def _usual_models(self, are_used: bool) -> tuple[str, Sequence[str]]:
         """Return a reason, and the pretrained models of a project that names none.
 
         Unless they ``are_used`` by its model, nothing is said about them.
         """
         reason = "Pretrained models, as further views, improve the labels of clips."
-        models = PUBLISHED_MODELS if is_chosen("mobilenet", self.results) else FORMER_PUBLISHED_MODELS
-        if not is_chosen("video_model", self.results):
-            return reason, models
-        all_models = (*models, VIDEO_MODEL)
+        all_models = (*PUBLISHED_MODELS, VIDEO_MODEL)
         if self._has_gpu():
             return reason, all_models
         if not are_used:
-            return reason, models
+            return reason, PUBLISHED_MODELS
         option = f"--published-models {','.join(all_models)}"
         argument = f"published_models={list(all_models)}"
         self.tell(
@@ -183,7 +172,7 @@ class Chooser:
             f"{PINNED[VIDEO_MODEL].size / 1e9:.1f} GB and about {cost_of([VIDEO_MODEL])} CPU minutes per "
             "minute of video"
         )
-        return reason, models
+        return reason, PUBLISHED_MODELS
 
     def _has_gpu(self) -> bool:
         return self.config.device != "cpu" and bool(find_gpus().cards)
@@ -196,38 +185,12 @@ class Chooser:
     def _choose_precision(self) -> None:
         if self.new.section.published_models and self._has_gpu():
             reason = "This machine has a GPU, and in int8 the pretrained models would run on the CPU."
-            precision = "float16" if is_chosen("float16", self.results) else "float32"
-            self.new.choose_for_recipe(reason, extraction={"published": {"precision": precision}})
-
-    def _choose_batches(self, recipe: Recipe, listing: Listing, noun: str) -> None:
-        """Shrink the batches that are larger than the number of videos to pretrain on, called ``noun``.
-
-        Only projects of earlier releases have that in their settings. Today each training does it itself.
-        """
-        if is_chosen("batches_in_training", self.results):
-            return
-        training = [video for video in listing.pretrained if TRAIN in video.splits.values()]
-        available = len(training)
-        section = self.new.section
-        if section.in_place_of_videos and section.form == CLIPS:
-            available = sum(
-                video.id in listing.observed[section.in_place_of_videos].files for video in training
-            )
-            available -= available % PRESETS[_OF_SINGLE_VIEW].clips
-        smaller = {}
-        for name in ("stage1", "stage2"):
-            stage = getattr(recipe.pretraining, name)
-            if stage.contrasted_clips(processes=1) > available > 0:
-                # Setting it also turns the default of global_batch_size off.
-                smaller[name] = {"batch_size": min(available, stage.batch_size)}
-        if smaller:
-            reason = f"The {noun} to pretrain on do not fill a larger batch."
-            self.new.choose_for_recipe(reason, pretraining=smaller)
+            self.new.choose_for_recipe(reason, extraction={"published": {"precision": "float16"}})
 
     def _choose_recipe_for_observed_views(self, listing: Listing, subjects: Subjects | None) -> None:
         """Choose the recipe, and the few views that are still inferred from the videos."""
         new = self.new
-        # A user's own copy of an earlier config.yaml lacks it.
+        # A user's own config.yaml may lack it.
         recipe = OF_OBSERVED_VIEWS if OF_OBSERVED_VIEWS in self.config.recipes else RECIPE
         new.choose_for_dataset("The clips have other modalities.", recipe=recipe)
         if new.section.in_place_of_videos:
@@ -252,7 +215,7 @@ class Chooser:
         new.choose_for_dataset(reason, recipe=new.recipe)
         recipes = self.config.recipes | {new.recipe: self._recipe_as_begun()}
         config = self.config.model_copy(update={"recipes": recipes})
-        if subjects is None and is_chosen("subjects", self.results):
+        if subjects is None:
             subjects = self._detect_subjects(config, new.recipe, listing)
         if subjects == "other":
             new.choose(*without_persons(config, new.name, new.recipe, listing.stored))
@@ -275,6 +238,5 @@ class Chooser:
         )
 
     def _recipe_as_begun(self) -> Recipe:
-        """Return the chosen recipe with the defaults of the release that began the project."""
-        files = [first_file(self.settings.parent)]
-        return recipe_as_of(release_of(self.results), self.config, self.new.recipe, files=files)
+        """Return the chosen recipe with the defaults that its results have stored, if there are any."""
+        return recipe_as_begun(self.config, self.new.recipe, self.results)

@@ -1,6 +1,7 @@
 """The project of :meth:`cocon.VideoClassifier.fit`: starts it as ``cocon run`` does, and runs it."""
 
 import contextlib
+import json
 import logging
 import os
 import subprocess
@@ -17,8 +18,9 @@ from cocon.config.load import load_settings
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import Video
 from cocon.errors import CoConError, ConfigError
-from cocon.files import file_lock
+from cocon.files import file_lock, fingerprint, write_text
 from cocon.machine.exit_status import stops_postponed
+from cocon.migrations.settings import is_of_this_fit
 from cocon.text.messages import report
 from cocon.workflow.setup.new_project import start_project
 
@@ -30,6 +32,8 @@ NAME = "videos"
 SETTINGS = "fit.yaml"
 #: a fit with up to this factor more or fewer videos than the one before keeps its number of shards
 _SIMILAR = 1.5
+#: begins the comment by which a repeated call knows its settings, and so makes no choice a second time
+_ARGUMENTS = "# arguments: "
 
 
 @contextlib.contextmanager
@@ -72,8 +76,14 @@ def trained(
     with file_lock(workdir / ".fit.lock"):
         if (workdir / config.results / NAME).exists() and not (workdir / SETTINGS).exists():
             raise ConfigError(f"{workdir} has results of another run", "choose another workdir")
+        arguments = fingerprint(json.dumps([recipe, sources, overrides], sort_keys=True, default=str))
+        is_repeated = _arguments_in(workdir / SETTINGS) == arguments or is_of_this_fit(
+            workdir / SETTINGS, recipe, sources, overrides
+        )
         if not isinstance(videos, Path):
-            overrides = merged(_former_shards(workdir, len(videos)), overrides)
+            shards = _former_shards(workdir, len(videos))
+            is_repeated = is_repeated and bool(shards)
+            overrides = merged(shards, overrides)
         targets = start_project(
             config,
             NAME,
@@ -87,7 +97,9 @@ def trained(
             overrides=overrides,
             overwrite=True,
             views=views,
+            is_repeated=is_repeated,
         )
+        _note_arguments(workdir / SETTINGS, arguments)
         if f"eval_{NAME}" not in targets:
             log.warning("no accuracy is measured: no labelled video can be held out")
         _run(["run", *targets, "--configfile", SETTINGS, "--cores", str(cores or "all")], workdir, tell)
@@ -108,6 +120,17 @@ def origin_of(model: Path, dataset: str) -> dict[str, Any]:
     if "recipe" in (section := _section(workdir / f"{dataset}.yaml", dataset)):
         return {key: section[key] for key in ("recipe", "model_views") if key in section}
     return {}
+
+
+def _arguments_in(settings: Path) -> str:
+    """Return the fingerprint of the arguments that a file of settings was written for, or ""."""
+    lines = settings.read_text(encoding="utf-8").splitlines() if settings.exists() else []
+    return next((line.removeprefix(_ARGUMENTS) for line in lines if line.startswith(_ARGUMENTS)), "")
+
+
+def _note_arguments(settings: Path, arguments: str) -> None:
+    if not _arguments_in(settings):
+        write_text(settings, f"{_ARGUMENTS}{arguments}\n{settings.read_text(encoding='utf-8')}")
 
 
 def _former_shards(workdir: Path, videos: int) -> dict[str, Any]:

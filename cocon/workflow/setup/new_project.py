@@ -4,7 +4,6 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from cocon.config.compat.releases import is_chosen
 from cocon.config.load import with_known_files
 from cocon.config.schema import Columns, Config, FolderDataset
 from cocon.datasets.frame_folders import are_named_by_time, reading_of
@@ -50,6 +49,7 @@ def start_project(
     download: bool = True,
     views: GivenViews | None = None,
     motifs: int | None = None,
+    is_repeated: bool = False,
 ) -> list[str]:
     """Write the settings of a new data set and, unless the user has one, the table of its videos.
 
@@ -74,6 +74,8 @@ def start_project(
         views: tracks and sensors beside the videos. A folder without videos may hold such files itself.
         motifs: the number of motifs to find. If it is given, the videos are recordings however short they
             are, and subfolders are no classes.
+        is_repeated: whether the existing settings were written for these very arguments. With ``overwrite``,
+            their choices then stay as long as the same files are listed in the same way.
 
     Returns:
         The targets to make (see :func:`targets_of`), or an empty list if existing settings were kept.
@@ -124,7 +126,7 @@ def start_project(
             raise ConfigError(f"there is no recipe '{new.recipe}'", f"there are: {', '.join(config.recipes)}")
         if views and not is_signals:
             new.choose_for_dataset("You have given these views.", **views.keys_on_top_of(new.section))
-        if is_chosen("timestamps", results) and are_named_by_time(new.section):
+        if are_named_by_time(new.section):
             new.choose_for_dataset("The images are named by their timestamps.", timestamps=True)
         for form in all_forms():
             chooser = code_or(form.chooser, Chooser)(config, new, settings, tell, download, overwrite)
@@ -134,8 +136,7 @@ def start_project(
         if not is_signals:
             chooser.choose_pretrained_models(published_models, overwrite, model_views)
 
-    is_earlier = not is_chosen("follow_folders", results) and not known_clips_file(generated_path).exists()
-    may_follow = isinstance(videos, Path) and not (user_gave_table or is_earlier or new.section.untrimmed)
+    may_follow = isinstance(videos, Path) and not (user_gave_table or new.section.untrimmed)
     if may_follow and is_signals and writes_settings and has_class_folders(new.section):
         new.choose_table("The folders give the classes of the clips.", generated_path)
         writes_table = overwrite or not generated_path.exists()
@@ -156,6 +157,9 @@ def start_project(
 
     listing = listing_of(with_known_files(new.section, results))
     with_precomputed(listing.stored, new.section.precomputed)  # a wrong folder must not get into the settings
+    if is_repeated and new.keep_choices_of(settings):
+        tell(f"{settings}: as before, with {_describe(new)}")
+        return targets_of(name, new.section, listing)
     with reading_of(new.section).applied():
         chooser.choose_training(listing, given)
     targets = targets_of(name, new.section, listing)

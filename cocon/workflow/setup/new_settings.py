@@ -10,10 +10,14 @@ from typing import Any
 import yaml
 
 from cocon.config import flat, merged
+from cocon.config.editing import set_value
 from cocon.config.schema import FolderDataset
+from cocon.config.under_snakemake import as_snakemake_reads
 from cocon.text.terminal import printable
 
 _WIDTH = 100
+#: the keys of a data set that all later choices depend on
+_OF_LISTING = ("videos", "table", "columns", "observed", "precomputed", "untrimmed", "multi_label")
 
 
 class NewSettings:
@@ -79,13 +83,25 @@ class NewSettings:
         """Set keys of the chosen recipe, such as ``clip={"stride": 2}``, and note the reason."""
         self.choose(reason, {"recipes": {self.recipe: sections}})
 
+    def keep_choices_of(self, settings: Path) -> bool:
+        """Take over the content of a file if it lists the videos as these settings do; return whether so."""
+        stored = as_snakemake_reads(settings)
+        ours = self._document["datasets"][self.name]
+        theirs = stored["datasets"][self.name]
+        if any(ours.get(key) != theirs.get(key) for key in _OF_LISTING):
+            return False
+        self._document = stored
+        if ours.get("follow_folders") and not theirs.get("follow_folders"):
+            set_value(settings, ("datasets", self.name, "follow_folders"), True)
+        return True
+
     def text(self, *, is_kept: bool) -> str:
         """Return the text of the file. ``is_kept`` means that later runs do not write it anew."""
         head = (
             f"Settings for `cocon run {self.folder}`, yours to change. They override config.yaml, and "
             "--configfile and --config override them. The last line, without its #, is an example."
             if is_kept
-            else "Settings of `fit`, which writes them anew each time; its `settings` change them."
+            else "Settings of `fit`, which other arguments replace; its `settings` change them."
         )
         lines = [*_wrapped(head), "", "What was chosen, and why:"]
         values = flat(self._document)

@@ -12,8 +12,6 @@ RECIPE = "small"
 OF_MANY_CLIPS = "large"
 OF_OBSERVED_VIEWS = "observed"
 PUBLISHED_MODELS = ("xclip", "mobilenet")
-#: Those of a project of 0.15.0 or before.
-FORMER_PUBLISHED_MODELS = ("xclip", "dinov2")
 #: It joins them on a machine with a GPU. On a CPU it costs more than all other views together.
 VIDEO_MODEL = "vjepa2"
 #: The shorter side of the stored frame, px. An animal of a twentieth of its width is a dozen pixels long.

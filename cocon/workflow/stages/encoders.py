@@ -10,8 +10,6 @@ from dataclasses import replace
 from functools import partial
 
 from cocon.config import merged
-from cocon.config.compat.losses import with_kept_terms
-from cocon.config.compat.releases import release_for
 from cocon.config.keys_read import (
     clip_settings,
     network_settings,
@@ -69,8 +67,7 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
     preset = "cpc" if pretraining == STAGE1 else pretraining
     recipe = config.recipe_of(dataset)
     job = getattr(config.jobs, f"pretrain_{stage}")
-    section = with_kept_terms(pretraining_of(project, dataset), preset, release_for(config, dataset))
-    recipe = recipe.model_copy(update={"pretraining": section})
+    recipe = recipe.model_copy(update={"pretraining": pretraining_of(project, dataset)})
     seed = paths.seed_of(run)
     split = paths.pretrained_on(dataset, run)
     # The command gets whole sections, so that no key can be lost on its way.
@@ -119,7 +116,7 @@ def _pretrain(project: Project, dataset: str, run: str, pretraining: str, views:
         """Hide the table and the shards, unless the training runs again for another reason and needs them."""
         encoders = paths.encoders(dataset, run, pretraining, views)
         rule_outputs = encoders if stage == STAGE1 else [f"{os.path.dirname(log)}/together"]
-        # Results of early releases have the encoders of stage 2, but not their folder.
+        # The encoders of stage 2 may be there without their folder.
         stored_outputs = rule_outputs if os.path.exists(rule_outputs[0]) else encoders
         if not data.outlasts_change_of_videos(training, [log, *stored_outputs]):
             return ()

@@ -6,7 +6,6 @@ Targets, records and plans use this module, so that they have the same jobs.
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from cocon.config.compat.releases import is_chosen
 from cocon.config.keys_read import Document
 from cocon.config.schema import Config
 from cocon.datasets.registry import is_part
@@ -113,11 +112,9 @@ def _has_untrained_ensemble(config: Config, dataset: str, protocol: str) -> bool
     evaluation = config.recipe_of(dataset).evaluation
     if evaluation.delivered == RANDOM or PROTOCOLS[evaluation.kind(protocol)].reads != FEATURES:
         return False
-    # In an earlier project, a further row would make the summary and the model again.
-    is_wanted = is_chosen(ENSEMBLE_UNTRAINED, config.results / config.original_of(dataset))
     frozen = config.frozen_views_of(dataset)
     is_trained_here = bool(config.encoded_views_of(dataset)) or not set(TAUGHT_VIEWS).isdisjoint(frozen)
-    return is_wanted and bool(frozen) and is_trained_here
+    return bool(frozen) and is_trained_here
 
 
 def ablation_rows(config: Config, dataset: str) -> list[str]:

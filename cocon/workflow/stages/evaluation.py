@@ -4,6 +4,7 @@ The arguments of these functions are the wildcards of their rules, which :mod:`c
 """
 
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -34,7 +35,6 @@ from cocon.registry.views import (
 )
 from cocon.training.source_code import network_code, plugin_code, training_code
 from cocon.versions import STAGES, version_of
-from cocon.workflow.compat.classifiers import take_over_classifier
 from cocon.workflow.jobs import Inputs, IsForced, Job, changed_keys, chosen_keys
 from cocon.workflow.project import Project
 from cocon.workflow.stages.evaluated import Cell, joined_views
@@ -219,8 +219,12 @@ def finetune(
         shard_count=config.shard_count(dataset),
         validation=config.datasets[dataset].evaluate_on == VALIDATION,
     )
-    training = replace(training, code=training_code("finetune", [recipe.network.of(view)]), is_training=True)
-    take_over_classifier(project.records, training, data.read_provenance)
+    training = replace(
+        training,
+        read_provenance=partial(data.read_provenance, training),
+        code=training_code("finetune", [recipe.network.of(view)]),
+        is_training=True,
+    )
 
     def ancient_inputs(is_forced: IsForced) -> tuple[str, ...]:
         return ("manifest", "shards") if data.outlasts_change_of_videos(training, is_forced) else ()

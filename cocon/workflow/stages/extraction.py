@@ -238,7 +238,7 @@ def extraction_options(project: Project, dataset: str, view: str) -> dict[str, A
     return {
         **{key: getattr(section, key) or None for key in DECODING},
         **reading_options(project, dataset, origin),
-        "max_failed_fraction": config.max_failed_fraction(dataset),
+        "max_failed_fraction": config.jobs.extract.max_failed_fraction,
         "device": device_of(project, dataset, view),
         "settings": settings_of_extraction(config, dataset, view),
         "second_video": origin or None,

@@ -62,8 +62,14 @@ class FinetuningData:
             return False
         return self._is_newer(self._manifest) or bool(records.reasons(self._manifest_job()))
 
-    def read_provenance(self) -> Document:
-        """Recover :meth:`depends` for a classifier whose record lacks it; nothing if its data has changed."""
+    def read_provenance(self, training: Job) -> Document:
+        """Recover what the record of a finished training lacks."""
+        if not self.project.records.settings(training):
+            return training.depends
+        return {"flips": training.depends["flips"], **self._depends_as_trained()}
+
+    def _depends_as_trained(self) -> Document:
+        """Recover :meth:`depends` from the manifest and the shards; nothing if they have changed since."""
         records = self.project.records
         inputs = [self._manifest, *self.project.paths.shards_read(self.dataset, self.views)]
         if not os.path.exists(self._manifest) or any(map(self._is_newer, inputs)):

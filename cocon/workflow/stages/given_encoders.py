@@ -7,7 +7,6 @@ from functools import cache
 from pathlib import Path
 
 from cocon.config import flat
-from cocon.config.compat.releases import number, release_of
 from cocon.config.keys_read import Document, clip_settings, network_settings
 from cocon.errors import CheckpointError, ConfigError
 from cocon.files.checked import parse_object, read_object, reading
@@ -147,8 +146,7 @@ def refuse_ablation(ablation: str) -> None:
 def refuse_to_overwrite(project: Project, training: Job) -> None:
     """Raise a ``ConfigError`` if a pretraining would replace encoders that this project has not made."""
     records = project.records
-    predates_records = number(release_of(records.root / training.dataset)) < (0, 3)
-    if predates_records or records.path(training.results[0]).exists():
+    if records.has_made(training):
         return
     folder = (records.root / training.results[0]).parent
     rule = rule_of_pretraining(folder.name)

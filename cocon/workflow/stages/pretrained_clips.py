@@ -54,7 +54,6 @@ def threshold_of(project: Project, dataset: str, split: str, depends: Document) 
         is_waived=not os.path.exists(_table(project, dataset, split)),
         may_test_seen=not are_recordings and not project.lists.splits_independent(dataset),
         is_inherited=_is_inherited(project, dataset),
-        renamed=project.contents(dataset).renamed,
         noun="excerpt" if are_recordings else "clip",
     )
 
@@ -130,7 +129,7 @@ def _contents_of_signals(
 
 
 def _recovered(project: Project, dataset: str, split: str, key: str, identity: Any) -> Clips | None:
-    """Return the clips of a training of an earlier release, if its table is still there."""
+    """Return the clips of a training that no run has noted, if its table is still there."""
     if key != _VIDEOS:
         return None
     table_identity, clips = _in_table(project, dataset, split)

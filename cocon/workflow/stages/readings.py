@@ -11,7 +11,6 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
-from cocon.config.compat.releases import is_chosen
 from cocon.config.keys_read import Document
 from cocon.config.schema.datasets import OwnDataset
 from cocon.datasets.frame_folders import example_folder, reading_of
@@ -19,7 +18,7 @@ from cocon.datasets.manifest import TRAIN
 from cocon.datasets.splits import pretraining_videos
 from cocon.files import absent_videos
 from cocon.text.messages import report
-from cocon.video.levels import are_deep_grey, common_levels
+from cocon.video.levels import common_levels
 from cocon.video.opening import has_second_track
 from cocon.video.reading import Reading
 from cocon.workflow.project import Project
@@ -69,9 +68,6 @@ def _reading(project: Project, dataset: str, origin: str) -> Reading:
     subject = f"{origin or dataset}: grey of more than 8 bit"
     with reading.applied():
         if levels == "each":
-            if not is_chosen("grey_levels", project.config.results / dataset) and are_deep_grey(paths):
-                remedy = "`grey_levels: null` measures one, and recomputes the results"
-                log.warning("%s has no common scale for all videos, which depth needs; %s", subject, remedy)
             return reading
         levels = levels or _levels(project, dataset, origin, paths)
     if levels:

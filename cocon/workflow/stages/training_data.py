@@ -102,7 +102,7 @@ class TrainingData:
     def read_provenance(self, training: Job) -> Document:
         """Recover :meth:`depends` from the table and shards that a training has read.
 
-        The records of early releases lack it.
+        A record may lack it, or be lost.
         """
         records = self.project.records
         owner = self.project.config.owner_of_shards(self.dataset)

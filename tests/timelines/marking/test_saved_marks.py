@@ -24,7 +24,6 @@ from hypothesis.stateful import (
 from cocon.cli import main
 from cocon.commands.run_folder import Choices, describe_folder
 from cocon.config import PROGRAM
-from cocon.config.compat.releases import keep_release
 from cocon.config.load import load_config
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import write_manifest
@@ -32,6 +31,7 @@ from cocon.labelling.suggestions import suggest
 from cocon.timelines.annotations import NONE
 from cocon.timelines.marking.recordings import read_settings
 from cocon.timelines.recordings.listing import list_untrimmed
+from tests.releases.archives import begin_with
 from tests.workflow.test_observed import write_tracks
 
 CONFIG = PROGRAM / "config.yaml"
@@ -56,7 +56,7 @@ def unlabelled(tmp_path_factory: pytest.TempPathFactory) -> Path:
         for name in "ab":
             write_tracks(f"rec/{name}.csv", [4, 30], seconds=96)
         start_run()
-        keep_release(RESULTS)
+        begin_with(RESULTS)
         section = read_settings(RESULTS)
         listed = list_untrimmed(section)
         write_manifest(RESULTS / "pretraining.csv", [*listed.chunks, *listed.stretches])

@@ -8,7 +8,6 @@ import pytest
 
 from cocon.commands.run_folder import describe_folder
 from cocon.commands.run_guide import Choices
-from cocon.config.compat.releases import keep_release
 from cocon.config.load import load_config
 from cocon.config.schema import Config
 from cocon.datasets.given_views import GivenViews
@@ -19,6 +18,7 @@ from cocon.timelines.workflow.events import instants
 from cocon.timelines.workflow.motifs import motifs
 from cocon.workflow.project import Project
 from cocon.workflow.stages.encoders import pretrain_stage2
+from tests.releases.archives import begin_with
 from tests.timelines.workflow.test_time_step import CONFIG, recorded
 from tests.workflow.test_observed import write_tracks
 
@@ -44,13 +44,6 @@ def test_tracks_without_a_table_get_motifs_whose_number_is_kept() -> None:
     assert (targets, config.datasets["rec"].motifs) == (["eval_rec", "model_rec"], 12)
     describe(motifs=5)
     assert describe()[1].datasets["rec"].motifs == 5
-
-
-def test_results_of_an_earlier_release_get_motifs_only_on_request() -> None:
-    write_tracks("rec/a.csv", [])
-    keep_release(Path("results/rec"), "0.9.0")
-    assert describe(views=RATE)[0] == ["model_rec"]
-    assert describe(motifs=5)[0] == ["eval_rec", "model_rec"]
 
 
 def test_a_table_without_labels_names_the_individuals() -> None:
@@ -89,7 +82,7 @@ def test_quick_first_labels_are_told_the_command_for_a_finer_step(
     if kind == "tracks":
         Path("rec/a.mp4").unlink()
         write_tracks("rec/a.csv", [], seconds=200)
-        keep_release(Path("results/rec"), "0.10.0")
+        begin_with(Path("results/rec"), "0.10.0")
     describe(motifs=3, views=GivenViews.of(None, 25 if kind == "tracks" else None))
     _, config = describe(table=Path("quick.csv"))
     assert "\n  cocon run rec --table quick.csv --new-defaults\n" in capsys.readouterr().out

@@ -8,10 +8,10 @@ from benchmarks.video_files import write
 from cocon.commands.run_folder import describe_folder
 from cocon.commands.run_guide import Choices
 from cocon.config import PROGRAM
-from cocon.config.compat.releases import keep_release
 from cocon.config.load import load_config
 from cocon.timelines.recordings.time_step import time_step_of
 from cocon.workflow.setup.new_project import start_project
+from tests.releases.archives import begin_with
 from tests.timelines.classifier.made_up import Marked, rows_of
 
 CONFIG = PROGRAM / "config.yaml"
@@ -110,5 +110,5 @@ def test_a_second_fit_keeps_the_step_of_the_stored_frames(tables: tuple[str, str
         )
         recipes.append(yaml.safe_load(settings.read_text()).get("recipes"))
         Path("results/rec/shards").mkdir(parents=True, exist_ok=True)
-        keep_release(Path("results/rec"))
+        begin_with(Path("results/rec"))
     assert recipes[0] == recipes[1]

@@ -6,7 +6,6 @@ from typing import Any
 import pytest
 
 from cocon.config.backends import store_backends
-from cocon.config.compat.releases import keep_release
 from cocon.config.ignored import notices
 from cocon.config.load import load_settings
 from cocon.config.schema import Config
@@ -85,11 +84,8 @@ def test_a_choice_that_has_extracted_nothing_follows_the_device() -> None:
     assert backends(start(has_gpu=False, device="cpu")) == LIGHT
 
 
-def test_a_project_of_an_earlier_release_keeps_its_backends() -> None:
-    keep_release(Path("results/ucf101"), "0.9.0")
-    assert backends(start()) == LIGHT
+def test_a_project_that_has_poses_but_no_choice_keeps_its_backends() -> None:
     Path("results/ucf101/shards/pose").mkdir(parents=True)
-    Path("results/ucf101/defaults.yaml").unlink()  # as --new-defaults does
     assert backends(start(), "ucf101") == LIGHT
 
 

@@ -1,5 +1,4 @@
 import re
-import shutil
 from pathlib import Path
 
 import numpy as np
@@ -8,8 +7,6 @@ import yaml
 
 from benchmarks.video_files import write
 from cocon.config import PROGRAM, flat, merged
-from cocon.config.compat.defaults import recipe_as_of
-from cocon.config.compat.releases import keep_release
 from cocon.config.load import load_config, load_settings
 from cocon.config.under_snakemake import as_snakemake_reads
 from cocon.timelines.workflow.events import views_of_steps
@@ -66,61 +63,34 @@ def test_the_settings_give_a_reason_for_each_chosen_value(tmp_path: Path) -> Non
 
 
 @pytest.mark.parametrize(
-    ("release", "chosen"),
-    [("0.5.0", ("small", None, 2)), ("0.6.0", ("small", True, 2)), ("0.7.0", ("recordings", True, 0))],
-)
-def test_a_repeated_fit_chooses_as_its_release_did(tmp_path: Path, release: str, chosen: tuple) -> None:
-    (videos, table), settings = recorded(tmp_path, 30), tmp_path / "fit.yaml"
-    shutil.copy(videos / "a.mp4", videos / "b.mp4")
-    table.write_text(table.read_text() + "b.mp4,5,9,turn\n")
-    keep_release(tmp_path / "results" / "x", release)
-    start_project(
-        load_settings(), "x", videos, settings, print, table=table, subjects="other", overwrite=True
-    )
-    section = yaml.safe_load(settings.read_text())["datasets"]["x"]
-    assert (section["recipe"], section.get("untrimmed"), len(section["published_models"])) == chosen
-
-
-@pytest.mark.parametrize(
-    ("release", "subjects", "side", "table", "chosen"),
+    ("subjects", "side", "table", "chosen"),
     [
-        ("0.10.0", "persons", 6, SLOW, ("recordings", "pose", "persons", False)),
-        ("0.10.0", "persons", 6, QUICK, ("recordings", "pose", "persons", True)),
-        ("0.10.0", "persons", 50, QUICK, ("recordings", "pose", "whole", True)),
-        ("0.9.0", "persons", 6, SLOW, ("recordings", "pose", "persons", False)),
-        ("0.9.0", "persons", 50, SLOW, ("recordings", "pose", "whole", True)),
-        ("0.9.0", None, 20, QUICK, ("recordings", "pose", "persons", True)),
-        ("0.9.0", "other", 6, SLOW, ("recordings", "mask", "mask", True)),
-        ("0.9.0", "other", 20, QUICK, ("recordings", "mask", "whole", True)),
-        ("0.8.0", "persons", 6, SLOW, ("recordings_cropped", "mask pose", "persons", False)),
-        ("0.8.0", "persons", 50, SLOW, ("recordings", "mask pose", "whole", True)),
-        ("0.8.0", None, 20, QUICK, ("recordings", "", "whole", True)),
-        ("0.8.0", "other", 6, SLOW, ("recordings_cropped", "mask", "mask", True)),
-        ("0.8.0", "other", 6, QUICK, ("recordings", "mask", "mask", True)),
-        ("0.8.0", "other", 20, SLOW, ("recordings", "mask", "whole", True)),
-        ("0.7.0", "other", 6, QUICK, ("recordings_cropped", "mask", "mask", False)),
-        ("0.7.0", "other", 20, SLOW, ("recordings", "", "whole", False)),
+        ("persons", 6, SLOW, ("recordings", "pose", "persons", False)),
+        ("persons", 6, QUICK, ("recordings", "pose", "persons", True)),
+        ("persons", 50, QUICK, ("recordings", "pose", "whole", True)),
+        ("persons", 50, SLOW, ("recordings", "pose", "whole", True)),
+        (None, 20, QUICK, ("recordings", "pose", "persons", True)),
+        ("other", 6, SLOW, ("recordings", "mask", "mask", True)),
+        ("other", 20, QUICK, ("recordings", "mask", "whole", True)),
     ],
 )
-def test_the_subject_alone_chooses_the_views_but_in_projects_of_earlier_releases(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, release, subjects, side, table, chosen
+def test_the_subject_alone_chooses_the_views(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, subjects, side, table, chosen
 ) -> None:
     """The recipe, the views beside rgb and flow, the framing, and whether motion is a view."""
     found = {"frames": 4, "convincing": 4, "persons": True}
     monkeypatch.setattr("cocon.datasets.own.subjects._look_at", lambda *_: found)
     (videos, events), settings = recorded(tmp_path, side, milliseconds=40), tmp_path / "x.yaml"
     events.write_text(f"video,start,end,label\n{table}")
-    keep_release(tmp_path / "results" / "x", release)
     monkeypatch.chdir(tmp_path)
     options = {"table": events, "subjects": subjects, "overwrite": True}
     for _ in range(2):  # the second time with stored frames
         start_project(load_settings(), "x", videos, settings, print, **options)
         config = load_config(PROGRAM / "config.yaml", settings)
         name, views = config.datasets["x"].recipe, " ".join(config.views_of("x")[2:])
-        recipe = recipe_as_of(release, config, name, [PROGRAM / "config.yaml", settings])
+        recipe = config.recipe_of("x")
         assert (name, views, recipe.clip.framing, recipe.evaluation.motion) == chosen
-        may_have_whole = release == "0.8.0" or (release, table) == ("0.10.0", QUICK)
-        has_whole = may_have_whole and recipe.clip.framing == "persons"
+        has_whole = table == QUICK and recipe.clip.framing == "persons"
         assert ("rgb_whole" in views_of_steps(config, "x")) == has_whole
         Path("results/x/shards").mkdir(exist_ok=True)
 
@@ -145,10 +115,3 @@ def test_pretrained_models_are_the_default_of_clips_alone(tmp_path: Path) -> Non
     assert models("with_times", table) == models("long", None) == ()
     table.write_text("video,label\na.mp4,turn\n")
     assert models("clips", table) == PUBLISHED_MODELS
-
-    keep_release(tmp_path / "results" / "x", "0.15.0")
-    settings = tmp_path / "fit.yaml"
-    start_project(
-        load_settings(), "x", videos, settings, print, table=table, subjects="other", overwrite=True
-    )
-    assert yaml.safe_load(settings.read_text())["datasets"]["x"]["published_models"] == ["xclip", "dinov2"]

@@ -5,13 +5,13 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from cocon.config.compat.releases import keep_release
 from cocon.config.load import load_settings
 from cocon.datasets.given_views import GivenViews
 from cocon.errors import CoConError
 from cocon.workflow.project import Project
 from cocon.workflow.stages import extraction
 from cocon.workflow.stages.readings import reading_options
+from tests.releases.archives import begin_with
 from tests.video.test_reading import write_series
 
 
@@ -132,5 +132,5 @@ def test_only_a_new_project_of_own_videos_cuts_borders():
     assert extraction.extraction_options(project_with(), "clips", "rgb")["cut_borders"]
     assert not extraction.extraction_options(project_with(), "hmdb51_small", "rgb")["cut_borders"]
     assert not extraction.extraction_options(project_with(recipe="r18_128"), "clips", "rgb")["cut_borders"]
-    keep_release(Path("results/clips"), "0.16.0")
+    begin_with(Path("results/clips"), "0.16.0")
     assert not extraction.extraction_options(project_with(), "clips", "rgb")["cut_borders"]

@@ -3,19 +3,19 @@
 import base64
 import contextlib
 import json
-import os
 import shlex
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
 from cocon.config import merged
-from cocon.config.compat.releases import FILE, keep_release, release_of
+from cocon.config.keys_read import Document
 from cocon.config.schema import Evaluation
-from cocon.errors import OutputError
 from cocon.registry.views import VIEWS
-from cocon.workflow.records.store import FOLDER, Records
 
+_METADATA = Path(".snakemake/metadata")
+#: the results that a correction may touch, and the logs by which encoders count as a project's own
+_RESULTS = ("shards/*/*.h5", "**/pretrain/*/*log.jsonl", "**/evaluation/*/*/*.json", "summary.json")
 #: what the notes leave out of the settings of a view, since it was the first default
 _FIRST_DEFAULTS = {
     "rgb": {"codec": "dct"},
@@ -24,28 +24,16 @@ _FIRST_DEFAULTS = {
 }
 
 
-def take_over(records: Records, dataset: str, metadata: Path) -> bool:
-    """Give a data set's results records, in memory, if it has none. Return whether that was so.
+def first_records(folder: Path) -> dict[str, Document]:
+    """Return the records of a data set's results, by their path in its folder.
 
-    Before they are saved, :func:`keep_former_release` must be called.
-
-    Args:
-        records: the records of the project.
-        dataset: the name of the data set.
-        metadata: Snakemake's folder of that name; without it the results are taken as they are.
+    A result of which Snakemake knows nothing gets a record without settings, and so is taken as it is.
     """
-    folder = records.root / dataset
-    if not folder.is_dir() or (folder / FOLDER).exists() or (folder / FILE).exists():
-        return False
-    for output, (settings, end) in _noted(metadata, folder).items():
-        records.note([os.path.relpath(output, records.root)], {"at": end, "with": settings})
-    return True
-
-
-def keep_former_release(folder: Path) -> None:
-    """Note the release whose defaults count. A folder with records and without it counts as one of today."""
-    with contextlib.suppress(OSError, OutputError):  # somebody else's results
-        keep_release(folder, release_of(folder))
+    results = [path for pattern in _RESULTS for path in folder.glob(pattern)]
+    records: dict[Path, Document] = {path: {} for path in results if folder / "made" not in path.parents}
+    for output, (settings, end) in _noted(_METADATA, folder).items():
+        records[Path(output)] = {"at": end, "with": settings}
+    return {path.relative_to(folder).as_posix(): record for path, record in records.items()}
 
 
 def _noted(metadata: Path, folder: Path) -> dict[str, tuple[dict[str, Any], int]]:

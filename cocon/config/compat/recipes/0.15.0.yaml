@@ -1,3 +1,0 @@
-# How the recipes differ from those of 0.14.0. Written by tests/releases/surface.py.
-changed: {}
-removed: {}

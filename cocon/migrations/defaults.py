@@ -1,0 +1,121 @@
+"""Opens the file of a data set's defaults.
+
+Up to 0.19.0 it only named the release with which the data set began. The results of 0.1.0 and 0.2.0 have no
+such file, and are recognised by their table of videos.
+"""
+
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from cocon.config import merged, nested
+from cocon.config.keys_read import Document, defaults_of
+from cocon.config.schema import Config, FolderDataset
+from cocon.config.under_snakemake import as_snakemake_reads
+from cocon.errors import ConfigError
+from cocon.files import write_text
+from cocon.migrations import former_defaults
+from cocon.migrations.correction import number
+from cocon.migrations.settings import without_retired
+from cocon.registry.protocols import STEP
+from cocon.registry.views import WHOLE
+
+FILE = "defaults.yaml"
+_SECTIONS = ("recipes", "recipe_keys", "dataset_keys")
+#: It counts for results whose file was deleted. That gives them today's defaults, and undoes no correction.
+_LAST_WITHOUT_CORRECTIONS = "0.19.0"
+
+
+def opened_defaults(folder: Path, config: Config, dataset: str = "") -> Document | None:
+    """Return the defaults of the results in a folder, as :mod:`cocon.config.defaults` stores them.
+
+    Args:
+        folder: the results of a data set.
+        config: the settings, with the current defaults.
+        dataset: the name of that data set, if the settings have it.
+
+    Returns:
+        The content of the file in today's form, or None if the current defaults apply.
+
+    Raises:
+        ConfigError: the file is damaged.
+    """
+    stored = _read(folder)
+    if "corrected_up_to" in stored:
+        stored["recipe_keys"] = without_retired({"recipes": {"": stored["recipe_keys"]}})["recipes"][""]
+        return without_retired(stored)
+    release = stored.get("release") or _release_by_tables(folder)
+    return _of_release(release, config, dataset) if release else None
+
+
+def corrected_up_to(folder: Path) -> str | None:
+    """Return the release whose corrections a data set's results have, or None if there are no results.
+
+    For a project from before the corrections, it is the release with which the data set began.
+    """
+    stored = _read(folder)
+    release = stored.get("corrected_up_to") or stored.get("release") or _release_by_tables(folder)
+    return release or (_LAST_WITHOUT_CORRECTIONS if (folder / "made").is_dir() else None)
+
+
+def name_first_release(folder: Path) -> None:
+    """Write down the release of results that are only recognised as long as they have no records."""
+    if not (folder / FILE).exists() and (release := _release_by_tables(folder)):
+        write_text(folder / FILE, f"release: {release}\n")
+
+
+def _read(folder: Path) -> Document:
+    """Return the content of the file, or nothing if there is none."""
+    file = folder / FILE
+    if not file.is_file():
+        return {}
+    try:
+        stored: Any = as_snakemake_reads(file)
+        number(stored.get("release") or stored["corrected_up_to"])
+        is_whole = "release" in stored or all(isinstance(stored[name], dict) for name in _SECTIONS)
+    except (yaml.YAMLError, ConfigError, TypeError, KeyError, ValueError, AttributeError):
+        is_whole = False
+    if not is_whole:
+        raise ConfigError(f"{file} is damaged", "restore it, or delete it to use the current defaults")
+    return dict(stored)
+
+
+def _release_by_tables(folder: Path) -> str | None:
+    """Return 0.1.0 or 0.2.0 for results that have a table of videos but no records, and otherwise None."""
+    if (folder / "made").is_dir():
+        return None
+    for pattern in ("manifest*.csv", "pretraining*.csv", "logs/extract/*.videos.csv"):
+        for table in sorted(folder.glob(pattern)):
+            with table.open(encoding="utf-8", errors="replace") as lines:
+                if header := lines.readline().strip():  # 0.1.0 did not note when a file was changed
+                    return "0.2.0" if "modified" in header.split(",") else "0.1.0"
+    return None
+
+
+def _of_release(release: str, config: Config, dataset: str) -> Document:
+    """Return the defaults that a release would have stored for a data set."""
+    names = list(config.default_recipes)
+    section = config.datasets.get(dataset)
+    if section:
+        linked = [other for name, other in config.datasets.items() if _reads(config, name, dataset)]
+        names = [name for name in names if any(other.recipe == name for other in (section, *linked))]
+    recipes = {name: former_defaults.recipe_of(release, name, config.default_recipes[name]) for name in names}
+    dataset_keys = {}
+    if isinstance(section, FolderDataset) and section.untrimmed:
+        if section.in_place_of_videos and number(release) <= (0, 10, 0):  # the step did not follow the labels
+            step = {section.recipe: {"evaluation": {"time_step": STEP}}}
+            recipes = merged(step, recipes)
+        if config.recipe_of(dataset).clip.follows == "pose" and number(release) <= (0, 8, 0):
+            dataset_keys["extra_views"] = [WHOLE[view] for view in config.views_of(dataset) if view in WHOLE]
+    return {
+        "corrected_up_to": release,
+        "recipes": recipes,
+        "recipe_keys": nested(defaults_of() | former_defaults.schema_of(release)),
+        "dataset_keys": dataset_keys,
+    }
+
+
+def _reads(config: Config, reader: str, dataset: str) -> bool:
+    """Return whether a data set reads the shards or the encoders of another."""
+    return dataset in (config.owner_of_shards(reader), config.trained_on(reader))

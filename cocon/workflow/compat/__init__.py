@@ -1,1 +1,0 @@
-"""Support for projects that were made by the workflows of earlier releases."""
