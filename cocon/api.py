@@ -23,9 +23,10 @@ from cocon.config.schema import Columns
 from cocon.datasets.given_views import Folders, GivenViews, Rates
 from cocon.datasets.inputs import PathLike, Videos, listed_videos, unique_videos
 from cocon.datasets.labels.folders import with_folder_labels
-from cocon.datasets.labels.reader import LabelReader
+from cocon.datasets.labels.for_model import ModelReader
+from cocon.datasets.labels.for_training import SeveralLabelsError, TrainingReader
 from cocon.datasets.labels.sets import SEPARATOR, cell_of, indicators
-from cocon.datasets.labels.values import per_video
+from cocon.datasets.labels.values import labels_to_learn, per_video
 from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError, DatasetError
 from cocon.inference.adaptation.adapt import adapt_model
@@ -155,7 +156,8 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
     ) -> Self:
         """Run ``cocon run`` in ``workdir``, in another process, and load its model.
 
-        A quarter of the groups is held out to measure ``metrics_``; the model then learns from all labels.
+        A quarter of the groups, or the test rows of a table, are held out to measure ``metrics_``. The model
+        then learns from all labels.
 
         Args:
             videos: without ``y`` a folder with a folder per class, or a table with labels.
@@ -178,11 +180,11 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             >>> model.fit(paths, [path.parent.name for path in paths]).folder_.name
             'model'
         """
-        reader = LabelReader.of_fit(Columns().changed_by(columns))
-        training_videos, labels = _training_data(videos, y, groups, table, reader)
+        named = Columns().changed_by(columns)
+        training_videos, labels, several = _training_data(videos, y, groups, table, named)
         require_training()
         if not isinstance(training_videos, Path):  # their labels are written into a plain table
-            columns = {"separator": SEPARATOR} if reader.several else None
+            columns = {"separator": SEPARATOR} if several else None
         machine = self._machine({})
         sources = self.published_models
         model_views = [self.model_views] if isinstance(self.model_views, str) else self.model_views
@@ -207,12 +209,12 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
             parameters = _as_json(
                 {"labels": non_text_labels, "recipe": self.recipe, "settings": self.settings}
             )
-            if reader.several:  # their order, and those that no video has
+            if several:  # their order, and those that no video has
                 parameters["labels"] = _as_json(labels)
             if model_views:
                 parameters["model_views"] = list(model_views)
             noted = config.table
-            if given_columns := reader.columns.model_dump(mode="json", exclude_defaults=True):
+            if given_columns := named.model_dump(mode="json", exclude_defaults=True):
                 noted = noted | {"columns": given_columns}
             if (parameters, noted) != (config.estimator, config.table):
                 _rewrite_config(folder, config.model_copy(update={"estimator": parameters, "table": noted}))
@@ -722,7 +724,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
         views: Folders | None,
         rate: Rates | None,
         keep_frames: bool = False,
-        labels: LabelReader | None = None,
+        labels: ModelReader | None = None,
     ) -> Iterator[tuple[Model, list[Video]]]:
         """Yield the model for this thread alone, and the videos with their files of tracks and sensors."""
         config = self._model.config
@@ -734,7 +736,7 @@ class VideoClassifier(ClassifierMixin, BaseEstimator):  # type: ignore[misc]
                 model = self._model
                 yield model, with_signals(listed, model, GivenViews.of(views, rate))
 
-    def _label_reader(self, columns: Mapping[str, Any] | None = None) -> LabelReader:
+    def _label_reader(self, columns: Mapping[str, Any] | None = None) -> ModelReader:
         """Return the reader of true labels, whose classes are the names of ``classes_``."""
         reader = self._model.config.label_reader(columns)
         names = list(self._labels)
@@ -975,33 +977,39 @@ def _training_data(
     y: Iterable[Any] | None,
     groups: Iterable[Any] | None,
     table: PathLike | None,
-    reader: LabelReader,
-) -> tuple[Path | list[Video], list[Any]]:
-    """Return a folder or the videos with their labels and groups, and the distinct labels as given."""
+    columns: Columns,
+) -> tuple[Path | list[Video], list[Any], bool]:
+    """Return a folder or the labelled videos, the labels as given, and whether a clip may have several."""
+    several = columns.imply_several_labels
     without_table = ConfigError(
         "columns can only be named with a table", 'call fit("videos/", table="events.csv", columns=...)'
     )
     if y is None and isinstance(videos, str | os.PathLike) and os.path.isdir(videos):
         if groups is not None:
             raise ConfigError("groups need labels as well", "call fit(paths, labels, groups=groups)")
-        if reader.columns.names and table is None:
+        if columns.names and table is None:
             raise without_table
-        return Path(videos).absolute(), []
+        return Path(videos).absolute(), [], several
     if table is not None:
         raise ConfigError(_TABLE, 'call fit("videos/", table="events.csv")')
     if is_in_memory(videos):
         raise ConfigError("training needs the paths of videos", "write them to files first")
-    listed = listed_videos(videos, labels=reader if y is None else None)
-    if reader.columns.names and (y is not None or not any(video.origin for video in listed)):
+    videos = list(videos) if isinstance(videos, Iterator) else videos
+    try:
+        listed = listed_videos(videos, labels=TrainingReader(columns, several) if y is None else None)
+    except SeveralLabelsError:
+        several = True
+        listed = listed_videos(videos, labels=TrainingReader(columns, several))
+    if columns.names and (y is not None or not any(video.origin for video in listed)):
         raise without_table
     labels: list[Any] = []
     if y is not None:
-        cells, labels = reader.to_learn(y, len(listed))
+        cells, labels, several = labels_to_learn(y, len(listed), columns)
         listed = [replace(video, label=cell) for video, cell in zip(listed, cells, strict=True)]
     if groups is not None:
         names = map(_text, per_video(groups, "groups", len(listed)))
         listed = [replace(video, group=name) for video, name in zip(listed, names, strict=True)]
-    return listed, labels
+    return listed, labels, several
 
 
 def _rewrite_config(folder: Path, config: ModelConfig) -> None:

@@ -6,7 +6,7 @@ from pathlib import Path
 from cocon.commands.run_folder import names_folder, stored_project
 from cocon.commands.run_guide import Choices
 from cocon.config.schema import Columns, Config
-from cocon.datasets.labels.reader import LabelReader
+from cocon.datasets.labels.for_training import TrainingReader
 from cocon.datasets.labels.split_lists import LEFT_OUT, join_lists, splits_of_lists
 from cocon.datasets.own.unlabelled import takes_any_table
 from cocon.errors import DatasetError
@@ -52,13 +52,11 @@ def _joined(
     if stored:
         if stored.videos.exists() and stored.videos.resolve() != folder.resolve():
             raise DatasetError(f"the project {name} is of another folder", "work in another folder")
-        # Earlier releases took the last list alone, and the same command must not replace their results.
-        has_last_list = stored.table and stored.table.resolve() == list(splits)[-1].resolve()
         is_configured = name in config.listed_datasets and stored.table != joined
-        if not takes_any_table(stored) or (is_begun and (has_last_list or is_configured)):
+        if not takes_any_table(stored) or (is_begun and is_configured):
             raise DatasetError(f"the project {name} was begun with a single table")
     columns = (stored.columns if stored else Columns()).changed_by(choices.columns)
-    rows, splits = join_lists(splits, folder, LabelReader(columns))
+    rows, splits = join_lists(splits, folder, TrainingReader(columns))
 
     sources = " and ".join(f"{path} as the split '{split}'" for path, split in splits.items())
     if LEFT_OUT in splits.values():

@@ -12,23 +12,26 @@ from pathlib import Path
 
 from cocon.config.schema import Columns
 from cocon.datasets.chunks import extent_of
-from cocon.datasets.columns import Row, named, read_rows, to_type
+from cocon.datasets.columns import Row, is_total, named, read_rows, to_type
 from cocon.datasets.cut_columns import RegionColumns, open_range_columns, refuse_packed_region, region_columns
 from cocon.datasets.labels.files import completed_names, is_video
 from cocon.datasets.labels.reader import LabelReader
-from cocon.datasets.labels.rows import joined_rows
+from cocon.datasets.labels.rows import spell_alike
+from cocon.datasets.labels.sets import cell_of, labels_in
 from cocon.datasets.labels.table import name_asked_labels, open_videos
-from cocon.datasets.manifest import Video
+from cocon.datasets.manifest import UNUSED, Video
 from cocon.datasets.own.folder import place_of
 from cocon.datasets.own.levels import role_in_name
 from cocon.datasets.own.ranges import check_ends, with_ranges
+from cocon.datasets.split_column import role_in_cell, roles_in, split_column
 from cocon.datasets.time_columns import RangeColumns
 from cocon.datasets.typed_ranges import with_typed_range, without_range
 from cocon.errors import DatasetError
 from cocon.files.videos import refuse_url
+from cocon.text.messages import log_once
 from cocon.text.tables import Table
 from cocon.text.terminal import printable
-from cocon.text.words import listed
+from cocon.text.words import counted, listed
 from cocon.video import Footage, VideoError, open_video
 from cocon.video.opening import per_file
 
@@ -56,7 +59,8 @@ def read_videos(
         path: a CSV file, a workbook, JSON or a list.
         root: the folder that relative paths start from; see :func:`cocon.datasets.inputs.videos_from`.
         columns: the names of the columns, where they are not the usual ones.
-        labels: the reader of the labels, if these matter. Otherwise a column "label" is kept as it is.
+        labels: the reader of the labels, if these matter. The rows that the column ``split`` does not use are
+            then left out. Otherwise a column "label" is kept as it is.
         completes_names: whether the files of ids, and of lists without a header, are looked for at any depth.
 
     Raises:
@@ -72,10 +76,12 @@ def read_videos(
         if not labels:
             name_asked_labels(table, columns)
             table.find("label")
-        ranges, regions = _cutting_columns(table, columns)
+        split = split_column(table) if labels else ""
+        ranges, regions = _cutting_columns(table, columns, split)
         keys = _keys_of_clips(table, ranges, regions, labels)
-        rows = labels.of_table(table, keys, ranges) if labels else _rows_to_predict(table, keys)
-    user_columns = [column for column in table.columns if column in ("label", "group", *table.unread)]
+        rows = labels.read(table, keys) if labels else _rows_to_predict(table, keys)
+    shown = {"label", "group", split, *table.unread}
+    user_columns = [column for column in table.columns if column and column in shown]
     for where, row in rows:
         if not row["video"]:
             raise DatasetError(f"{where}: the column 'video' is empty", "give a path, or delete the line")
@@ -85,6 +91,10 @@ def read_videos(
     folder = root or _folder_of_paths(path, {row["video"] for _, row in rows})
     if completes_names:
         folder = _complete_names(table, rows, folder, folders)
+    if labels and "label" in table.columns:
+        rows = labels.of_rows(path, table.columns, _named_alike(rows, folder), ranges)
+        spell_alike(rows, "group", path)
+        rows = _row_for_each_clip(rows, keys, split, labels)
     part_column = next(iter(named(user_columns, _PART_COLUMNS).values()), "")
     rows_by_video = _rows_by_video(rows, part_column)
     merged = [_merge_cells(video_rows, ranges) for video_rows in rows_by_video]
@@ -92,6 +102,8 @@ def read_videos(
         _make_video(folder, video_rows, cells, regions, user_columns)
         for video_rows, cells in zip(rows_by_video, merged, strict=True)
     ]
+    if split:
+        videos, merged = _used_by_split(videos, merged, split, path)
     _check_regions(videos)
     if ranges:
         videos = _apply_ranges(videos, merged, ranges)
@@ -99,9 +111,11 @@ def read_videos(
     return [replace(video, id=row.get("id") or video.id) for video, row in zip(videos, merged, strict=True)]
 
 
-def _cutting_columns(table: Table, columns: Columns) -> tuple[RangeColumns | None, RegionColumns | None]:
+def _cutting_columns(
+    table: Table, columns: Columns, split: str
+) -> tuple[RangeColumns | None, RegionColumns | None]:
     """Return the columns of ranges and of regions, and mark those that mean nothing to us as unread."""
-    read = ["id", "video", "label", "group"]
+    read = ["id", "video", "label", "group", split]
     if ranges := open_range_columns(table, columns):
         side = "begin" if ranges.start else "end"
         one_sided_note = f"'{ranges.start or ranges.end}' says when the videos {side}, in {ranges.units[0]}"
@@ -129,7 +143,7 @@ def _keys_of_clips(
         rows = table.peek().values()
         # A database numbers its rows, also the several of one clip.
         numbers_rows = len({row["id"] for row in rows}) == len(rows)
-        if not (numbers_rows and labels and labels.several is not False):
+        if not (numbers_rows and labels):
             keys.append("id")
     return keys
 
@@ -140,7 +154,63 @@ def _rows_to_predict(table: Table, keys: Sequence[str]) -> list[Row]:
     if "label" not in table.columns:
         return rows
     distinct = {tuple(row[column] for column in (*keys, "label")) for _, row in rows}
-    return joined_rows(rows, keys) if len(distinct) == len(rows) else rows  # a repeated row is reported
+    if len(distinct) < len(rows):  # a repeated row is reported
+        return rows
+    first_rows: dict[tuple[str, ...], Row] = {}
+    for where, row in rows:
+        _, first = first_rows.setdefault(tuple(row[key] for key in keys), (where, row))
+        if first is not row and row["label"]:
+            first["label"] = cell_of(labels_in(first["label"], row["label"]))
+    return list(first_rows.values())
+
+
+def _named_alike(rows: Sequence[Row], folder: Path) -> list[Row]:
+    """Give the rows of one file, such as ``a.mp4`` and ``./a.mp4``, its first name. Drop a row of sums."""
+    last = rows[-1][1]["video"]
+    if len(rows) > 1 and is_total(last) and not os.path.lexists(folder / last):
+        rows = rows[:-1]
+    names_by_path: dict[str, str] = {}
+    renamed = []
+    for where, row in rows:
+        _, path = place_of(folder, row["video"])
+        renamed.append(
+            (where, row | {"video": names_by_path.setdefault(os.path.abspath(path), row["video"])})
+        )
+    return renamed
+
+
+def _row_for_each_clip(
+    rows: Sequence[Row], keys: Sequence[str], split: str, labels: LabelReader
+) -> list[Row]:
+    """Return the first row of each clip, which its cells in the columns ``keys`` name, with all labels."""
+    clips = []
+    for where, row in rows:
+        name = ", ".join(row[key] for key in keys)
+        roles = {"1": role_in_cell(row[split], where)} if split and row[split] else {}
+        clips.append(Video(name, name, row["label"], row.get("group", ""), roles, origin=where))
+    cells_by_place = dict(rows)
+    return [
+        (clip.origin, cells_by_place[clip.origin] | {"label": clip.label}) for clip in labels.of_clips(clips)
+    ]
+
+
+def _used_by_split(
+    videos: Sequence[Video], rows: Sequence[dict[str, str]], column: str, table: Path
+) -> tuple[list[Video], list[dict[str, str]]]:
+    """Return the videos that have a role in the column of the split, each with it, and their rows.
+
+    Raises:
+        DatasetError: there is none.
+    """
+    roles = roles_in([(video.origin, row) for video, row in zip(videos, rows, strict=True)], column)
+    used = [number for number, role in enumerate(roles) if role != UNUSED]
+    if not used:
+        raise DatasetError(f"the column '{column}' of {table} leaves out every row", "write train or test")
+    if unused := len(videos) - len(used):
+        sentence = f"{table.name}: the column '{column}' leaves out {counted(unused, 'video')}"
+        log_once(log, logging.INFO, table.absolute(), sentence)
+    with_roles = [replace(videos[number], splits={"1": roles[number]}) for number in used]
+    return with_roles, [rows[number] for number in used]
 
 
 def _folder_of_paths(table: Path, names: Collection[str]) -> Path:

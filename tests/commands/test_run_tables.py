@@ -101,10 +101,23 @@ def test_an_edited_list_counts_but_a_dry_run_changes_nothing() -> None:
     assert splits().count("test") == 1
 
 
-def test_a_project_that_was_made_of_the_last_list_keeps_it(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_project_that_was_begun_with_one_list_takes_both() -> None:
     begin(Path("val.txt"))
-    assert table_of(LISTS) == Path("val.txt")
-    assert "--table train.txt is ignored, since --table val.txt follows" in caplog.text
+    assert table_of(LISTS) == Path("videos.lists.csv")
+
+
+@pytest.mark.parametrize(
+    ("test_list", "expected"),
+    [
+        ("c_0_1.mp4 0\nd_0_1.mp4 1\n", ["test", "test"]),
+        ("d_0_1.mp4 1\n", ["validation", "test"]),
+        ("video\nc_0_1.mp4\nd_0_1.mp4\n", ["test", "test"]),
+    ],
+)
+def test_a_test_list_may_repeat_the_validation_list(test_list: str, expected: list[str]) -> None:
+    Path("test.txt").write_text(test_list)
+    begin(table_of([*LISTS, Path("test.txt")]))
+    assert splits() == ["train", "train", *expected]
 
 
 def test_an_address_in_a_list_is_a_missing_file_without_its_password() -> None:

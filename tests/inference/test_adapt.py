@@ -91,6 +91,16 @@ def test_adapting_again_forgets_the_former_adaptation_and_its_labels(capfd: Capt
     assert contents("again") == contents("misled")
 
 
+def test_a_table_teaches_its_training_rows_and_is_scored_without_its_unused_ones(capfd: Capture) -> None:
+    splits = 3 * ["train"] + 2 * ["test"] + 4 * ["none"]
+    rows = [f"ward/{number:02}.mov,{CLASSES[number % 3]},{split}" for number, split in enumerate(splits, 3)]
+    Path("ward.csv").write_text("\n".join(["video,label,split", *rows]), encoding="utf-8")
+    assert adapt("ward.csv") == 0
+    assert "3 clips, 3 of them labelled" in capfd.readouterr().out
+    metrics = load("adapted").evaluate("ward.csv")
+    assert (metrics["n"], metrics["learned"], metrics["others"]["n"]) == (5, 3, 2)
+
+
 def test_one_uncut_video_is_enough_for_timelines() -> None:
     film("day.mov", np.repeat([0, 1, 2, 1, 0, 2], 30))
     film("next.mov", np.repeat([2, 1, 0], 30))

@@ -237,7 +237,7 @@ def test_the_model_with_a_text_encoder_need_not_be_the_first(project: Project, t
 def test_a_finished_model_is_scored_on_new_videos(capfd: pytest.CaptureFixture[str]) -> None:
     """Of three green videos one is blue; the blue class has one, in a further folder."""
     for name, colour in {"=green/a": 1, "=green/b": 1, "=green/c": 2, "blue ü/more/d": 2}.items():
-        write_video(Path(f"labelled/{name}.mp4"), [colour] * 12, seed=99)
+        write_video(Path(f"labelled/{name}.mp4"), [colour] * 12, seed=ord(name[-1]))
     assert cocon("predict", "labelled", "--in", ".", "--evaluate", "--output", "x.csv") == 0
     _, green, blue, accuracy = capfd.readouterr().out.splitlines()
     assert (green.split()[1:], blue.split()[2:]) == (

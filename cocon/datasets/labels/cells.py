@@ -11,11 +11,11 @@ from cocon.datasets.labels.sets import NONE, SEPARATOR, cell_of, class_named, la
 
 #: The value of ``separator`` that leaves it to the cells.
 AUTO = "auto"
-#: Matches every sign that may stand between labels.
-SIGN = re.compile(r"[;|,+&/\n]")
 _CLEAR_SIGNS = ";|\n"
-#: These may also be part of a name.
-_POSSIBLE_SIGNS = ",+&/"
+#: These may also be part of a name. Chinese, Japanese and Arabic keyboards have signs of their own.
+_POSSIBLE_SIGNS = ",+&/" + "\u3001\uff64\u30fb\uff0c\uff1b\uff5c\uff0b\uff06\uff0f" + "\u060c\u061b"
+#: Matches every sign that may stand between labels.
+SIGN = re.compile(f"[{re.escape(_CLEAR_SIGNS + _POSSIBLE_SIGNS)}]")
 _PATTERN_OF_WORD = {"space": " ", "and": r",?\s+and\s+|,"}
 _CLEAR_LIST = re.compile(r"[;|\n]|^\[.*\]$")
 _BRACKETS_AND_SPACES = " \t\r[](){}'\""
@@ -86,6 +86,12 @@ def manifest_cells(cells: Iterable[str], columns: Columns, classes: Collection[s
             parts_by_cell[cell] = [str(position) for position, flag in enumerate(flags) if flag == "1"]
     converted = {cell: cell_of(parts) for cell, parts in parts_by_cell.items()}
     return converted | {"": NONE if columns.empty == "none" else ""}
+
+
+def class_in_cell(cell: str, classes: Collection[str]) -> str | None:
+    """Return the class that a cell names, also as the only item of a list."""
+    items = items_of(cell) or ()
+    return class_named(cell, classes) or (class_named(items[0], classes) if len(items) == 1 else None)
 
 
 def classes_in(label: str, classes: Collection[str]) -> list[str]:

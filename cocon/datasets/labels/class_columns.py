@@ -20,6 +20,7 @@ _RARER_YES = frozenset({"y", "t", "+1", "1.00", "1,0", "1e+00", "✓", "✔"})
 _RARER_NO = frozenset({"n", "f", "-1", "-1.0", "0.00", "0,0", "0e+00", "-"})
 _BLANK = frozenset({"", *map(str.lower, EMPTY)})
 _USUAL_MARKS = _YES | _NO | _BLANK
+_ALL_YES = _YES | _RARER_YES
 _ALL_MARKS = _USUAL_MARKS | _RARER_YES | _RARER_NO
 #: A column with a larger share of zeros and ones is meant as a class's, and any other cell is a mistake.
 _MOSTLY = 0.8
@@ -126,18 +127,14 @@ def note_on_further_classes(table: Table) -> str:
 
 
 def _is_marked(rows: _Rows, column: str) -> bool:
-    return has_marks(rows, column) and _marked_in_any(rows, column)
-
-
-def _marked_in_any(rows: _Rows, column: str) -> bool:
-    return any(row[column].lower() in _YES | _RARER_YES for row in rows)
+    return has_marks(rows, column) and any(row[column].lower() in _ALL_YES for row in rows)
 
 
 def _marked(row: Mapping[str, str], classes: Sequence[str]) -> str:
     """Return the classes that a row marks, as the cell of a manifest. It is empty if all their cells are."""
     if all(row[name].lower() in _BLANK for name in classes):
         return ""
-    return cell_of(name for name in classes if row[name].lower() in _YES or row[name].lower() in _RARER_YES)
+    return cell_of(name for name in classes if row[name].lower() in _ALL_YES)
 
 
 def _share_of_marks(rows: _Rows, column: str, marks: Collection[str]) -> float:

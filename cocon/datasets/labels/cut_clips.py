@@ -1,37 +1,26 @@
 """Reads tables in the format of Kinetics, whose times say where each file was cut from a longer video.
 
-The row ``youtube_id=ID, time_start=10, time_end=20`` means the whole file ``ID_000010_000020.mp4``.
+The row ``youtube_id=ID, time_start=10, time_end=20`` means the whole file ``ID_000010_000020.mp4``, or
+``ID.mp4`` if that lasts ten seconds.
 """
 
-import contextlib
 import os
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from cocon.config.schema import Columns
+from cocon.datasets.chunks import extent_of
 from cocon.datasets.columns import known_names, named, usual_column
 from cocon.errors import DatasetError
 from cocon.files import from_spreadsheet_cell
 from cocon.files.videos import videos_below
-from cocon.text.headers import Names
-from cocon.text.tables import Table, cell_text, open_sheets, open_table
+from cocon.text.tables import Table, cell_text, open_sheets
 
-_TIMES = ("time_start", "time_end")
+TIMES = ("time_start", "time_end")
 _CUT_NAME = re.compile(r"(.+)_(\d+)_(\d+)")
-
-
-@contextlib.contextmanager
-def open_clips(path: Path, names: Names, folders: Sequence[Path], columns: Columns) -> Iterator[Table]:
-    """Open a table as :func:`~cocon.text.tables.open_table` does, or as one of cut files in some folder."""
-    with open_table(path, names) as table:
-        if set(_TIMES) <= set(table.columns):
-            for folder in folders:
-                if cut_table := table_of_cut_clips(path, folder, columns):
-                    yield cut_table
-                    cut_table.say()
-                    return
-        yield table
+#: So many files that are named by the id alone are opened, to see whether they are cut.
+_SAMPLED = 3
 
 
 def table_of_cut_clips(path: Path, folder: Path, columns: Columns) -> Table | None:
@@ -50,7 +39,7 @@ def table_of_cut_clips(path: Path, folder: Path, columns: Columns) -> Table | No
     try:
         with open_sheets(path) as sheets:
             table = sheets[0].table(known_names(columns))
-            if len(sheets) > 1 or not set(_TIMES) <= set(table.columns):
+            if len(sheets) > 1 or not set(TIMES) <= set(table.columns):
                 return None
             return _with_cut_files(table, folder, columns)
     except DatasetError:  # the reader of its real format reports any fault
@@ -68,10 +57,12 @@ def _with_cut_files(table: Table, folder: Path, columns: Columns) -> Table | Non
         return None
     files = _files_by_name(folder)
     names = {line: _cut_name(row, id_column) for line, row in rows.items()}
-    if files.keys() & ids or files.keys().isdisjoint(names.values()):
+    if files.keys().isdisjoint(names.values()) and _are_cut(rows.values(), id_column, folder, files):
+        names = {line: from_spreadsheet_cell(row[id_column]) for line, row in rows.items()}
+    elif files.keys() & ids or files.keys().isdisjoint(names.values()):
         return None
 
-    header = [column for column in table.columns if column not in _TIMES]
+    header = [column for column in table.columns if column not in TIMES]
     if "group" not in header and not table.find("split"):  # the clips of one video then stay together
         header.append("group")
     new_rows = []
@@ -86,6 +77,18 @@ def _with_cut_files(table: Table, folder: Path, columns: Columns) -> Table | Non
     return cut_table
 
 
+def _are_cut(rows: Iterable[Mapping[str, str]], column: str, folder: Path, files: Mapping[str, str]) -> bool:
+    """Return whether the files that are named by the id alone last no longer than their rows."""
+    times = {row[column]: [row[title].removesuffix(".0") for title in TIMES] for row in rows}
+    fit: list[bool] = []
+    for name, (start, end) in times.items():
+        # A row that starts at 0 proves nothing, since it may span an uncut video.
+        if name in files and (start + end).isdecimal() and start.strip("0") and len(fit) < _SAMPLED:
+            extent = extent_of(folder / files[name])
+            fit.append(extent is not None and extent.end < int(end or 0) - int(start) + 1)
+    return bool(fit) and all(fit)
+
+
 def _files_by_name(folder: Path) -> dict[str, str]:
     """Return the videos' paths below a folder, by their names without a suffix and with padded times."""
     files: dict[str, str] = {}
@@ -97,7 +100,7 @@ def _files_by_name(folder: Path) -> dict[str, str]:
 
 
 def _cut_name(row: Mapping[str, str], id_column: str) -> str:
-    start, end = (row[column].removesuffix(".0") for column in _TIMES)
+    start, end = (row[column].removesuffix(".0") for column in TIMES)
     return _padded(from_spreadsheet_cell(row[id_column]), start, end)
 
 

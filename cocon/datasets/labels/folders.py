@@ -8,7 +8,7 @@ from dataclasses import replace
 from functools import cache, partial
 from pathlib import Path
 
-from cocon.datasets.labels.cells import items_of
+from cocon.datasets.labels.cells import class_in_cell
 from cocon.datasets.labels.sets import class_named, labels_in
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
@@ -44,7 +44,7 @@ def true_labels(
             name = folder.name
         else:
             name = _unmatched_name(video, beside_classes) or _folder_of(video).name
-        known = _class_in_cell(name, classes)
+        known = class_in_cell(name, classes)
         if known and not (folder or video.origin):
             unclear.add(name)
             labels.append(None)
@@ -107,7 +107,7 @@ def with_folder_labels(videos: Sequence[Video], classes: Sequence[str], quiet: b
 def with_known_labels(videos: Sequence[Video], classes: Sequence[str]) -> list[Video]:
     """Spell the videos' labels as the classes are. A label that is no class is removed, with a warning."""
     labels = sorted({video.label for video in videos if video.label})
-    class_of = {label: _class_in_cell(label, classes) or "" for label in labels}
+    class_of = {label: class_in_cell(label, classes) or "" for label in labels}
     if unknown := [label for label in labels if not class_of[label]]:
         log.warning(
             "the model has no class %s, so these videos count as unlabelled; its classes are %s",
@@ -115,12 +115,6 @@ def with_known_labels(videos: Sequence[Video], classes: Sequence[str]) -> list[V
             printable(listed(classes)),
         )
     return [replace(video, label=class_of.get(video.label, "")) for video in videos]
-
-
-def _class_in_cell(cell: str, classes: Collection[str]) -> str | None:
-    """Return the class that a cell names, also as the only item of a list."""
-    items = items_of(cell) or ()
-    return class_named(cell, classes) or (class_named(items[0], classes) if len(items) == 1 else None)
 
 
 def _folder_of(video: Video) -> Path:

@@ -175,7 +175,7 @@ def name_numbers_of_list(table: Table, folders: Sequence[Path], columns: Columns
     if table.columns != ["video", "label"]:
         return
     lines = [line.split() for line in read_lines(table.path) if line.strip()]
-    has_ids = all(_is_id_and_numbers(line) for line in lines)
+    has_ids = all(_NAME_AND_NUMBERS.fullmatch(" ".join(line)) and not is_video(line[0]) for line in lines)
     lengths = set(map(len, lines))
     lines_in_order = iter(lines)
     if has_ids and (min(lengths) == 2 or (columns.separator and _names_file(lines[0][0], folders))):
@@ -185,10 +185,6 @@ def name_numbers_of_list(table: Table, folders: Sequence[Path], columns: Columns
         table.notes.append("as in MMAction2, an offset and a number of frames stand before the label")
     else:
         table.reshape(table.columns, lambda row: [row[0], _with_semicolons(row[1])])
-
-
-def _is_id_and_numbers(words: Sequence[str]) -> bool:
-    return bool(_NAME_AND_NUMBERS.fullmatch(" ".join(words))) and not is_video(words[0])
 
 
 def _names_file(name: str, folders: Sequence[Path]) -> bool:

@@ -1,67 +1,16 @@
 """Joins the rows of one clip, and refuses labels that contradict each other."""
 
 import unicodedata
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from cocon.config.schema import Columns
 from cocon.datasets.columns import Row
-from cocon.datasets.labels.cells import combined_labels, manifest_cells
+from cocon.datasets.labels.cells import combined_labels
 from cocon.datasets.labels.doubts import advice_to_separate
 from cocon.datasets.labels.sets import NONE, cell_of, labels_in
 from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
-
-
-def with_label_sets(
-    rows: Sequence[Row], columns: Columns, classes: Collection[str], source: Path
-) -> list[Row]:
-    """Return the rows of a training with their labels as a manifest holds them.
-
-    Args:
-        rows: all rows of a table.
-        columns: what the user says about the separator and about empty cells.
-        classes: labels that are known to be single ones.
-        source: the table or folder, for messages.
-
-    Raises:
-        DatasetError: a label has two spellings.
-    """
-    cells = manifest_cells((row["label"] for _, row in rows), columns, classes)
-    spellings = {label: {"label": label} for label in labels_in(*cells.values())}
-    spell_alike(list(spellings.items()), "label", source)
-    for written, cell in cells.items():
-        if cell:
-            cells[written] = cell_of(spellings[label]["label"] for label in labels_in(cell))
-    return [(where, row | {"label": cells[row["label"]]}) for where, row in rows]
-
-
-def joined_rows(rows: Sequence[Row], keys: Sequence[str]) -> list[Row]:
-    """Return the first row of each clip, which its cells in the columns ``keys`` name, with all labels."""
-    first_rows: dict[tuple[str, ...], Row] = {}
-    for where, row in rows:
-        _, first = first_rows.setdefault(tuple(row[key] for key in keys), (where, row))
-        if not first["label"]:
-            first["label"] = row["label"]
-        elif row["label"] not in ("", first["label"]):
-            first["label"] = cell_of(labels_in(first["label"], row["label"]))
-    return list(first_rows.values())
-
-
-def check_observers_agree(rows: Sequence[Row], keys: Sequence[str]) -> None:
-    """Raise DatasetError if two rows whose cells in the columns ``keys`` are equal have different labels."""
-    first_rows: dict[tuple[str, ...], Row] = {}
-    for where, row in rows:
-        if not row["label"]:
-            continue
-        first_place, first = first_rows.setdefault(tuple(row[key] for key in keys), (where, row))
-        if first["label"] != row["label"]:
-            raise DatasetError(
-                f"{where}: {row['video']} has the label '{row['label']}' here, and '{first['label']}' in "
-                f"{first_place.rpartition(', ')[2]}",
-                "choose one of the observers with --column reference=NAME",
-            )
 
 
 def merge_repeated(videos: Sequence[Video]) -> list[Video]:
@@ -76,28 +25,31 @@ def merge_repeated(videos: Sequence[Video]) -> list[Video]:
         first = merged.setdefault(key, video)
         has_other_split = any(video.splits.values()) and video.splits != first.splits
         first_line = first.origin.rpartition(", ")[2]
-        if has_other_split or video.group not in (first.group, video.id):
+        if has_other_split or video.group not in ("", first.group, video.id):
             raise DatasetError(
                 f"{video.origin}: {video.id} has another {'split' if has_other_split else 'group'} than in "
                 f"{first_line}",
                 "write the same in all rows of a clip",
             )
+        if video.label in ("", first.label):
+            continue
         if NONE in (first.label, video.label) and labels_in(first.label, video.label):
             raise DatasetError(
                 f"{video.origin}: {video.id} has a label in one row, and none in another ({first_line})",
                 "delete the wrong row",
             )
-        if video.label:
-            merged[key] = replace(first, label=cell_of(labels_in(first.label, video.label)))
+        label = cell_of(labels_in(first.label, video.label)) if first.label else video.label
+        merged[key] = replace(first, label=label)
     return list(merged.values())
 
 
-def check_one_label(videos: Sequence[Video], *, literal: bool) -> None:
+def check_one_label(videos: Sequence[Video], *, literal: bool = False, hint: str = "") -> None:
     """Check that no video has several labels.
 
     Args:
         videos: one for each row of a table.
         literal: the text of a cell is one label, whatever it is.
+        hint: the advice to give, in the place of that for a training.
 
     Raises:
         DatasetError: a video has several labels. The message names its line.
@@ -105,25 +57,26 @@ def check_one_label(videos: Sequence[Video], *, literal: bool) -> None:
     cells = {video.label for video in videos}
     combined = {} if literal else combined_labels(cells)
     first_by_id: dict[str, Video] = {}
-    for video in videos:
+    for video in (video for video in videos if video.label):
         if video.label in combined:
             more = sum(other.label in combined for other in videos) - 1
             parts = " and ".join(combined[video.label])
             message = f"{video.origin}: '{video.label}' is several labels, {parts}"
             if more:
                 message += f"; so {'are' if more > 1 else 'is'} {more:,} more"
-            advice = advice_to_separate(cells)
             raise DatasetError(
                 message,
-                f"to learn each of them, {advice}; to make each combination a class, write "
-                "'literal_labels: true' in the settings of the dataset",
+                hint
+                or f"to learn each of them, {advice_to_separate(cells)}; to make each combination a class, "
+                "write 'literal_labels: true' in the settings of the dataset",
             )
         other = first_by_id.setdefault(video.id, video)
         if other.label != video.label and other.location == video.location:
             raise DatasetError(
                 f"{video.origin}: {video.id} has several labels, '{video.label}' here and '{other.label}' in "
                 f"{other.origin.rpartition(', ')[2]}",
-                f"to learn all labels, {advice_to_separate(cells)}; of several observers, choose one with "
+                hint
+                or f"to learn all labels, {advice_to_separate(cells)}; of several observers, choose one with "
                 "--column reference=NAME; or keep one row, or give each a range in 'start' and 'end'",
             )
 

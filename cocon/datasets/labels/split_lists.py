@@ -9,7 +9,7 @@ from typing import NamedTuple
 from cocon.config.schema import Columns
 from cocon.datasets.columns import COLUMNS, known_names, named, read_rows
 from cocon.datasets.labels.files import completed_names, has_file
-from cocon.datasets.labels.reader import LabelReader
+from cocon.datasets.labels.for_training import TrainingReader
 from cocon.datasets.labels.table import need_videos_and_labels
 from cocon.datasets.manifest import TEST, TRAIN, VALIDATION, role_of
 from cocon.datasets.time_columns import has_pair
@@ -41,11 +41,12 @@ def splits_of_lists(paths: Sequence[Path]) -> dict[Path, str]:
     return splits
 
 
-def join_lists(splits: Mapping[Path, str], folder: Path, reader: LabelReader) -> JoinedLists:
+def join_lists(splits: Mapping[Path, str], folder: Path, reader: TrainingReader) -> JoinedLists:
     """Return the rows of some lists, each with the split of its list unless it names another.
 
     Without a test list that has labels, the validation list is tested. The videos of a test list without
-    labels are then left out, since they would otherwise be pretrained on.
+    labels are then left out, since they would otherwise be pretrained on. A row that the lists of validation
+    and test share, as in SlowFast, is tested once.
 
     Args:
         splits: the split in the name of each list.
@@ -58,20 +59,25 @@ def join_lists(splits: Mapping[Path, str], folder: Path, reader: LabelReader) ->
     if missing := [path for path in splits if not path.is_file()]:
         raise DatasetError(f"there is no table {missing[0]}", "correct its name")
     splits = dict(splits)
+    video_column = reader.columns.video or "video"
     left_out = []
     for path, split in splits.items():
         unlabelled = _unlabelled_videos(path, folder, reader) if split == TEST else None
         if unlabelled is not None:
             splits[path] = LEFT_OUT
-            left_out = [{reader.columns.video or "video": name, "split": LEFT_OUT} for name in unlabelled]
+            left_out = unlabelled
     if TEST not in splits.values():
         splits = {path: TEST if split == VALIDATION else split for path, split in splits.items()}
     labelled = {path: split for path, split in splits.items() if split != LEFT_OUT}
     rows = [row for path, split in labelled.items() for row in _rows_of_list(path, split, folder, reader)]
-    return JoinedLists([*rows, *left_out], splits)
+    tested = {frozenset((row | {"split": VALIDATION}).items()) for row in rows if row["split"] == TEST}
+    rows = [row for row in rows if frozenset(row.items()) not in tested]
+    listed = {row[video_column] for row in rows}
+    rows += [{video_column: name, "split": LEFT_OUT} for name in left_out if name not in listed]
+    return JoinedLists(rows, splits)
 
 
-def _unlabelled_videos(path: Path, folder: Path, reader: LabelReader) -> list[str] | None:
+def _unlabelled_videos(path: Path, folder: Path, reader: TrainingReader) -> list[str] | None:
     """Return those videos of a list without labels that are in the folder, or None if it has labels."""
     with open_table(path, known_names(reader.columns)) as table:
         if not named(table.columns, reader.columns.label):
@@ -85,7 +91,7 @@ def _unlabelled_videos(path: Path, folder: Path, reader: LabelReader) -> list[st
     return [paths[name] for name in names if has_file(folder, paths[name])]
 
 
-def _rows_of_list(path: Path, split: str, folder: Path, reader: LabelReader) -> list[_Cells]:
+def _rows_of_list(path: Path, split: str, folder: Path, reader: TrainingReader) -> list[_Cells]:
     """Return a list's cells by the titles under which the ``reader`` will look for them."""
     columns = reader.columns
     with reader.open(path, [folder]) as table:

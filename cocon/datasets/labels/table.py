@@ -7,7 +7,7 @@ from pathlib import Path
 from cocon.config.schema import Columns
 from cocon.datasets.columns import COLUMNS, check_found, known_names, named, to_type, usual_column
 from cocon.datasets.labels.class_columns import class_columns, columns_of_classes, join_label_columns
-from cocon.datasets.labels.cut_clips import open_clips, table_of_cut_clips
+from cocon.datasets.labels.cut_clips import TIMES, table_of_cut_clips
 from cocon.datasets.labels.files import is_video
 from cocon.datasets.labels.forms import list_of_ids, name_by_titles, name_numbers_of_list, name_without_titles
 from cocon.datasets.time_columns import by_side, clock_unit
@@ -33,13 +33,13 @@ def open_videos(
     Raises:
         DatasetError: the file is no table, or lacks a column that the user has named.
     """
-    with open_clips(path, dict.fromkeys(also, ()) | dict(known_names(columns)), folders, columns) as opened:
-        table = opened
-        if opened.is_list:
+    with open_table(path, dict.fromkeys(also, ()) | dict(known_names(columns))) as opened:
+        candidates = folders if set(TIMES) <= set(opened.columns) else ()
+        cut_tables = (table_of_cut_clips(path, folder, columns) for folder in candidates)
+        table = next(filter(None, cut_tables), None) or list_of_ids(opened, folders) or opened
+        if table.is_list:
             name_numbers_of_list(table, folders, columns)
-        elif of_ids := list_of_ids(opened, folders):
-            table = of_ids
-        elif not name_by_titles(table, columns) and not named(table.columns, columns.names):
+        elif table is opened and not (name_by_titles(table, columns) or named(table.columns, columns.names)):
             name_without_titles(table, folders)
         asked = named(table.columns, columns.names)
         check_found(table.path, columns, asked)

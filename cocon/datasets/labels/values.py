@@ -9,8 +9,8 @@ from typing import Any
 import numpy as np
 
 from cocon.config.schema import Columns
-from cocon.datasets.labels.cells import manifest_cells
-from cocon.datasets.labels.sets import SEPARATOR, cell_of, labels_in
+from cocon.datasets.labels.cells import combined_labels, manifest_cells
+from cocon.datasets.labels.sets import SEPARATOR, cell_of, class_named, labels_in
 from cocon.errors import ConfigError
 
 
@@ -42,6 +42,21 @@ def per_video(values: Iterable[Any], what: str, videos: int) -> list[Any]:
     return plain_values
 
 
+def labels_to_learn(values: Any, videos: int, columns: Columns) -> tuple[list[str], list[Any], bool]:
+    """Read the ``y`` of a training. Raise ConfigError if there is not one entry per video.
+
+    Returns:
+        Each video's label as a manifest holds it, all labels as given, and whether a clip may have several.
+    """
+    values = list(values) if isinstance(values, Iterator) else values
+    if not has_rows(values):
+        labels = per_video(values, "labels", videos)
+        cells = ["" if label is None else str(label) for label in labels]
+        if not (columns.imply_several_labels or combined_labels(cells)):
+            return cells, list({str(label): label for label in labels if label is not None}.values()), False
+    return *label_sets_per_video(values, videos, columns=columns), True
+
+
 def has_rows(labels: Any) -> bool:
     """Return whether labels are a matrix, or a collection for each video, and not one for each."""
     if hasattr(labels, "toarray"):  # a sparse matrix
@@ -68,7 +83,7 @@ def label_sets_per_video(
     """
     if isinstance(values, str | Mapping):
         raise ConfigError(f"the labels are a {type(values).__name__}", "give a list, with one for each video")
-    names = list(getattr(values, "columns", classes))
+    titles = list(getattr(values, "columns", ()))
     values = values.toarray() if hasattr(values, "toarray") else values
     entries = list(np.asarray(values) if hasattr(values, "__array__") else values)
     if len(entries) != videos:
@@ -85,7 +100,7 @@ def label_sets_per_video(
     if has_flags and not is_matrix:
         has_flags = not _are_numbered_labels(entries, rows.values(), classes)
     if has_flags:
-        names = names or list(range(max(widths)))
+        names = _labels_of_columns(titles, classes) or list(range(max(widths)))
         if {len(names)} != widths:
             raise ConfigError(f"the matrix has {max(widths)} columns, and the model {len(names)} labels")
         rows = {number: list(compress(names, row)) for number, row in rows.items()}
@@ -98,6 +113,17 @@ def label_sets_per_video(
     if joined := [name for name in names if SEPARATOR in str(name)]:
         raise ConfigError(f"the label {joined[0]!r} has a semicolon, which separates labels", "rename it")
     return [cell_of(map(str, rows[number])) if number in rows else "" for number in range(videos)], names
+
+
+def _labels_of_columns(titles: list[Any], classes: Sequence[Any]) -> list[Any]:
+    """Return a matrix's titles, or a model's classes by position if either of them are only 0, 1, ..."""
+    names = list(map(str, classes))
+    if not classes or any(class_named(str(title), names) for title in titles):
+        return titles
+    numbers = list(map(str, range(len(classes))))
+    if titles and numbers not in (names, list(map(str, titles))):
+        raise ConfigError(f"no column is named after a class, such as {names[0]!r}", "rename the columns")
+    return list(classes)
 
 
 def _rows_of(entries: Sequence[Any], classes: Sequence[str], columns: Columns) -> dict[int, list[Any]]:

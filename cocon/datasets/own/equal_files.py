@@ -4,16 +4,19 @@ The manifest marks such copies, and keeps their roles. Classifiers and tests lea
 Videos that only look the same are a matter of the audit, see :mod:`cocon.datasets.own.copies`.
 """
 
+import logging
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from cocon.datasets.identity import fingerprint_of
 from cocon.datasets.labels.sets import NONE, cell_of, labels_in
-from cocon.datasets.manifest import TEST, TRAIN, Facts, Video
+from cocon.datasets.manifest import TEST, TRAIN, Facts, Video, glance
 from cocon.text.terminal import printable
 from cocon.text.words import counted, listed
 from cocon.video import Footage
+
+log = logging.getLogger(__name__)
 
 _NAMED = 3
 
@@ -61,6 +64,28 @@ def counted_once(chosen: Sequence[Video], manifest: Sequence[Video]) -> list[Vid
         return list(chosen)
     contradicted = _contradicted(manifest)
     return [copies[0] for original, copies in _by_original(chosen).items() if original not in contradicted]
+
+
+def labels_counted_once(
+    videos: Sequence[Video], labels: Sequence[str | None], *, several: bool
+) -> list[str | None]:
+    """Return the true labels of new videos, with None for the copies that :func:`counted_once` leaves out.
+
+    If a clip may have ``several`` labels, the first of equal files gets those of all.
+    """
+    labelled = [
+        replace(video, id=str(number), label=label, splits={"1": TEST})
+        for number, (video, label) in enumerate(zip(videos, labels, strict=True))
+        if label
+    ]
+    marked = with_copies_marked(
+        labelled, {video.id: glance(video.path) for video in labelled}, several=several
+    )
+    kept = {int(video.id): video.label for video in counted_once(marked, marked)}
+    if left_out := [videos[int(video.id)].id for video in marked if int(video.id) not in kept]:
+        names = printable(listed(left_out, _NAMED))
+        log.info("equal files count once, or not at all if their labels differ, which leaves out %s", names)
+    return [kept.get(number) for number in range(len(videos))]
 
 
 def left_out_copies(manifest: Sequence[Video]) -> tuple[list[Video], list[Video]]:

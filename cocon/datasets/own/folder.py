@@ -19,12 +19,12 @@ from cocon.datasets.columns import COLUMNS, Row, read_rows, split_number
 from cocon.datasets.known.kept import with_kept_split, with_kept_split_of_sets
 from cocon.datasets.known.ledger import knows_its_files
 from cocon.datasets.labels.files import completed_names, has_file
+from cocon.datasets.labels.for_training import TrainingReader
 from cocon.datasets.labels.observers import observer_column
-from cocon.datasets.labels.reader import LabelReader
 from cocon.datasets.labels.rows import check_one_label, merge_repeated, spell_alike
 from cocon.datasets.labels.sets import rarest_labels
 from cocon.datasets.labels.table import need_videos_and_labels
-from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, role_of
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
 from cocon.datasets.own.folder_table import deal_splits, on_both_sides, table_from_folder
 from cocon.datasets.own.following import FollowedTable, follow_folders, is_followed
 from cocon.datasets.own.ranges import with_ranges
@@ -32,6 +32,7 @@ from cocon.datasets.own.unlabelled import with_unlabelled
 from cocon.datasets.partners.cameras import without_other_media
 from cocon.datasets.partners.pairing import pair_files
 from cocon.datasets.published import Source
+from cocon.datasets.split_column import role_in_cell
 from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
 from cocon.datasets.time_columns import RangeColumns, range_columns
 from cocon.errors import DatasetError
@@ -69,12 +70,13 @@ def list_videos(settings: FolderDataset) -> list[Video]:
     if is_followed(settings):
         followed = _followed(settings, columns, rows)
         rows = [*followed.rows, *followed.untrained]
-    rows = LabelReader.of_dataset(settings).of_rows(settings.table or settings.videos, columns, rows, ranges)
+    rows = TrainingReader.of_dataset(settings).of_rows(
+        settings.table or settings.videos, columns, rows, ranges
+    )
     if settings.table and settings.use_unlabelled:
         columns, rows = with_unlabelled(settings, columns, rows, ranges, place_of)
     split_columns = columns_of_splits(settings, columns)
-    for column in ("label", "group"):
-        spell_alike(rows, column, settings.table or settings.videos)
+    spell_alike(rows, "group", settings.table or settings.videos)
     videos = [video_of(settings, row, where, split_columns) for where, row in rows]
     if ranges:
         videos = with_ranges(videos, [row for _, row in rows], ranges)
@@ -185,7 +187,7 @@ def open_labels(settings: FolderDataset, path: Path) -> Iterator[Table]:
             "write a CSV file with the header 'video,label,split' and one line per video, or leave out "
             "'table:' if the folders are the classes",
         )
-    with LabelReader.of_dataset(settings).open(path, [settings.videos]) as table:
+    with TrainingReader.of_dataset(settings).open(path, [settings.videos]) as table:
         need_videos_and_labels(table)
         yield table
 
@@ -304,12 +306,8 @@ def video_of(
     for split, column in column_of.items():
         if not (cell := row.get(column)):
             roles[split] = _UNASSIGNED if settings.folds else UNUSED
-        elif (role := role_of(cell)) is not None:
-            roles[split] = role
         else:
-            raise DatasetError(
-                f"{where}: '{cell}' is not a split", "write one of: train, test, validation, none, or nothing"
-            )
+            roles[split] = role_in_cell(cell, where)
     if TEST in roles.values() and settings.folds:
         raise DatasetError(
             f"{where}: the column 'split' says 'test', and the dataset has 'folds: {settings.folds}', "

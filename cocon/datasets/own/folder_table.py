@@ -12,10 +12,11 @@ from typing import Self
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.columns import COLUMNS, EMPTY, rows_of
-from cocon.datasets.labels.held_out import groups_to_hold_out
 from cocon.datasets.labels.sets import labels_in, rarest_labels
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
+from cocon.datasets.own.held_out import groups_to_hold_out
 from cocon.datasets.own.levels import FolderLevels, Place, group_in_name
+from cocon.datasets.split_column import dividing_roles
 from cocon.errors import DatasetError
 from cocon.files import write_csv
 from cocon.files.absent_videos import is_absent
@@ -62,6 +63,7 @@ class FolderTable:
         without_test: the classes that lack training or test videos. Those in ``labels`` are still learned.
         by_content: whether names and contents were compared to keep copies and related clips together.
         left_out: the files that are not taken as videos.
+        split_by_table: whether a user's table gave the split.
     """
 
     rows: tuple[FolderRow, ...]
@@ -71,6 +73,7 @@ class FolderTable:
     without_test: tuple[str, ...]
     by_content: bool = False
     left_out: tuple[Path, ...] = ()
+    split_by_table: bool = False
 
     def describe(self, table: Path) -> str:
         """Describe in a few lines how the folder was read, for a table newly written to ``table``."""
@@ -97,7 +100,7 @@ class FolderTable:
                 f"Copies and clips of one scene stay in one split: {len(group_sizes):,} groups by names and "
                 "content. If you know persons or recordings, correct the columns 'group' and 'split'."
             )
-        elif self.labels and self.every_video_alone and not self.split_by_folders:
+        elif self.labels and self.every_video_alone and not (self.split_by_folders or self.split_by_table):
             lines.append(
                 "Clips of one recording may be on both sides of the split: correct the column 'split' if so."
             )
@@ -117,7 +120,7 @@ class FolderTable:
             return self
         roles = [cells.pop("split", None) for cells in written]
         own = [{column: cells[column] for column in cells if column != "split"} for cells in self._cells()]
-        if written != own or not set(roles) <= {TRAIN, TEST, UNUSED}:
+        if self.split_by_table or written != own or not set(roles) <= {TRAIN, TEST, UNUSED}:
             return self
         rows = (replace(row, split=role or UNUSED) for row, role in zip(self.rows, roles, strict=True))
         return replace(self, rows=tuple(rows))
@@ -227,7 +230,8 @@ def table_from_videos(videos: Sequence[Video], *, multi_label: bool = False) -> 
     """Split videos that have their labels, as :func:`table_from_folder` splits a folder by content.
 
     Args:
-        videos: the videos in any order. A ``group`` that is empty or equals the id is ignored.
+        videos: the videos in any order. A ``group`` that is empty or equals the id is ignored. Where their
+            tables have divided them into splits, they keep these.
         multi_label: whether their labels are cells of :mod:`cocon.datasets.labels.sets`.
 
     Returns:
@@ -253,16 +257,20 @@ def table_from_videos(videos: Sequence[Video], *, multi_label: bool = False) -> 
         groups, split = _groups_and_roles(video_ids, labels, names, [], rare_classes=True)
     # Ranges of one file would look like copies of each other.
     are_whole_files = not any(video.span for video in videos)
-    table = _build_table(folder, files, labels, groups, split, by_content=are_whole_files, rare_classes=True)
+    given_roles = dividing_roles(videos)
+    by_content = are_whole_files and not given_roles
+    table = _build_table(
+        folder, files, labels, groups, given_roles or split, by_content=by_content, rare_classes=True
+    )
     if multi_label:
-        roles = deal_label_sets([row.group for row in table.rows], cells)
+        roles = given_roles or deal_label_sets([row.group for row in table.rows], cells)
         dealt = (replace(row, split=role) for row, role in zip(table.rows, roles, strict=True))
         table = replace(table, rows=tuple(dealt), labels=tuple(labels_in(*cells)), without_test=())
     rows = (
         replace(row, label=video.label, span=video.span)
         for row, video in zip(table.rows, videos, strict=True)
     )
-    return folder, replace(table, rows=tuple(rows))
+    return folder, replace(table, rows=tuple(rows), split_by_table=bool(given_roles))
 
 
 def _build_table(

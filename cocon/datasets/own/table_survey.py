@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from cocon.config.schema import FolderDataset
 from cocon.datasets.labels.class_columns import note_on_further_classes
 from cocon.datasets.labels.doubts import doubtful_labels, notes_on_reading
-from cocon.datasets.labels.reader import LabelReader
+from cocon.datasets.labels.for_training import TrainingReader
 from cocon.datasets.labels.sets import every_label
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.folder import open_labels, require_columns, select_columns
@@ -22,7 +22,7 @@ def sign_of_several_labels(settings: FolderDataset) -> str:
             table.need("video", "label")
             ranges = select_columns(settings, table)
             keys = ["video", ranges.start, ranges.end] if ranges else ["video"]
-            return LabelReader.of_dataset(settings).sign_of_several_labels(table, keys)
+            return TrainingReader.of_dataset(settings).sign_of_several_labels(table, keys)
     except DatasetError:  # the listing reports it
         return ""
 

@@ -7,6 +7,7 @@ from pathlib import Path, PurePath
 from cocon.config.schema import Dataset, FolderDataset
 from cocon.datasets.columns import Row, is_total
 from cocon.datasets.manifest import TEST, TRAIN, Video, role_of
+from cocon.datasets.split_column import role_of_empty_cells
 from cocon.datasets.time_columns import RangeColumns
 from cocon.files.videos import video_id, videos_below
 from cocon.signals.recordings import signals_below
@@ -111,7 +112,7 @@ def _complete_split(
 ) -> None:
     """Fill in a split column in place, for the table's own rows and for the added ones."""
     roles = [role_of(row[column]) if row.get(column) else None for row in rows]
-    empty_means_train = TRAIN not in roles
+    empty_means_train = role_of_empty_cells(row.get(column, "") for row in rows) == TRAIN
     tested = set()
     for row, role in zip(rows, roles, strict=True):
         if role == TEST and row["label"]:

@@ -13,7 +13,8 @@ import numpy as np
 from cocon.classifiers.clips.adaptation import UNLABELLED, adapt_classifiers
 from cocon.classifiers.clips.novelty import Novelty
 from cocon.datasets.labels.folders import with_known_labels
-from cocon.datasets.manifest import Video
+from cocon.datasets.manifest import TRAIN, Video
+from cocon.datasets.split_column import dividing_roles
 from cocon.errors import ConfigError, DatasetError
 from cocon.files.checked import read_npz
 from cocon.files.folders import shared_parts
@@ -36,7 +37,7 @@ from cocon.inference.views.kept_chunks import KeptChunks, kept_beside
 from cocon.inference.views.reference import IN_VIEW
 from cocon.migrations.event_classifiers import read_classifier
 from cocon.text.terminal import printable
-from cocon.text.words import clauses_of, listed
+from cocon.text.words import clauses_of, counted, listed
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
 from cocon.timelines.features.components import Projection
 from cocon.video.reading import Reading
@@ -81,6 +82,7 @@ def adapt_model(model: Model, videos: Sequence[Video], output: Path) -> Outcome:
     """
     check_adaptable(model)
     check_output(model, output)
+    videos = _without_held_out(videos)
     config = model.config
     adaptation = Adaptation(model=config.unadapted_checksum, footage=_name_of(videos), is_new_place=False)
     job: list[object] = [adaptation.model, *map(Reading.parameters, videos[0].readings.values())]
@@ -96,6 +98,16 @@ def adapt_model(model: Model, videos: Sequence[Video], output: Path) -> Outcome:
             advice,
         )
     return outcome
+
+
+def _without_held_out(videos: Sequence[Video]) -> Sequence[Video]:
+    """Leave out the rows that a table holds out of its training, so that they can measure the new model."""
+    roles = dividing_roles(videos)
+    if not roles:
+        return videos
+    training = [video for video, role in zip(videos, roles, strict=True) if role == TRAIN]
+    log.info("the split holds out %s for testing", counted(len(videos) - len(training), "video"))
+    return training
 
 
 def check_adaptable(model: Model) -> None:

@@ -38,7 +38,7 @@ from cocon.inference.views.worker import head_start
 from cocon.text.terminal import say
 
 if TYPE_CHECKING:
-    from cocon.datasets.labels.reader import LabelReader
+    from cocon.datasets.labels.for_model import ModelReader
     from cocon.datasets.manifest import Video
     from cocon.inference.outputs.result import Result
     from cocon.inference.outputs.results import Results
@@ -299,14 +299,14 @@ def _decoded(args: argparse.Namespace, results: Iterable[Result]) -> Iterable[Re
     return (result.decoded(args.threshold, args.min_duration) for result in results)
 
 
-def _label_reader(args: argparse.Namespace, model: Model | None) -> LabelReader:
+def _label_reader(args: argparse.Namespace, model: Model | None) -> ModelReader:
     """Return the reader of the true labels of whole videos."""
     from cocon.config.schema import Columns
-    from cocon.datasets.labels.reader import LabelReader
+    from cocon.datasets.labels.for_model import ModelReader
 
     if model and not args.labels:
         return model.config.label_reader(columns_of(args))
-    return LabelReader(Columns().changed_by(columns_of(args)), several=False, classes=args.labels or ())
+    return ModelReader(Columns().changed_by(columns_of(args)), several=False, classes=args.labels or ())
 
 
 def _evaluation(

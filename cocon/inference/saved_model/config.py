@@ -8,7 +8,7 @@ from pydantic import Field
 
 from cocon.config.schema import Clip, Columns, PositiveInt, Section
 from cocon.config.schema.observed import ObservedName
-from cocon.datasets.labels.reader import LabelReader
+from cocon.datasets.labels.for_model import ModelReader
 from cocon.errors import CheckpointError
 from cocon.export.folder import FolderFormat
 from cocon.export.observed import ObservedConfig
@@ -112,9 +112,9 @@ class ModelConfig(Section):
         """How the table of its training was read, as far as ``table`` says."""
         return Columns().changed_by(self.table.get("columns"))
 
-    def label_reader(self, columns: Mapping[str, Any] | None = None) -> LabelReader:
+    def label_reader(self, columns: Mapping[str, Any] | None = None) -> ModelReader:
         """Return the reader of new videos' true labels. ``columns`` says what differs from the training."""
-        return LabelReader(Columns().changed_by(columns), self.multi_label, self.classes, noted=self.columns)
+        return ModelReader(Columns().changed_by(columns), self.multi_label, self.classes, noted=self.columns)
 
     @property
     def unadapted_checksum(self) -> str:

@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from benchmarks.video_files import moving, write
 from cocon.config.schema import Columns, FolderDataset
 from cocon.datasets.inputs import videos_from
 from cocon.datasets.labels.cut_clips import table_of_cut_clips
@@ -44,3 +45,16 @@ def test_a_prediction_finds_the_files_below_the_table() -> None:
 def test_the_times_stay_times_if_an_uncut_video_is_there() -> None:
     Path("videos/b.mp4").write_bytes(b"video")
     assert table_of_cut_clips(TABLE, Path("videos"), Columns()) is None
+
+
+@pytest.mark.parametrize(("frames", "is_cut"), [(10, True), (150, False)])
+def test_a_file_that_is_named_by_the_id_alone_is_cut_if_it_is_no_longer_than_its_row(
+    frames: int, is_cut: bool
+) -> None:
+    Path("by_id").mkdir()
+    for name in "ab":
+        write(Path(f"by_id/{name}.mp4"), moving(frames, 32, 32))
+    TABLE.write_text("label,youtube_id,time_start,time_end\nfall,a,0,1\nrun,b,3,4\n")
+    table = table_of_cut_clips(TABLE, Path("by_id"), Columns())
+    videos = [row["video"] for row in table.peek().values()] if table else []
+    assert videos == (["a.mp4", "b.mp4"] if is_cut else [])

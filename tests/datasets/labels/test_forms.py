@@ -13,7 +13,7 @@ from cocon.commands.run_guide import Choices
 from cocon.commands.run_tables import one_table
 from cocon.config.load import load_config
 from cocon.datasets.inputs import listed_videos
-from cocon.datasets.labels.reader import LabelReader
+from cocon.datasets.labels.for_model import ModelReader
 from cocon.datasets.labels.sets import NONE, labels_in
 from cocon.datasets.own.table_survey import notes_on_table
 from cocon.datasets.registry import list_videos
@@ -167,7 +167,7 @@ def test_published_lists_are_trained_on_and_evaluated(name: str, caplog: pytest.
 
     tested = {video.path: video.label for video in videos if video.splits["1"] == "test"}
     classes = labels_in(*(video.label for video in videos))
-    reader = LabelReader(several=settings.is_multi_label, classes=classes)
+    reader = ModelReader(several=settings.is_multi_label, classes=classes)
     new = listed_videos(list(lists)[1], labels=reader)
     assert dict(zip((video.path for video in new), reader.of_videos(new), strict=True)) == tested
     assert "WARNING" not in caplog.text

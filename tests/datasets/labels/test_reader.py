@@ -7,24 +7,20 @@ import ast
 import random
 from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import Any, NoReturn
-from unittest import mock
 
 import pytest
 
-import cocon.api
-from cocon.config.schema import Columns, FolderDataset
+from cocon.config.schema import Columns
 from cocon.datasets.check import count_table
 from cocon.datasets.inputs import listed_videos
 from cocon.datasets.labels.folders import with_folder_labels, with_known_labels
-from cocon.datasets.labels.reader import LabelReader
+from cocon.datasets.labels.for_model import ModelReader
 from cocon.datasets.labels.sets import NONE, labels_in
 from cocon.datasets.labels.values import label_sets_per_video
 from cocon.datasets.manifest import Facts, Video
-from cocon.datasets.own.folder_table import table_from_videos
 from cocon.datasets.registry import list_videos
 from tests.datasets.labels.forms import MATRICES, PRINTED, TABLES, VALUES, Labels, random_labels
-from tests.datasets.labels.projects import new_project
+from tests.datasets.labels.projects import fitted_on, new_project
 
 #: Some are called like columns, and some are hard to quote.
 NAMES = ["left", "sit down", "gesture", "action", "set", "start", "stop", "it's", "Kämpfen", "=1"]
@@ -36,25 +32,6 @@ def clips(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     for file in FILES:
         Path(file).write_text(file)
-
-
-class NotTrainedError(Exception):
-    """Carries what ``fit`` would train on."""
-
-
-def fitted_on(*arguments: Any, **keywords: Any) -> list[Video]:
-    """Return the videos that the run of ``fit`` lists."""
-
-    def stop(_: Path, videos: Sequence[Video], *__: Any, columns: Any, **___: Any) -> NoReturn:
-        raise NotTrainedError(videos, columns)
-
-    with mock.patch("cocon.api.trained", stop), pytest.raises(NotTrainedError) as raised:
-        cocon.api.VideoClassifier().fit(*arguments, **keywords)
-    videos, columns = raised.value.args
-    _, table = table_from_videos(videos, multi_label=bool(columns))
-    table.write(Path("fit.csv"))
-    keys = {"kind": "folder", "recipe": "small", "shards": 1, "columns": columns or {}}
-    return list_videos(FolderDataset(videos=Path(), table=Path("fit.csv"), **keys))
 
 
 def by_file(videos: Sequence[Video], cells: Iterable[str | None] | None = None) -> Labels:
@@ -84,7 +61,7 @@ def test_a_table(form: str, several: bool, seed: int) -> None:
 
     assert by_file(fitted_on(table, columns=columns)) == labels
 
-    of_model = LabelReader(several=several, classes=classes, noted=settings.columns)
+    of_model = ModelReader(several=several, classes=classes, noted=settings.columns)
     new = listed_videos(table, labels=of_model)
     assert by_file(new, of_model.of_videos(new)) == labels
     if not several:
@@ -105,12 +82,12 @@ def test_values(form: str, seed: int) -> None:
     if form in VALUES:
         assert by_file(fitted_on(FILES, y_of(labels, classes))) == labels
     in_capitals = [name.upper() for name in classes]
-    cells = LabelReader(several=True, classes=in_capitals).of_values(y_of(labels, classes), len(FILES))
+    cells = ModelReader(several=True, classes=in_capitals).of_values(y_of(labels, classes), len(FILES))
     expected = [sorted(map(str.upper, names)) for names in labels.values()]
     assert list(map(labels_in, cells)) == expected
 
     single = random_labels(seed, FILES, classes, several=False)
-    names = LabelReader(several=False, classes=classes).of_values(y_of(single, classes), len(FILES))
+    names = ModelReader(several=False, classes=classes).of_values(y_of(single, classes), len(FILES))
     assert [[name] for name in names] == list(single.values())
 
 
@@ -132,7 +109,7 @@ def test_lists_of_the_labels_0_and_1_are_no_matrix() -> None:
 @pytest.mark.parametrize("cell", ["walk,talk", "Walk & Talk", "walk talk", "walk and talk", "talk|walk/walk"])
 def test_a_model_finds_its_labels_however_they_are_joined(cell: str) -> None:
     Path("new.csv").write_text(f'video,label\nclip0.mp4,"{cell}"\nclip1.mp4,I/O\n')
-    reader = LabelReader(several=True, classes=["I/O", "talk", "walk"], noted=Columns(separator=";"))
+    reader = ModelReader(several=True, classes=["I/O", "talk", "walk"], noted=Columns(separator=";"))
     assert reader.of_videos(listed_videos("new.csv", labels=reader)) == ["talk;walk", "I/O"]
 
 
@@ -140,7 +117,7 @@ def test_a_clip_in_two_class_folders_is_scored_once_with_both_labels() -> None:
     for path, content in {"talk/a": "A", "talk/b": "BB", "walk/b": "BB", "none/c": "CCC"}.items():
         Path("new", path).parent.mkdir(parents=True, exist_ok=True)
         Path("new", f"{path}.mp4").write_text(1000 * content)
-    reader = LabelReader(several=True, classes=["talk", "walk"])
+    reader = ModelReader(several=True, classes=["talk", "walk"])
     assert reader.of_videos(listed_videos("new")) == [NONE, "talk", "talk;walk", None]
 
 
@@ -148,7 +125,7 @@ def test_equal_files_of_a_table_are_scored_once_with_both_labels() -> None:
     for name, content in {"a.mp4": "same", "b.mp4": "else", "c.mp4": "same"}.items():
         Path(name).write_text(content)
     Path("new.csv").write_text("video,label\na.mp4,walk\nb.mp4,talk\nc.mp4,talk")
-    reader = LabelReader(several=True, classes=["talk", "walk"])
+    reader = ModelReader(several=True, classes=["talk", "walk"])
     assert reader.of_videos(listed_videos("new.csv", labels=reader)) == ["talk;walk", "talk", None]
 
 
