@@ -67,7 +67,8 @@ def _of_pretrained(result: StoredResult) -> Mapping[str, Any]:
         return {}
     shard = _opened(result.path)
     parameters = shard.parameters if shard else _as_recorded(result)
-    return {} if is_of_student(parameters) else parameters
+    # Tracks and sensors have names of the user's choice as well, but no model.
+    return parameters if parameters.get("model") and not is_of_student(parameters) else {}
 
 
 def _as_recorded(result: StoredResult) -> dict[str, Any]:
@@ -75,7 +76,7 @@ def _as_recorded(result: StoredResult) -> dict[str, Any]:
     recorded = _recorded(result)
     is_corrected = recorded.get("published.legacy_networks") is False
     return {
-        "model": result.made_with.get("model", _view(result)),
+        "model": result.made_with.get("model"),
         "precision": "float32" if recorded.get("published.precision") == "float32" else "auto",
         "exact_first_layers": is_corrected,
         "pooled_norm": is_corrected,

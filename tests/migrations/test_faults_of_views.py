@@ -42,6 +42,8 @@ def store(view: str, parameters: dict[str, Any], *videos: dict[str, Any], codec:
 def reasons(view: str, release: str, **made_with: Any) -> str:
     config: Any = SimpleNamespace(results=Path("results"))
     recorded = {f"extraction.{key}": value for key, value in made_with.items()}
+    if view in ("dinov2", "mobilenet"):
+        recorded["model"] = view
     result = StoredResult(config, "clips", f"shards/{view}/00000.h5", recorded, release)
     return "; ".join(correction.reason for correction in CORRECTIONS if correction.touches(result))
 
@@ -67,6 +69,7 @@ def test_a_shard_that_is_elsewhere_is_judged_by_its_record() -> None:
     assert not reasons("dinov2", "0.13.0", **{"published.precision": "float32"})
     assert not reasons("dinov2", "0.14.0", **{"published.legacy_networks": False})
     assert not reasons("mobilenet", "0.13.0")
+    assert not reasons("tracks", "0.13.0")
 
 
 def test_only_sampled_borders_change_the_answers_of_a_model() -> None:
@@ -88,6 +91,7 @@ def test_only_sampled_borders_change_the_answers_of_a_model() -> None:
         ({"model": "lab/VideoMAE-tuned", "precision": "float32", **VIDEO}, "norm"),
         ({"model": "lab/VideoMAE-tuned", "precision": "float32", "legacy_networks": False, **VIDEO}, ""),
         ({"model": "lab/siglip", "precision": "float32"}, "processor"),
+        ({"rate": 10.0}, ""),
         ({"model": "lab/siglip", "precision": "float32", **OWN_PROCESSOR}, ""),
     ],
 )

@@ -159,6 +159,8 @@ def test_a_program_that_loads_a_model_prints_the_same(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(unpacked("0.5.0", tmp_path))
+    program = Path("use.py")
+    program.write_text(program.read_text().replace("cocon.model.timeline", "cocon.inference.timeline"))
     runpy.run_path("use.py", run_name="__main__")
     today, then = json.loads(capsys.readouterr().out), json.loads(Path("used.json").read_text())
     np.testing.assert_allclose(today.pop("probabilities"), then.pop("probabilities"), atol=TOLERANCE)

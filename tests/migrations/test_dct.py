@@ -1,6 +1,6 @@
 """The codec ``dct`` is read and kept, and never written.
 
-``dct.h5.gz`` is of its last encoder: videos of two frames, named by their size, of qualities from 30 to 100;
+``tests/shards/dct.h5.gz`` is of its last encoder: videos of two frames, named by their size, of qualities from 30 to 100;
 ``squares`` has coefficients of more than eight bits.
 """
 
