@@ -3,6 +3,7 @@
 Blocks without a language are commands, spans too where they begin with a program of ours. Output is in blocks
 of ``text``. Arguments go through the parsers, and what starts the workflow is planned in a reader's folder.
 A block of ``yaml`` is a whole file of settings, whose first line is a comment with its name and its command.
+The same holds for what the documents of the last release show.
 """
 
 import ast
@@ -48,6 +49,8 @@ from tests.workflow.conftest import (
     write_table,
 )
 
+RELEASED = REPOSITORY / "tests/releases/documented.md"
+DOCUMENTS = [RELEASED, *documents(REPOSITORY)]
 BLOCK = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.M | re.S)
 SPAN = re.compile(r"`((?:cocon|view-extractors|snakemake|make|python) [^`]+)`")
 #: the first line of a block of settings: the name of its file, and the command that reads it
@@ -71,7 +74,7 @@ TARGET = re.compile(r" ((?:eval|model|get|extract|pretrain|export|score|ablation
 
 
 def blocks(language: str) -> Iterator[tuple[str, str]]:
-    for document in documents(REPOSITORY):
+    for document in DOCUMENTS:
         for found, text in BLOCK.findall(document.read_text()):
             if found == language:
                 yield document.name, text
@@ -84,7 +87,7 @@ def typed(text: str) -> Iterator[str]:
 
 
 def in_sentences() -> Iterator[tuple[str, str]]:
-    for document in documents(REPOSITORY):
+    for document in DOCUMENTS:
         for span in SPAN.findall(BLOCK.sub("", document.read_text())):
             if not re.search(r"\.\.\.|[<|]", span):
                 text = PLACEHOLDER.sub(lambda word: PLACEHOLDERS[word[0]], " ".join(span.split()))
@@ -100,7 +103,8 @@ def settings_files() -> Iterator[tuple[str, str]]:
             yield name, textwrap.dedent(text)
 
 
-SETTINGS = list(settings_files())
+#: the document of each file of settings, by its text
+SETTINGS = {text: name for name, text in settings_files()}
 IN_BLOCKS = [(name, command) for name, text in blocks("") for command in typed(text)]
 IN_SENTENCES = list(in_sentences())
 #: those that name a target or a folder; others only name an option
@@ -172,7 +176,7 @@ def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
         (folder / name).symlink_to(REPOSITORY / name)
     (folder / "config.yaml").write_text(yaml.safe_dump(shipped_with_few_shards()))
     write_table(folder, [f"{c}/{n},{c},{'train' if n > 3 else 'test'}" for c in "ab" for n in range(16)])
-    for _, text in SETTINGS:
+    for text in SETTINGS:
         if heading := HEADING.match(text):
             (folder / heading[1]).write_text(text)
     shutil.copytree(folder / "videos", folder / "recordings")
@@ -272,9 +276,11 @@ def plan(project: Project, target: str) -> None:
 
 
 @pytest.mark.parametrize(
-    "text", [pytest.param(text, id=f"{name} {text.split()[1]}") for name, text in SETTINGS]
+    "text", [pytest.param(text, id=f"{name} {text.split()[1]}") for text, name in SETTINGS.items()]
 )
-def test_settings_are_planned_as_they_stand(clone: Path, text: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_settings_are_planned_as_they_stand(
+    clone: Path, text: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     heading = HEADING.match(text)
     assert heading, "the first line must give the name of the file, and the command that reads it"
     file, command = heading.groups()
@@ -283,7 +289,11 @@ def test_settings_are_planned_as_they_stand(clone: Path, text: str, monkeypatch:
     assert file in files
     (target,) = TARGET.findall(command) or ["eval_videos"]
     monkeypatch.chdir(clone)
-    assert Path(file).read_text() == text, "another block has the same name"
+    if SETTINGS[text] == RELEASED.name:  # today's block of this name has changed since
+        (tmp_path / file).write_text(text)
+        files[files.index(file)] = str(tmp_path / file)
+    else:
+        assert Path(file).read_text() == text, "another block has the same name"
 
     if command.startswith("cocon run videos/ "):  # it adds the settings of the folder
         files.insert(0, "videos.yaml")

@@ -127,7 +127,11 @@ def test_the_messages_that_the_guide_explains_are_those_of_the_program(repositor
 
 
 def test_the_api_is_called_as_it_says(repository: Path) -> None:
-    page = (repository / "docs" / "api.md").read_text()
+    bind_calls((repository / "docs" / "api.md").read_text())
+
+
+def bind_calls(page: str) -> None:
+    """Bind each call in the tables of a page to the signature of what it names."""
     calls = re.findall(r"^\| `([\w.]+)` \| `(\w+\(.*?\))", page, re.M)
     assert calls
     for name, shown in calls:
