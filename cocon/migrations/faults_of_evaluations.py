@@ -82,21 +82,25 @@ def _json_of(result: StoredResult, name: str = "") -> dict[str, Any]:
     return {}
 
 
+def _is_uncalibrated_or_pruned(result: StoredResult) -> bool:
+    """Return whether the record of an ensemble, an audit or a model is not of today's weighted classifier."""
+    return (
+        _version(result) < _CALIBRATED
+        or result.made_with.get("evaluation.legacy_classifier") is True
+        or result.made_with.get("evaluation.keep_views") is False
+    )
+
+
 def _has_former_classifier(result: StoredResult) -> bool:
-    """Return whether an ensemble, an audit or a model has a weighted classifier that is not today's."""
+    """Return whether an ensemble or a model has a weighted classifier of one label that is not today's."""
     made_with = result.made_with
     if made_with.get("evaluation.ensemble_views") != "weighted" or made_with.get("evaluation.multi_label"):
         return False
     if result.name == "model":
         has_classifier = (result.path / "classifier.npz").exists()
     else:
-        is_probe = made_with.get("kind") == "linear" and _ROW.fullmatch(result.name) is not None
-        has_classifier = is_probe or result.name == "audit.json"
-    return has_classifier and (
-        _version(result) < _CALIBRATED
-        or made_with.get("evaluation.legacy_classifier") is True
-        or made_with.get("evaluation.keep_views") is False
-    )
+        has_classifier = made_with.get("kind") == "linear"
+    return has_classifier and _is_uncalibrated_or_pruned(result)
 
 
 def _is_unbalanced_fine_tuning(result: StoredResult) -> bool:
@@ -111,7 +115,7 @@ def _is_unbalanced_fine_tuning(result: StoredResult) -> bool:
 
 
 def _is_former_audit(result: StoredResult) -> bool:
-    return result.name == "audit.json" and _version(result) < _CALIBRATED
+    return result.name == "audit.json" and _is_uncalibrated_or_pruned(result)
 
 
 def _has_narrow_intervals(result: StoredResult) -> bool:

@@ -49,7 +49,7 @@ from cocon.workflow.plain_errors import PlainErrors
 from cocon.workflow.project import Project
 from cocon.workflow.records import backups
 from cocon.workflow.setup.backend_choice import choose_backends
-from cocon.workflow.stages import extraction, form_jobs
+from cocon.workflow.stages import extraction
 from cocon.workflow.stages.shared_paths import SharedPaths
 
 
@@ -179,8 +179,6 @@ class Session:
         self._own_folders.check()
         self.reruns.after_planning()
         self._plan.check_settings(self.reruns.datasets)
-        for dataset in sorted(self.reruns.datasets):
-            form_jobs.warn_of_results(self.project, dataset)
         self.machine.prepare_conda()
         self._own_folders.after_planning(is_real_run=self.request.is_real_run)
         if self.request.is_run and not self.workflow.touch:

@@ -46,7 +46,7 @@ def list_videos(labels: str, role: str, group: str = "") -> None:
     write_manifest(RESULTS / "manifest.csv", videos)
 
 
-@pytest.mark.parametrize("name", [ENSEMBLE, f"seed2/{ENSEMBLE}", "model", "audit.json"])
+@pytest.mark.parametrize("name", [ENSEMBLE, f"seed2/{ENSEMBLE}", "model"])
 @pytest.mark.parametrize(
     ("version", "evaluation", "is_touched"),
     [
@@ -75,7 +75,8 @@ def test_what_has_no_weighted_classifier_stays() -> None:
 
 def test_an_audit_of_any_classifier() -> None:
     assert "held-out videos" in reasons("audit.json", {"version": 3})
-    assert reasons("audit.json", {"version": 4}) == ""
+    assert reasons("audit.json", {"version": 4, "evaluation": WEIGHTED}) == ""
+    assert reasons("audit.json", {"version": 5, "evaluation": WEIGHTED | {"legacy_classifier": True}})
 
 
 @pytest.mark.parametrize(

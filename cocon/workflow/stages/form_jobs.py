@@ -24,7 +24,6 @@ class FormJobs(NamedTuple):
     eval_target: Callable[[Project, str], list[str]]
     model_target: Callable[[Project, str], list[str]]
     segmentation: Callable[[Project, str, str, str, str, str, str], Job] | None = None
-    warn_of_results: Callable[[Project, str], None] | None = None
 
 
 JOBS_OF_CLIPS = FormJobs(
@@ -72,12 +71,6 @@ def segmentation(
             "choose another recipe, or other evaluation.protocols",
         )
     return make_job(project, dataset, run, pretraining, view, protocol, split)
-
-
-def warn_of_results(project: Project, dataset: str) -> None:
-    """Log what is wrong with finished results that the run will keep, if anything is."""
-    if dataset in project.config.datasets and (warn := _jobs_of(project, dataset).warn_of_results):
-        warn(project, dataset)
 
 
 def _jobs_of(project: Project, dataset: str) -> FormJobs:
