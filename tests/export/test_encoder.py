@@ -152,7 +152,7 @@ def test_a_changed_file_is_refused(copy: Path) -> None:
 @pytest.mark.parametrize(
     ("key", "value", "message"),
     [
-        ("version", 4, r"later release of cocon \(format 4, this one reads 3\)"),
+        ("version", 5, r"later release of cocon \(format 5, this one reads 4\)"),
         ("format", "x", "is not an exported encoder of cocon"),
         ("clips", 1, "later release of cocon .*clips"),
         ("views.rgb.normalisation.mean", [0, 0, 0], "has a view 'rgb' that is different"),

@@ -1,7 +1,7 @@
 """The codec ``dct`` is read and kept, and never written.
 
-``tests/shards/dct.h5.gz`` is of its last encoder: videos of two frames, named by their size, of qualities from 30 to 100;
-``squares`` has coefficients of more than eight bits.
+``tests/shards/dct.h5.gz`` is of its last encoder: videos of two frames, named by their size, of qualities
+from 30 to 100; ``squares`` has coefficients of more than eight bits.
 """
 
 import hashlib

@@ -1,6 +1,7 @@
-"""Shards of version 2, which this program does not write any more: ``tests/shards/version_2.h5.gz`` is one of its last.
+"""Shards of version 2, which this program does not write any more.
 
-Masks of 6 x 8 px: three frames of walk/a, one of a video whose name is no UTF-8, and one without a file.
+``tests/shards/version_2.h5.gz`` is one of its last. It has masks of 6 x 8 px: three frames of walk/a, one of
+a video whose name is no UTF-8, and one without a file.
 """
 
 import pickle
