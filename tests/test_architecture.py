@@ -77,11 +77,8 @@ LAYERS = (*PIPELINE, *TIMELINES, *USING_A_MODEL)
 MIGRATIONS = "migrations"
 LAYER = {package: number for number, layer in enumerate(LAYERS) for package in layer.split()}
 
-#: The files outside of ``compat`` and the schema that may say "legacy".
-SAYS_LEGACY = {
-    "cocon/config/ignored.py",  # names a user's key in a message
-    "cocon/workflow/setup/new_project.py",  # writes a user's key
-}
+#: Our releases are numbered 0.N.0. The version of another package follows its name, after a hyphen or `==`.
+EARLIER_RELEASE = re.compile(r"legacy|(?<![-=.\d])(?<!models )0\.\d+\.0\b(?!\.\d)", re.IGNORECASE)
 
 
 @functools.cache
@@ -179,15 +176,14 @@ def test_no_modules_import_each_other_in_a_circle(repository: Path, package: str
     list(graphlib.TopologicalSorter(graph).static_order())  # a CycleError names the circle
 
 
-def test_switches_are_named_after_what_they_do(repository: Path) -> None:
-    """Only ``compat`` and the schema know which of them an earlier release had."""
-    saying = set()
-    for path in (*repository.glob("cocon/**/*.py"), *repository.glob("view_extractors/**/*.py"), *RULE_FILES):
-        file = path.relative_to(repository)
-        knows_releases = {"compat", MIGRATIONS, "schema"} & set(file.with_suffix("").parts)
-        if not knows_releases and "legacy" in path.read_text().lower():
-            saying.add(file.as_posix())
-    assert saying == SAYS_LEGACY
+def test_only_the_migrations_know_earlier_releases(repository: Path) -> None:
+    files = [*RULE_FILES, repository / "config.yaml", *repository.glob("config/*.yaml")]
+    for pattern in ("cocon/**/*.py", "cocon/**/*.js", "cocon/**/*.jinja", "view_extractors/**/*.py"):
+        files += repository.glob(pattern)
+    knowing = {file.relative_to(repository) for file in files if EARLIER_RELEASE.search(file.read_text())}
+    outside = {file.as_posix() for file in knowing if not file.is_relative_to("cocon/migrations")}
+    assert outside == {"cocon/versions.py"}
+    assert not list(repository.glob("cocon/**/compat/*.py")) + list(repository.glob("cocon/**/compat.py"))
 
 
 def test_cocon_does_not_import_the_extractors(repository: Path) -> None:

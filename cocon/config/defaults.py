@@ -17,7 +17,7 @@ from typing import Any
 import yaml
 
 from cocon.config import flat, merged, nested
-from cocon.config.keys_read import Document, defaults_of
+from cocon.config.keys_read import RUNNING, Document, defaults_of
 from cocon.config.problems import validated
 from cocon.config.schema import Config, Dataset, Recipe, Section
 from cocon.config.schema.config import with_changes
@@ -117,6 +117,11 @@ def _recipe_names(config: Config, dataset: str) -> list[str]:
     return [config.datasets[name].recipe for name in (section.based_on, dataset) if name]
 
 
+def _recipe_keys() -> Document:
+    """Return today's defaults of the keys of a recipe."""
+    return nested({key: value for key, value in defaults_of().items() if key.split(".")[-1] not in RUNNING})
+
+
 def _dataset_keys(section: Dataset) -> Document:
     """Return today's defaults of the keys that a kind of data set has."""
     kind: type[Section] = type(section)
@@ -131,7 +136,7 @@ def defaults_to_store(config: Config, dataset: str) -> Document | None:
     document = {
         "corrected_up_to": __version__,
         "recipes": {name: config.default_recipes[name] for name in names} | stored.get("recipes", {}),
-        "recipe_keys": stored.get("recipe_keys") or nested(defaults_of()),
+        "recipe_keys": merged(_recipe_keys(), stored.get("recipe_keys", {})),
         "dataset_keys": _dataset_keys(config.datasets[dataset]) | stored.get("dataset_keys", {}),
     }
     file = config.results / dataset / FILE

@@ -10,7 +10,7 @@ from typing import Any
 import yaml
 
 from cocon.config import merged, nested
-from cocon.config.keys_read import Document, defaults_of
+from cocon.config.keys_read import Document
 from cocon.config.schema import Config, FolderDataset
 from cocon.config.under_snakemake import as_snakemake_reads
 from cocon.errors import ConfigError
@@ -111,7 +111,7 @@ def _of_release(release: str, config: Config, dataset: str) -> Document:
     return {
         "corrected_up_to": release,
         "recipes": recipes,
-        "recipe_keys": nested(defaults_of() | former_defaults.schema_of(release)),
+        "recipe_keys": nested(former_defaults.schema_of(release)),
         "dataset_keys": dataset_keys,
     }
 

@@ -68,11 +68,12 @@ def test_its_values_are_the_defaults_but_for_what_must_be_given() -> None:
     config = load(default_file())
     assert set(config.datasets) == {"demo", "ucf101", "hmdb51", "kinetics400", "folder"}
     required = {"kind", "recipe", "shards", "videos", "lists"}
-    assert config == Config(
+    expected = Config(
         datasets={name: dataset.model_dump(include=required) for name, dataset in config.datasets.items()},
         recipes={"r18_128": {"network": {"views": {"rgb": {}}}}},
         ablations={"example": {"dataset": "demo"}},
     )
+    assert config.model_dump() == expected.model_dump()
 
 
 def test_the_page_is_the_file_and_has_nothing_that_html_takes_for_a_tag() -> None:

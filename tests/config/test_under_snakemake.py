@@ -11,6 +11,7 @@ from cocon.config import merged
 from cocon.config.load import load_config, stacked
 from cocon.config.schema import Config
 from cocon.config.under_snakemake import as_snakemake_reads, check_command_line, with_joined_options
+from cocon.migrations.settings import without_retired
 from tests.config.written import write
 
 TEXT = """\
@@ -101,7 +102,7 @@ def test_configurations_of_earlier_releases_mean_what_they_meant(
     with tarfile.open(repository / "tests" / "releases" / f"{release}.tar.gz") as archive:
         member = next(each for each in archive.getmembers() if Path(each.name).name == name)
         Path(name).write_bytes(archive.extractfile(member).read())  # type: ignore[union-attr]
-    included = [repository / "config" / file for file in ("paper.yaml", "improved.yaml", "hmdb51_small.yaml")]
+    included = [repository / file for file in as_snakemake_reads(repository / "config.yaml")["include"]]
     program = [*included, repository / "config.yaml"] if name == "mine.yaml" else []
-    then = merged(*map(as_snakemake_reads, [*program, Path(name)]))
+    then = without_retired(merged(*map(as_snakemake_reads, [*program, Path(name)])))
     assert Config.model_validate(stacked([*program[-1:], Path(name)])[0]) == Config.model_validate(then)

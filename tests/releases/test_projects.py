@@ -1,4 +1,4 @@
-"""Finished projects of earlier releases: nothing is computed again, everything opens."""
+"""Finished projects of earlier releases: everything opens, and only what was wrong is computed again."""
 
 import hashlib
 import json

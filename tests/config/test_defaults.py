@@ -1,0 +1,154 @@
+"""A data set stores its defaults once, and the user's files go on top of them."""
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from cocon.config import PROGRAM, flat, merged
+from cocon.config.bundled import bundled_recipes
+from cocon.config.defaults import defaults_to_store, kept_keys, store_defaults, with_new_defaults
+from cocon.config.load import load_settings
+from cocon.config.schema import Config
+from cocon.errors import ConfigError
+from cocon.files import fingerprint
+from cocon.migrations.former_defaults import recipe_of
+from tests.releases.archives import begin_with
+
+MINE = {"datasets": {"mine": {"kind": "folder", "recipe": "small", "shards": 1, "videos": "videos"}}}
+RESULTS = Path("results/mine")
+FILE = RESULTS / "defaults.yaml"
+MINIATURE = PROGRAM / "config/miniature.yaml"
+
+
+@pytest.fixture(autouse=True)
+def in_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+
+
+def settings(**small: Any) -> Config:
+    Path("mine.yaml").write_text(yaml.safe_dump(merged(MINE, {"recipes": {"small": small}})))
+    return load_settings(files=[Path("mine.yaml")])
+
+
+def store(config: Config, dataset: str = "mine") -> None:
+    document = defaults_to_store(config, dataset)
+    assert document
+    store_defaults(config.results / dataset, document)
+
+
+def edit_stored(changes: dict[str, Any], file: Path = FILE) -> None:
+    """As if the release that stored the file had had other defaults."""
+    file.write_text(yaml.safe_dump(merged(yaml.safe_load(file.read_text()), changes)))
+
+
+@pytest.mark.parametrize("files", [[], [MINIATURE]])
+def test_storing_the_defaults_changes_no_setting_of_any_data_set(files: list[Path]) -> None:
+    before = load_settings(files=files)
+    for dataset in before.datasets:
+        store(before, dataset)
+    after = load_settings(files=files)
+    for dataset in before.datasets:
+        assert after.datasets[dataset] == before.datasets[dataset]
+        assert after.recipe_of(dataset) == before.recipe_of(dataset)
+        assert after.recipe_of(dataset).document_with({}) == before.recipe_of(dataset).document_with({})
+        assert defaults_to_store(after, dataset) is None
+
+
+def test_the_user_s_values_are_not_stored_so_taking_a_line_out_undoes_it() -> None:
+    store(settings(network={"width": 4}, clip={"stride": 2}))
+    recipe = settings(clip={"stride": 2}).recipe_of("mine")
+    assert (recipe.network.width, recipe.clip.stride) == (16, 2)
+
+
+def test_stored_defaults_outlast_those_of_the_program_and_yield_to_the_user() -> None:
+    store(settings())
+    edit_stored({"recipes": {"small": {"extraction": {"fps": 7}}}})
+    edit_stored({"recipe_keys": {"pretraining": {"weight_decay": 0.5}}, "dataset_keys": {"max_hours": 3}})
+    config = settings()
+    assert kept_keys(config, "mine") == {"extraction.fps": (7, 10), "pretraining.weight_decay": (0.5, 1e-5)}
+    assert config.datasets["mine"].max_hours == 3
+    # A value counts as the user's even if it equals the current default.
+    config = settings(extraction={"fps": 10}, pretraining={"weight_decay": 1e-5})
+    assert kept_keys(config, "mine") == {}
+
+
+def test_a_key_that_a_recipe_has_gained_since_keeps_its_default() -> None:
+    store(settings())
+    stored = yaml.safe_load(FILE.read_text())
+    del stored["recipes"]["small"]["clip"]["framing"]
+    FILE.write_text(yaml.safe_dump(stored))
+    assert settings().recipe_of("mine").clip.framing == "centre"
+
+
+def test_the_user_s_epochs_replace_stored_steps() -> None:
+    store(settings())
+    stages = {name: {"epochs": 3, "steps": None} for name in ("stage1", "stage2")}
+    stage = settings(pretraining=stages).recipe_of("mine").pretraining.stage2
+    assert (stage.epochs, stage.steps, stage.batch_size) == (3, None, 8)
+
+
+def test_new_defaults_count_in_memory_until_a_run_stores_them() -> None:
+    begin_with(RESULTS, "0.16.0")
+    with with_new_defaults(["mine"]):
+        assert settings().recipe_of("mine").extraction.cut_borders
+    assert not settings().recipe_of("mine").extraction.cut_borders
+    with with_new_defaults(["mine"]):
+        store(settings())
+    assert settings().recipe_of("mine").extraction.cut_borders
+
+
+def test_a_new_data_set_takes_the_defaults_of_the_encoders_that_it_reads() -> None:
+    store(load_settings(), "ucf101")
+    edit_stored({"recipes": {"r18_128": {"clip": {"stride": 2}}}}, Path("results/ucf101/defaults.yaml"))
+    config = load_settings()
+    assert [config.recipe_of(name).clip.stride for name in ("hmdb51", "ucf101_improved")] == [2, 2]
+    assert config.recipe_of("kinetics400").clip.stride == 3
+
+
+@pytest.mark.parametrize("text", ["", "[", "release: new", "corrected_up_to: 1.0.0", "- 1"])
+def test_a_damaged_file_stops_only_its_data_set(text: str) -> None:
+    RESULTS.mkdir(parents=True)
+    FILE.write_text(text)
+    with pytest.raises(ConfigError, match=r"defaults\.yaml is damaged"):
+        settings()
+    config = load_settings(files=[Path("mine.yaml")], lenient=True)
+    assert config.faulty("datasets") == ["mine"]
+
+
+def copy_of_the_last_release(**small: Any) -> None:
+    """Write a config.yaml as that release had it: with its recipes, and their key ``release``."""
+    ours = yaml.safe_load((PROGRAM / "config.yaml").read_text())
+    names = yaml.safe_load((PROGRAM / "config/recipes.yaml").read_text())["recipes"]
+    recipes = {name: recipe_of("0.19.0", name, bundled_recipes()[name]) for name in names}
+    ours["include"].remove("config/recipes.yaml")
+    document = merged(ours, {"release": "0.19.0", "recipes": recipes}, {"recipes": {"small": small}})
+    Path("config.yaml").write_text(yaml.safe_dump(document))
+
+
+def test_in_a_copy_of_the_last_config_yaml_only_the_changes_are_the_user_s() -> None:
+    copy_of_the_last_release(clip={"stride": 2})
+    begin_with(RESULTS, "0.16.0")
+    for _ in range(2):  # before and after the upgrade
+        recipe = settings().recipe_of("mine")
+        assert (recipe.clip.stride, recipe.extraction.cut_borders) == (2, False)
+        if document := defaults_to_store(settings(), "mine"):
+            store_defaults(RESULTS, document)
+    copy_of_the_last_release()
+    assert settings().recipe_of("mine").clip.stride == 1
+
+
+def test_retired_keys_are_dropped_and_those_of_jobs_are_moved() -> None:
+    config = settings(evaluation={"bootstrap": 100}, pretraining={"workers": 3})
+    assert config.recipe_of("mine") == settings().recipe_of("mine")
+    assert config.jobs.pretrain_stage1.workers == config.jobs.pretrain_stage2.workers == 3
+
+
+def test_a_change_of_our_recipes_leaves_those_of_the_last_release_without_stored_defaults() -> None:
+    """If this fails, add the former values to ``cocon/migrations/former_defaults.py``."""
+    former = {name: flat(recipe_of("0.19.0", name, recipe)) for name, recipe in bundled_recipes().items()}
+    assert (
+        fingerprint(sorted((name, sorted(values.items())) for name, values in former.items()))
+        == "ffcf46487cfd2454"
+    )
