@@ -11,6 +11,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+import yaml
 
 from cocon.migrations.defaults import corrected_up_to
 from cocon.shards import Shard
@@ -103,79 +104,161 @@ def test_every_archive_is_tested() -> None:
     assert sorted(path.stem.removesuffix(".tar") for path in archives) == sorted(RELEASES)
 
 
-@pytest.mark.parametrize("release", oldest_and_newest(RELEASES))
-def test_nothing_is_to_be_done(project: Callable[[str], Project], release: str) -> None:
-    finished = project(release)
-    target = f"eval_{finished.name}"
-    assert finished.plan(target) == {}
-    if release == "0.1.0":
-        assert "keeps the defaults" in finished.run("--dry-run", target)
-    shutil.rmtree(finished.folder / ".snakemake")
-    assert finished.plan(target) == {}
-    make_all_files_new(finished.folder)
-    assert finished.plan(target) == {}
-
-
-@pytest.mark.parametrize("release", oldest_and_newest(RELEASES[:3]))  # later archives have none
-def test_nothing_is_to_be_done_without_snakemake_s_folder(
-    project: Callable[[str], Project], release: str
-) -> None:
-    finished = project(release)
-    shutil.rmtree(finished.folder / ".snakemake", ignore_errors=True)
-    assert finished.plan(f"eval_{finished.name}") == {}
-
-
-@pytest.mark.parametrize(
-    ("release", "command"),
-    oldest_and_newest(
-        [
-            ("0.5.0", "clips/ --published-models none"),
-            ("0.5.0", "rec/ --table events.csv --published-models dinov2"),
-            ("0.6.0", "flat/ --table labels.csv --published-models none"),
-            ("0.6.0", "rec/ --table events.csv --published-models none"),
-            ("0.7.0", "clips/ --published-models none"),
-            ("0.7.0", "rec/ --table events.csv --recipe recordings"),
-            ("0.8.0", "clips/ --published-models none"),
-            ("0.8.0", "rec/ --table events.csv --recipe recordings"),
-            ("0.9.0", "clips/ --published-models none"),
-            ("0.9.0", "rec/ --table events.csv --recipe recordings"),
-            ("0.9.0", "tracks/ --table events.csv --rate 10"),
-            ("0.10.0", "clips/ --published-models none"),
-            ("0.10.0", "rec/ --table events.csv --recipe recordings"),
-            ("0.10.0", "tracks/ --table events.csv --rate 10"),
-            ("0.10.0", "unmarked/ --rate 10 --motifs 4"),
-            ("0.12.0", "clips/ --published-models none"),
-            ("0.12.0", "rec/ --table events.csv --recipe recordings"),
-            ("0.12.0", "tracks/ --table events.csv --rate 10"),
-            ("0.12.0", "unmarked/ --rate 10 --motifs 4"),
-            ("0.12.0", f"{PAIRED} --published-models none --configfile paired_short.yaml"),
-            ("0.13.0", "clips/ --published-models none"),
-            ("0.14.0", "clips/ --published-models none --model-views rgb"),
-            ("0.15.0", "clips/ --published-models none --subjects other"),
-            ("0.16.0", "clips/ --published-models none --subjects other"),
-            ("0.17.0", "clips/ --published-models none --subjects other"),
-            ("0.18.0", "clips/ --published-models none --subjects other"),
-            ("0.18.0", "several/ --table several_labels.csv --configfile several_short.yaml"),
-        ]
+#: The rules that fit a classifier of clips again, and those that only follow from any other.
+CLASSIFIER = "ensemble audit"
+FOLLOWING = {"summary", "page", "model", "encoder", "features", "instants", "evaluate_features"}
+CLIPS = "clips/ --published-models none"
+PATTERNS = f"{CLIPS} --subjects other"
+RECORDINGS = "rec/ --table events.csv --recipe recordings"
+TRACKS = "tracks/ --table events.csv --rate 10"
+MOTIFS = "unmarked/ --rate 10 --motifs 4"
+PAIRED_CLIPS = f"{PAIRED} --published-models none --configfile paired_short.yaml"
+#: Each project by the arguments that made it, with the rules that its upgrade runs, besides FOLLOWING.
+PROJECTS = [
+    ("0.1.0", "eval_mine", ""),
+    ("0.2.0", "eval_mine", ""),
+    # It ignored the times in its table.
+    (
+        "0.4.0",
+        "clips/",
+        "index index_for_pretraining extract extract_persons pretrain_stage2 finetune evaluate_finetuned "
+        + CLASSIFIER,
     ),
-)
-def test_the_command_that_made_a_project_with_a_model_has_nothing_to_do(
+    ("0.5.0", CLIPS, CLASSIFIER),
+    ("0.5.0", "rec/ --table events.csv --published-models dinov2", f"extract {CLASSIFIER}"),  # int8
+    ("0.6.0", "flat/ --table labels.csv --published-models none", "audit"),
+    ("0.6.0", "rec/ --table events.csv --published-models none", CLASSIFIER),
+    ("0.7.0", CLIPS, CLASSIFIER),
+    ("0.7.0", RECORDINGS, "extract pretrain_stage2 events segmentation"),  # skip_unchanged
+    ("0.8.0", CLIPS, CLASSIFIER),
+    ("0.8.0", RECORDINGS, ""),
+    ("0.9.0", CLIPS, CLASSIFIER),
+    ("0.9.0", RECORDINGS, ""),
+    ("0.9.0", TRACKS, ""),
+    ("0.10.0", CLIPS, CLASSIFIER),
+    ("0.10.0", RECORDINGS, ""),
+    ("0.10.0", TRACKS, ""),
+    ("0.10.0", MOTIFS, ""),
+    ("0.12.0", CLIPS, CLASSIFIER),
+    ("0.12.0", RECORDINGS, ""),
+    ("0.12.0", TRACKS, ""),
+    ("0.12.0", MOTIFS, ""),
+    ("0.12.0", PAIRED_CLIPS, f"extract_signals pretrain_stage2 {CLASSIFIER}"),  # its sensor was stretched
+    ("0.13.0", CLIPS, CLASSIFIER),
+    ("0.14.0", f"{CLIPS} --model-views rgb", f"finetune evaluate_finetuned {CLASSIFIER}"),  # unequal classes
+    ("0.15.0", PATTERNS, CLASSIFIER),
+    ("0.16.0", PATTERNS, ""),
+    ("0.17.0", PATTERNS, ""),
+    ("0.18.0", PATTERNS, ""),
+    ("0.18.0", "several/ --table several_labels.csv --configfile several_short.yaml", ""),
+    ("0.19.0", CLIPS, ""),
+    ("0.19.0", RECORDINGS, ""),
+    ("0.19.0", TRACKS, ""),
+    ("0.19.0", MOTIFS, ""),
+    ("0.19.0", PAIRED_CLIPS, ""),
+    ("0.19.0", "tagged/ --table tags.csv", ""),
+]
+
+
+@pytest.mark.parametrize(("release", "command", "rules"), oldest_and_newest(PROJECTS))
+def test_an_upgrade_plans_only_what_a_fault_has_touched(
     project: Callable[[str], Project],
     release: str,
     command: str,
+    rules: str,
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Also on a machine that does not have the pretrained model."""
+    """Also in a copy, and on a machine that does not have the pretrained model."""
     monkeypatch.setenv("HF_HUB_OFFLINE", "1")
     monkeypatch.setenv("HF_HUB_CACHE", str(tmp_path / "hub"))
     finished = project(release)
-    assert finished.plan(*command.split()) == {}
+    planned = finished.plan(*command.split())
+    steps = {rule for rule in planned if not rule.startswith(("eval_", "model_"))}
+    assert (steps - FOLLOWING if rules else steps) == set(rules.split())
+    shutil.rmtree(finished.folder / ".snakemake")
     make_all_files_new(finished.folder)
-    assert finished.plan(*command.split()) == {}
+    assert finished.plan(*command.split()) == planned
 
 
-@pytest.mark.parametrize("release", oldest_and_newest(RELEASES))
+def runs_to_the_end(case: tuple[str, str, str]) -> object:
+    release, command, _ = case
+    if "dinov2" in command:
+        return pytest.param(release, command, marks=pytest.mark.hub)
+    is_usual = (release, command) in (("0.15.0", PATTERNS), ("0.19.0", TRACKS))
+    return pytest.param(release, command, marks=() if is_usual else pytest.mark.thorough)
+
+
+@pytest.mark.parametrize(("release", "command"), map(runs_to_the_end, PROJECTS))
+def test_a_project_runs_to_its_end_and_then_accepts_one_more_video(
+    project: Callable[[str], Project], release: str, command: str
+) -> None:
+    upgraded = project(release)
+    arguments = command.split()
+    name = "mine" if command == "eval_mine" else arguments[0].rstrip("/")
+    upgraded.run(*arguments)
+    assert upgraded.plan(*arguments) == {}
+    results = upgraded.folder / "results" / name
+    assert corrected_up_to(results) == __version__
+    added = add_file(upgraded.folder, name)
+    upgraded.run(*arguments)
+    assert added in (results / "pretraining.csv").read_text() + (results / "manifest.csv").read_text()
+    assert upgraded.plan(*arguments) == {}
+
+
+def add_file(folder: Path, dataset: str) -> str:
+    """Add a near copy of a data set's first file, with its partners and its rows; return its name."""
+    settings = next(file for file in (folder / f"{dataset}.yaml", folder / "config.yaml") if file.exists())
+    section = yaml.safe_load(settings.read_text())["datasets"][dataset]
+    videos = folder / section["videos"]
+    first = min(file for file in videos.rglob("*.*")).relative_to(videos).with_suffix("")
+    added = first.with_name(f"{first.name}x")
+    partners = [folder / view["files"] for view in section.get("observed", {}).values() if view.get("files")]
+    for file in (file for place in (videos, *partners) for file in place.glob(f"{first}.*")):
+        content = file.read_bytes()
+        # An exact copy would get its original's frames. A video gains an empty box, and a table loses a row.
+        content = (
+            content + b"\0\0\0\x08free" if file.suffix == ".mp4" else content.rstrip().rpartition(b"\n")[0]
+        )
+        file.with_stem(added.name).write_bytes(content)
+    if "table" in section and not section.get("follow_folders"):
+        table = folder / section["table"]
+        rows = [row for row in table.read_text().splitlines() if row.startswith(f"{first}.")]
+        table.write_text(
+            table.read_text() + "".join(f"{added}{row.removeprefix(str(first))}\n" for row in rows)
+        )
+    return added.name
+
+
+def test_a_corrected_result_stays_until_its_successor_is_complete(project: Callable[[str], Project]) -> None:
+    finished = project("0.15.0")
+    model = finished.folder / "results/clips/model/classifier.npz"
+    former = model.read_bytes()
+    reason = "model of clips: its classifier neglected rare classes"
+    assert reason in finished.run("clips/", "--until", "audit")
+    assert model.read_bytes() == former
+    assert reason in finished.run("clips/", "--dry-run")
+    finished.run("clips/", "--touch")
+    assert finished.plan("clips/") == {}
+    assert model.read_bytes() == former
+
+
+def test_new_defaults_are_stored_by_a_run_and_not_by_a_dry_run(project: Callable[[str], Project]) -> None:
+    finished = project("0.16.0")
+    defaults = finished.folder / "results/clips/defaults.yaml"
+    before = defaults.read_bytes()
+    assert "extraction.cut_borders: False (now True)" in finished.run("clips/", "--dry-run")
+    assert "extract" in finished.plan("clips/", "--new-defaults")
+    assert defaults.read_bytes() == before
+    finished.run("clips/", "--new-defaults", "--until", "index")
+    assert "extract" in finished.plan("clips/")
+
+
+#: The releases whose first project keeps all its shards.
+WITH_SOUND_SHARDS = [release for release in RELEASES if release != "0.4.0"]
+
+
+@pytest.mark.parametrize("release", oldest_and_newest(WITH_SOUND_SHARDS))
 def test_a_new_video_is_extracted_like_its_neighbours(
     project: Callable[[str], Project], release: str
 ) -> None:
@@ -184,7 +267,7 @@ def test_a_new_video_is_extracted_like_its_neighbours(
     with (grown.folder / grown.videos / f"{added}.mp4").open("ab") as file:
         file.write(b"\0\0\0\x08free")  # an empty box: an exact copy would get its original's frames
     results = grown.folder / "results" / grown.name
-    fewer_views = {later: ["rgb", "flow"] for later in RELEASES[RELEASES.index("0.15.0") :]}
+    fewer_views = {later: ["rgb", "flow"] for later in ("0.15.0", "0.16.0", "0.17.0", "0.18.0")}
     fewer_views["0.1.0"] = ["rgb", "pose"]
     views = fewer_views.get(release, ["rgb", "flow", "mask", "pose"])
     shards = {view: sorted((results / "shards" / view).glob("*.h5")) for view in views}
@@ -200,7 +283,7 @@ def test_a_new_video_is_extracted_like_its_neighbours(
     assert grown.plan(target) == {}
 
 
-@pytest.mark.parametrize("release", oldest_and_newest(RELEASES))
+@pytest.mark.parametrize("release", oldest_and_newest(WITH_SOUND_SHARDS))
 def test_a_new_test_video_trains_nothing(project: Callable[[str], Project], release: str) -> None:
     grown = project(release)
     grown.add_video("test")
@@ -216,7 +299,7 @@ def test_a_classifier_that_one_job_trained_and_tested_is_only_tested_again(
     finished = project("0.14.0")
     if is_copied:
         make_all_files_new(finished.folder)
-    assert "Nothing to be done" in finished.run("eval_clips")
+    finished.run("eval_clips", "--touch")  # accepts its unbalanced classes
     assert finished.plan("eval_clips") == {}
     short = finished.folder / "short.yaml"
     settings = short.read_text()
@@ -225,21 +308,6 @@ def test_a_classifier_that_one_job_trained_and_tested_is_only_tested_again(
     assert (planned["evaluate_finetuned"], planned.get("finetune")) == (1, None)
     short.write_text(settings.replace("{epochs: 3}", "{epochs: 4}"))
     assert finished.plan("eval_clips")["finetune"] == 1
-
-
-@pytest.mark.thorough
-@pytest.mark.parametrize("release", RELEASES)
-def test_the_manual_s_step_for_older_results_extracts_and_trains_nothing(
-    project: Callable[[str], Project], release: str
-) -> None:
-    finished = project(release)
-    target = f"eval_{finished.name}"
-    step = ["--forcerun", "ensemble", "audit", "summary", "model"]
-    planned = finished.plan(target, *step)
-    assert "summary" in planned
-    assert not [rule for rule in planned if rule.startswith(("extract", "pretrain", "teach", "finetune"))]
-    finished.run(target, *step)
-    assert finished.plan(target) == {}
 
 
 def test_a_followed_table_remembers_the_row_of_a_clip_that_has_left(
@@ -251,19 +319,6 @@ def test_a_followed_table_remembers_the_row_of_a_clip_that_has_left(
     shutil.move(finished.folder / "aside/4.mp4", finished.folder / "clips/wave/back.mp4")
     finished.run("clips/", "--until", "index")
     assert set(table.read_text().splitlines()) == {*before, "wave/back.mp4,wave,train,wave/4,seen"}
-
-
-def test_a_project_of_cocon_run_gains_a_model_and_nothing_else(project: Callable[[str], Project]) -> None:
-    finished = project("0.4.0")
-    assert finished.plan("clips/", "export_clips") == {"model": 1, "model_clips": 1}
-    assert "cocon predict NEW_VIDEOS --model results/clips/model" in finished.run("clips/")
-    assert finished.plan("clips/") == {}
-    table = finished.folder / finished.table
-    rows = table.read_text()
-    for role, trainings in (("test", 0), ("train", 1)):
-        table.write_text(rows)
-        finished.add_video(role)
-        assert finished.plan("clips/").get("pretrain_stage2", 0) == trainings
 
 
 def test_a_copy_stays_finished_and_its_videos_keep_their_times(project: Callable[[str], Project]) -> None:
@@ -311,7 +366,7 @@ def test_a_refused_run_leaves_an_early_project_as_it_is(project: Callable[[str],
 
 
 def test_the_videos_are_unpacked_again_or_stay_behind(project: Callable[[str], Project]) -> None:
-    finished = project("0.15.0")
+    finished = project("0.16.0")
     make_all_files_new(finished.folder / "clips")
     assert finished.plan("clips/") == {}
     shutil.rmtree(finished.folder / "clips")
