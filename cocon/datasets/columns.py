@@ -8,7 +8,7 @@ from pathlib import Path
 from cocon.config.schema import Columns
 from cocon.errors import DatasetError
 from cocon.files import from_spreadsheet_cell
-from cocon.files.addresses import without_credentials
+from cocon.files.addresses import SCHEME, without_secrets
 from cocon.text.headers import Names
 from cocon.text.tables import Table, cell_text
 from cocon.text.words import look_alike
@@ -131,8 +131,9 @@ def rows_of(table: Table, *, literal: bool) -> list[Row]:
         row = dict(zip(table.columns, texts, strict=True))
         if not literal and not EMPTY.isdisjoint(texts):
             _clear_placeholders(row, table)
-        if "video" in row:  # an address counts as a missing file, whose name many outputs repeat
-            row["video"] = without_credentials(row["video"])
+        # An address counts as a missing file, whose name many outputs repeat. Its line keeps it apart.
+        if SCHEME.match(name := row.get("video", "")) and (hidden := without_secrets(name)) != name:
+            row["video"] = f"{hidden}#{line}"
         rows.append((table.place_of(line), row))
     return rows
 

@@ -8,7 +8,7 @@ from pathlib import Path, PurePath
 
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import absent_below, is_absent
-from cocon.files.addresses import SCHEME, without_secrets
+from cocon.files.addresses import SCHEME, Address, without_secrets
 from cocon.files.file_managers import is_hidden
 
 #: The usual suffixes of videos, in lower case.
@@ -126,7 +126,7 @@ def refuse_url(name: str, where: str = "") -> None:
         hint = "download the video, and name its file"
         if is_stream(name):
             hint += "; a live stream is labelled by `cocon predict ADDRESS`, or by a model's watch()"
-        elif _DOWNLOAD.fullmatch(name):
+        elif _DOWNLOAD.fullmatch(Address(name).with_secrets):
             hint += "; to watch an endless stream with such a name, end its address with ?"
         raise DatasetError(f"{where}{without_secrets(name)} is a URL, not a file", hint)
 
@@ -143,7 +143,8 @@ def refuse_incomplete_address(name: str) -> None:
 
 def is_stream(name: str) -> bool:
     """Return whether a name may be the address of a live stream."""
-    return bool(_STREAM.match(name)) and not _DOWNLOAD.fullmatch(name) and not os.path.exists(name)
+    is_download = _DOWNLOAD.fullmatch(Address(name).with_secrets)
+    return bool(_STREAM.match(name)) and not is_download and not os.path.exists(name)
 
 
 def is_camera(name: str) -> bool:

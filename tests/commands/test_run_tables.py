@@ -129,7 +129,7 @@ def test_an_address_in_a_list_is_a_missing_file_without_its_password() -> None:
     assert "secret" not in joined.read_text()
     settings = FolderDataset(kind="folder", recipe="small", shards=1, videos="videos", table=Path("own.csv"))
     settings.table.write_text("video,label,split\nrtsp://admin:secret@camera/live,0,train\n")
-    assert [video.id for video in list_videos(settings)] == ["rtsp:/***@camera/live"]
+    assert [video.id for video in list_videos(settings)] == ["rtsp:/***@camera/***2476#2"]
 
 
 def test_a_clip_in_two_lists_is_named_until_one_row_is_left() -> None:

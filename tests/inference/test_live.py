@@ -64,7 +64,7 @@ def test_the_table_is_whole_after_a_kill_and_a_second_start(
     assert f" s: {CLASSES[0]} " in first_answer(signal.SIGKILL, -9, "--top-k", "3", "--fast")
     assert " s: none of the classes " in first_answer(signal.SIGTERM, 143, "--threshold", "1")
     rows = list(csv.DictReader(table.read_text("utf-8-sig").splitlines()))
-    assert {row["video"] for row in rows} == {f"http://***@127.0.0.1:{camera.server_port}/video?***"}
+    assert {row["video"] for row in rows} == {f"http://***@127.0.0.1:{camera.server_port}/***0cab?***"}
     assert {row["label"] for row in rows[:3]} == {CLASSES[0], "'=green", CLASSES[2]}
     assert sum(float(row["score"]) for row in rows[:3]) == pytest.approx(1, abs=1e-3)
     assert rows[-1]["label"] == "none of the classes"
@@ -197,6 +197,6 @@ def test_refusals_neither_connect_nor_show_the_password(
 
 
 def test_predict_in_python_refuses_an_address(loaded: cocon.VideoClassifier, camera: Camera) -> None:
-    with pytest.raises(DatasetError, match=r"\*\*\*@127.0.0.1:\d+/video\?\*\*\* is a URL"):
+    with pytest.raises(DatasetError, match=r"\*\*\*@127.0.0.1:\d+/\*\*\*\w{4}\?\*\*\* is a URL"):
         loaded.predict(camera.address)
     assert not camera.connections

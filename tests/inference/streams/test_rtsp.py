@@ -57,7 +57,7 @@ def test_a_restarted_server_is_joined_again(codec: str, caplog: pytest.LogCaptur
     assert red.end - red.start == pytest.approx(11 / 12, abs=0.02), "the times are those of the stamps"
     assert {frame[0, 0].argmax() for frame in blue.frames} == {2}
     assert blue.start > red.end
-    assert f"rtsp://***@127.0.0.1:{port}/live is lost" in caplog.text
+    assert f"rtsp://***@127.0.0.1:{port}/***2476 is lost" in caplog.text
     assert SECRET not in caplog.text
 
 

@@ -186,7 +186,7 @@ def test_a_lost_camera_is_reported_and_joined_again(
         assert camera.has_lost_client.wait(60)
     assert {frame[0, 0].argmax() for frame in blue.frames} == {2}
     assert blue.start > red.end
-    assert "/video?*** is lost at" in caplog.text
+    assert "/***0cab?*** is lost at" in caplog.text
     assert "after a gap of" in caplog.text
 
 
