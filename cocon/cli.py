@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from cocon import system
 from cocon.commands.arguments import with_joined_model_names
 from cocon.commands.plugin_option import add_plugin_option, load_for_command, without_plugin_option
+from cocon.commands.single_stage import keeping_users_files
 from cocon.errors import CoConError
 from cocon.files.addresses import Address, without_secrets
 from cocon.machine.exit_status import EXIT_STATUS, run
@@ -104,7 +105,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
         with of_command(args, f"cocon {__version__}", arguments):
             warn_of_replaced(uses_of_options(parser, arguments))
             try:
-                args.run(args)
+                with keeping_users_files(parser, args):
+                    args.run(args)
             except CoConError as error:
                 # The hint names an option that this command lacks, so say where to set it.
                 if "--column" in error.hint and not hasattr(args, "column"):

@@ -52,7 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--output", type=output_file, required=True, help="the .h5 file of features")
     add(
         "--reuse",
-        type=Path,
+        type=output_file,
         metavar="FILE",
         help="feature cache: stores new features and reuses existing ones",
     )

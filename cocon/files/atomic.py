@@ -6,7 +6,8 @@ import logging
 import os
 import re
 import stat
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from contextvars import ContextVar
 from pathlib import Path
 from typing import TextIO
 
@@ -31,6 +32,10 @@ _FILE_TYPES = {
     stat.S_IFSOCK: "a socket",
     stat.S_IFLNK: "a link that leads to itself",
 }
+#: Is entered with a file's final name while the file gets it, see :func:`cocon.files.written.replacing_in`.
+GUARD: ContextVar[Callable[[Path], contextlib.AbstractContextManager[object]]] = ContextVar(
+    "guard", default=contextlib.nullcontext
+)
 
 
 @contextlib.contextmanager
@@ -60,7 +65,8 @@ def atomic_path(path: Path) -> Iterator[Path]:
                 with ignore_unsupported():
                     temporary.chmod(mode)
             sync_file(temporary)
-        temporary.replace(final)
+        with GUARD.get()(final):
+            temporary.replace(final)
         sync_folder(final.parent)
         log.debug("wrote %s", path)
     finally:

@@ -7,12 +7,13 @@ import contextlib
 import logging
 import os
 import shutil
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from itertools import count
 from pathlib import Path
 
 from cocon.errors import OutputError
 from cocon.files import atomic_path, fingerprint, sha256_of
+from cocon.files.atomic import GUARD
 
 log = logging.getLogger(__name__)
 
@@ -50,6 +51,28 @@ def replacing(path: Path) -> Iterator[None]:
         record.write(f"{sha256_of(path)} {fingerprint(path.name)}\n")
 
 
+@contextlib.contextmanager
+def replacing_in(folders: Iterable[Path]) -> Iterator[None]:
+    """Apply :func:`replacing` to each visible file that the block writes directly into these folders."""
+    guarded = {Path(os.path.realpath(folder)) for folder in folders}
+
+    def guard(path: Path) -> contextlib.AbstractContextManager[None]:
+        is_guarded = path.parent in guarded and not path.name.startswith(".")
+        return replacing(path) if is_guarded else contextlib.nullcontext()
+
+    with _guarded_by(guard):
+        yield
+
+
+@contextlib.contextmanager
+def _guarded_by(guard: Callable[[Path], contextlib.AbstractContextManager[object]]) -> Iterator[None]:
+    token = GUARD.set(guard)
+    try:
+        yield
+    finally:
+        GUARD.reset(token)
+
+
 def set_aside(path: Path, beside: Path | None = None) -> None:
     """Rename somebody's file, whose name we need, to ``a.old.csv``; or to such a name ``beside`` another."""
     taken = beside or path
@@ -78,6 +101,6 @@ def old_name(path: Path) -> Path:
 def _copied(path: Path) -> Path:
     """Copy a file to its :func:`old_name`, and return that."""
     copy = old_name(path)
-    with atomic_path(copy) as temporary:
+    with _guarded_by(contextlib.nullcontext), atomic_path(copy) as temporary:  # the copy is not ours
         shutil.copyfile(path, temporary)
     return copy

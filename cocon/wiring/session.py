@@ -19,6 +19,7 @@ from typing import Any
 
 from snakemake.logging import logger
 
+from cocon.commands.single_stage import IN_WORKFLOW
 from cocon.config.sweeps import add_variants
 from cocon.errors import OutputError
 from cocon.files import check_folder
@@ -81,6 +82,7 @@ class Session:
         self.storage = storage
         self.own_name = cache(partial(rule_names.own_name, rules))
         put_commands_on_path()
+        os.environ[IN_WORKFLOW] = "1"
         PlainErrors(lambda: [rule.name for rule in workflow.rules]).install()
         if workflow.is_main_process:
             check_folder(Path(".snakemake/iocache"))  # in another user's folder, Snakemake gives a traceback

@@ -196,7 +196,7 @@ def test_the_command_writes_what_is_asked_for(
     assert page.texts(".row")[-1] == "random"
     assert page.texts("summary")[-2].startswith("Recipe small 2 settings")
     assert str(output) in capsys.readouterr().err
-    assert list(output.parent.iterdir()) == [output]
+    assert list(output.parent.glob("[!.]*")) == [output]
     assert main(["report", "--results", str(tmp_path / "none")]) == 2
     assert "no folder" in capsys.readouterr().err
 
