@@ -5,12 +5,12 @@ A shard that is deleted, or lies in a bucket, is judged by its record alone: it 
 
 import functools
 from collections import deque
-from collections.abc import Mapping
-from itertools import pairwise
+from collections.abc import Collection, Mapping
+from itertools import islice, pairwise
 from pathlib import Path
 from typing import Any
 
-from cocon.datasets.manifest import read_manifest
+from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import CoConError, ShardError
 from cocon.files.hub import find_weights, model_files
 from cocon.migrations.correction import Correction, StoredResult
@@ -19,6 +19,7 @@ from cocon.registry.published_models import PINNED, is_of_student
 from cocon.registry.views import PHOTOGRAPH, view_named
 from cocon.shards.format import VideoInfo
 from cocon.shards.reader import Shard
+from cocon.video.reading import Reading
 
 #: A subject was taken for a clock after three ticks, which last at least so many seconds.
 _THREE_TICKS = 1.7
@@ -37,6 +38,10 @@ def _opened(path: Path) -> Shard | None:
         return Shard(path)
     except ShardError:
         return None
+
+
+def _manifest(result: StoredResult) -> Path:
+    return (result.config.results / result.dataset / "manifest.csv").absolute()
 
 
 def _recorded(result: StoredResult) -> dict[str, Any]:
@@ -108,29 +113,55 @@ def _lacks_own_processor(result: StoredResult) -> bool:
     return parameters["model"] not in PINNED and not parameters.get("own_processor")
 
 
-def _may_have_frozen_a_subject(result: StoredResult) -> bool:
+def _has_frozen_a_subject(result: StoredResult) -> bool:
     view = _view(result)
     if not (view and result.began_before("0.8.0") and _recorded(result).get("skip_unchanged")):
         return False
     # A frame that counted as unchanged was replaced in all views, so all are judged alike: by their pictures.
     shards = result.path.parent.parent
     pictures = shards / (view if view_named(view).origin else PHOTOGRAPH) / result.path.name
+    return _has_frozen_frames(pictures.absolute(), _manifest(result))
+
+
+@functools.cache  # every view asks
+def _has_frozen_frames(pictures: Path, manifest: Path) -> bool:
+    """Return whether a shard repeats a frame that shows something new, or whether that cannot be told."""
     try:
         shard = Shard(pictures)
-        return any(_comes_to_a_halt(shard, row) for row in shard.videos.values() if row.usable)
-    except ShardError:
+        videos = {} if view_named(shard.view).origin else {row.id: row for row in read_manifest(manifest)}
+        for row in shard.videos.values():
+            repeats = _late_repeats(shard, row.id) if row.usable else set()
+            if repeats and (
+                row.id not in videos or _shows_changes(videos[row.id], shard.parameters, repeats)
+            ):
+                return True
+    except CoConError:
         return True
+    return False
 
 
-def _comes_to_a_halt(shard: Shard, row: VideoInfo) -> bool:
-    """Return whether a video's frames begin to repeat exactly, after they have changed for long enough."""
-    times = shard.times(row.id)
-    frames: deque[bytes] = deque(maxlen=3)
-    for number, frame in enumerate(shard.stored(row.id, range(row.frames))):
-        frames.append(frame)
-        is_late = times[number] - times[0] >= _THREE_TICKS
-        if is_late and len(frames) == 3 and frames[0] != frames[1] == frames[2]:
-            return True
+def _late_repeats(shard: Shard, video_id: str) -> set[int]:
+    """Return the numbers of the frames that equal the one before, once a clock can have been found."""
+    times = shard.times(video_id)
+    frames = shard.stored(video_id, range(shard.videos[video_id].frames))
+    repeats = (number for number, (before, frame) in enumerate(pairwise(frames), 1) if frame == before)
+    return {number for number in repeats if times[number] - times[0] >= _THREE_TICKS}
+
+
+def _shows_changes(video: Video, parameters: Mapping[str, Any], numbers: Collection[int]) -> bool:
+    """Decode a video as for a shard with these parameters, and return whether one of some frames is new."""
+    from cocon.video import open_video  # most upgrades need no decoder
+    from cocon.video.decoder import EARLY_SIDE
+    from cocon.video.unchanged import Changes
+
+    options = {key: bool(parameters.get(key)) for key in ("as_displayed", "fill_gaps")}
+    side = EARLY_SIDE if parameters.get("scale_early") else 0
+    changes = Changes()
+    with Reading.of(parameters).applied(), open_video(video.path, video.span, **options) as reader:
+        instants = islice(reader.instants(parameters.get("fps", 0), short_side=side), max(numbers) + 1)
+        for number, instant in enumerate(instants):
+            if changes.changed(instant.frame, instant.time) and number in numbers:
+                return True
     return False
 
 
@@ -164,7 +195,7 @@ def _calls_intact_video_damaged(result: StoredResult) -> bool:
     if not damaged:
         return False
     try:
-        videos = read_manifest(result.config.results / result.dataset / "manifest.csv")
+        videos = read_manifest(_manifest(result))
     except CoConError:
         return True
     return any(_is_intact(video.path.absolute()) for video in videos if video.id in damaged)
@@ -202,8 +233,8 @@ CORRECTIONS: tuple[Correction, ...] = (
     ),
     Correction(
         "0.20.0",
-        "skip_unchanged could take a small subject for a clock, and drop its motion",
-        _may_have_frozen_a_subject,
+        "skip_unchanged has dropped the motion of a small subject, as if that were a clock",
+        _has_frozen_a_subject,
     ),
     Correction(
         "0.20.0",

@@ -112,19 +112,21 @@ def test_videomae_is_told_by_its_files(tmp_path: Path, kind: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("content", "release", "is_touched"),
-    [
-        ([*range(12), 11, 11], "0.7.0", True),
-        ([*range(12), 11, 11], "0.8.0", False),
-        (list(range(14)), "0.7.0", False),
-        ([0, 1, *[2] * 12], "0.7.0", False),
-    ],
+    ("last_change", "stored_until", "release", "is_touched"),
+    [(13, 11, "0.7.0", True), (13, 11, "0.8.0", False), (11, 11, "0.7.0", False), (13, 13, "0.7.0", False)],
 )
-def test_a_subject_that_may_have_been_taken_for_a_clock(
-    content: list[int], release: str, is_touched: bool
+def test_a_subject_that_was_taken_for_a_clock(
+    last_change: int, stored_until: int, release: str, is_touched: bool
 ) -> None:
-    store("rgb", {"skip_unchanged": True}, {"content": content})
+    """The subject moves up to one frame, and the shard repeats its pictures from another one on."""
+    frames = np.full((14, 48, 64, 3), 60, np.uint8)
+    for number, frame in enumerate(frames):
+        left = 4 * min(number, last_change)
+        frame[20:28, left : left + 8] = 240
+    write_losslessly(Path("animal.mov"), frames, 5)
+    store("rgb", {"skip_unchanged": True}, {"content": np.arange(14).clip(max=stored_until)})
     store("mask", {"skip_unchanged": True}, {"content": [0] * 14})
+    Path("results/clips/manifest.csv").write_text(f"id,path\n0,{Path('animal.mov').absolute()}\n")
     for view in ("rgb", "mask"):
         assert ("clock" in reasons(view, release, skip_unchanged=True)) == is_touched
         assert not reasons(view, release, skip_unchanged=False)
