@@ -129,7 +129,7 @@ PROJECTS = [
     ("0.6.0", "flat/ --table labels.csv --published-models none", "audit"),
     ("0.6.0", "rec/ --table events.csv --published-models none", CLASSIFIER),
     ("0.7.0", CLIPS, CLASSIFIER),
-    ("0.7.0", RECORDINGS, "extract pretrain_stage2 events segmentation"),  # skip_unchanged
+    ("0.7.0", RECORDINGS, ""),
     ("0.8.0", CLIPS, CLASSIFIER),
     ("0.8.0", RECORDINGS, ""),
     ("0.9.0", CLIPS, CLASSIFIER),
