@@ -33,8 +33,8 @@ from cocon.datasets.inputs import videos_from
 from cocon.errors import DatasetError
 from cocon.features.clips.table import Features
 from cocon.files.checked import read_npz
-from cocon.inference.labeller import concatenated
 from cocon.inference.saved_model.load import Model
+from cocon.inference.views.chunked_windows import concatenated
 from cocon.text.terminal import aligned
 
 UNADAPTED = "accuracy without adapting"

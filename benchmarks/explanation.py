@@ -27,9 +27,10 @@ from cocon.features.clips.table import Features
 from cocon.inference.explanation.explain import explain, predict_copies
 from cocon.inference.explanation.occlusion import GRID, Occluder
 from cocon.inference.in_memory import write_losslessly
-from cocon.inference.labeller import Labeller, concatenated
+from cocon.inference.labeller import Labeller
 from cocon.inference.predictor import Predictor
 from cocon.inference.saved_model.load import Model
+from cocon.inference.views.chunked_windows import concatenated
 from cocon.inference.views.extraction import Machine
 
 _RANDOM_FIFTHS = 3

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import TextIO
 
 from cocon.errors import CoConError, OutputError
+from cocon.files.hashes import fingerprint
 from cocon.system import ignore_unsupported, is_held_open, sync_file, sync_folder
 
 log = logging.getLogger(__name__)
@@ -54,7 +55,7 @@ def atomic_path(path: Path) -> Iterator[Path]:
     final = Path(os.path.realpath(path))
     final.parent.mkdir(parents=True, exist_ok=True)
     # The suffix stays last: some libraries choose the format, or add a suffix, by it.
-    temporary = final.with_name(f".{final.stem}.{os.getpid()}.tmp{final.suffix}")
+    temporary = hidden_beside(final.with_suffix(""), f".{os.getpid()}.tmp{final.suffix}")
     try:
         with full_disk_named(path, temporary):
             temporary.unlink(missing_ok=True)
@@ -71,6 +72,14 @@ def atomic_path(path: Path) -> Iterator[Path]:
         log.debug("wrote %s", path)
     finally:
         temporary.unlink(missing_ok=True)
+
+
+def hidden_beside(path: Path, suffix: str) -> Path:
+    """Return the path ``.<name><suffix>``. If that is too long to be written, a hash replaces much of it."""
+    name = path.name
+    if len(os.fsencode(f".{name}{suffix}")) > _LONGEST_NAME:
+        name = min(name, f"{name[:30]}-{fingerprint(name)}", key=len)
+    return path.with_name(f".{name}{suffix}")
 
 
 @contextlib.contextmanager

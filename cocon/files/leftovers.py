@@ -1,20 +1,46 @@
 """Clears away the temporary files and folders of processes that were killed while they wrote.
 
 They lie beside their final places, and are called ``.NAME.PROCESS.tmp``; a file also has its suffix.
+Scratch folders lie in ``$TMPDIR``, and are called ``cocon-PURPOSE-MACHINE-PROCESS-RANDOM``.
 """
 
 import contextlib
 import os
+import platform
 import re
 import shutil
+import tempfile
 from pathlib import Path
 
 from cocon import system
 from cocon.files import ownership
+from cocon.files.hashes import fingerprint
 
 #: The suffix of a folder that has given up its name, which its successor is about to take.
 REPLACED = ".old"
 _LEFTOVER = re.compile(r"\.(?P<name>.+)\.(?P<process>\d{1,9})(?:\.tmp(?:\.[^.]+)?|\.old)")
+_SCRATCH = re.compile(r"cocon-[a-z]+-(?P<machine>[0-9a-f]{8})-(?P<process>\d{1,9})-\w+")
+
+
+def scratch_prefix(purpose: str) -> str:
+    """Return the prefix of a temporary folder that :func:`clear_scratch` removes after a kill."""
+    return f"cocon-{purpose}-{_machine()}-{os.getpid()}-"
+
+
+def clear_scratch() -> None:
+    """Remove the scratch folders of ended processes. Other machines may share ``$TMPDIR``, so theirs stay."""
+    for path in Path(tempfile.gettempdir()).glob("cocon-*"):
+        match = _SCRATCH.fullmatch(path.name)
+        if match and match["machine"] == _machine() and not system.is_running(int(match["process"])):
+            shutil.rmtree(path, ignore_errors=True)
+
+
+def _machine() -> str:
+    """Identify the processes that this one can see: those of its host or, on Linux, of its container."""
+    namespace = ""
+    with contextlib.suppress(OSError):
+        namespace = os.readlink("/proc/self/ns/pid")
+    return fingerprint([platform.node(), namespace])[:8]
 
 
 def clear_below(folder: Path) -> None:

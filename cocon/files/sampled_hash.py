@@ -42,13 +42,25 @@ def whole_hash(files: Iterable[Path]) -> str:
     """Hash all bytes of some files. What cannot be read is left out."""
     digest = xxhash.xxh3_64()
     with suppress(CoConError, OSError):
-        for file in files:
-            if not file.stat().st_size:  # it may be a pipe, which would block
-                continue
+        for block in _all_blocks(files):
+            digest.update(block)
+    return digest.hexdigest()
+
+
+def hash_of_files(files: Iterable[Path]) -> str:
+    """Return the :func:`whole_hash` of some files, but raise OSError unless all of them can be read."""
+    digest = xxhash.xxh3_64()
+    for block in _all_blocks(files):
+        digest.update(block)
+    return digest.hexdigest()
+
+
+def _all_blocks(files: Iterable[Path]) -> Iterator[bytes]:
+    for file in files:
+        if file.stat().st_size:  # otherwise it may be a pipe, which would block
             with file.open("rb") as handle:
                 while block := handle.read(_BLOCKS * _BLOCK_BYTES):
-                    digest.update(block)
-    return digest.hexdigest()
+                    yield block
 
 
 def _files_by_part(path: Path) -> Iterator[list[Path]]:

@@ -1,9 +1,10 @@
 """Computes embeddings of videos with a saved model, an exported encoder, or pretrained models alone."""
 
 import logging
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import islice
 from operator import attrgetter
 from typing import Any
 
@@ -15,13 +16,18 @@ from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError
 from cocon.export.embeddings import Embeddings, VideoStatus
 from cocon.inference.observed import own_files, with_files_to_embed
+from cocon.inference.readings import MAIN_CAMERA
 from cocon.inference.saved_model.load import Model
+from cocon.inference.views.chunked_windows import as_chunk, chunks_if_long, joined_chunks
 from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import AT_ONCE, FeatureExtractor
+from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, resumed_chunks
 from cocon.inference.views.published import describe_models, published_features
 from cocon.inference.views.windows import Windows
+from cocon.registry.views import by_origin
 from cocon.text.terminal import printable
 from cocon.training.class_similarity import unit_rows
+from cocon.video.reading import Reading
 
 log = logging.getLogger(__name__)
 
@@ -77,13 +83,43 @@ class EmbeddingSpace:
             CoConError: the extraction failed as a whole.
         """
         with own_files(videos):
-            embeddings = self.gather(
-                self.features.of_videos(videos, self.widths, at_once=at_once), per_window
-            )
+            embeddings = self.gather(self.windows_of(videos, at_once), per_window)
         for video in dict.fromkeys(embeddings.ids):
             if reason := embeddings.videos[video].reason:
                 log.warning("%s", printable(f"{video}: {reason}"))
         return embeddings
+
+    def windows_of(
+        self, videos: Sequence[Video], at_once: int, kept: KeptChunks | None = None
+    ) -> Iterator[Windows]:
+        """Yield the windows of each video. As in a timeline, none crosses between the chunks of a long one.
+
+        Args:
+            videos: the videos, with distinct ids.
+            at_once: the number of videos that are extracted together.
+            kept: holds the finished chunks, so that a stopped command resumes.
+        """
+
+        def compute(chunks: Sequence[Video], at_once: int) -> Iterator[EncodedChunk]:
+            return map(as_chunk, self.features.of_videos(chunks, self.widths, at_once=at_once))
+
+        chunks_by_video = list(map(self._chunks_of, videos))
+        if all(len(chunks) == 1 for chunks in chunks_by_video):
+            yield from self.features.of_videos(videos, self.widths, at_once=at_once)
+            return
+        encoded = resumed_chunks(chunks_by_video, compute, kept, at_once)
+        for video, chunks in zip(videos, chunks_by_video, strict=True):
+            yield joined_chunks(video.id, chunks, islice(encoded, len(chunks)))
+
+    def _chunks_of(self, video: Video) -> list[Video]:
+        # Tracks alone are quick to encode, and the files of a paired clip may be stretched to all of it.
+        is_paired_clip = len(video.files) > 1 and video.stretch != "never"
+        views = by_origin(self.features.extraction).get(MAIN_CAMERA)
+        if self.reads_signals or is_paired_clip or not views:
+            return [video]
+        as_trained = Reading.of(self.features.extraction[views[0]])
+        with video.readings.get(MAIN_CAMERA, as_trained).applied():  # it gives a folder of frames its length
+            return chunks_if_long(video)
 
     def gather(self, videos: Iterable[Windows], per_window: bool) -> Embeddings:
         """Collect the embeddings of videos whose features are already computed."""

@@ -34,6 +34,7 @@ from cocon.inference.views.extraction import Machine
 from cocon.inference.views.features import FeatureExtractor, borrowed_torch
 from cocon.inference.views.observed import ObservedModel
 from cocon.inference.views.windows import Windows
+from cocon.migrations.corrections import corrected_answers
 from cocon.models.network import build_network
 from cocon.models.tcn import Tcn
 from cocon.registry.views import by_origin, shards_of, view_named
@@ -218,6 +219,7 @@ def space_of_encoder(
     chosen = [view for view in encoder.views if view in views]
     features = _ExportedFeatures(encoder, machine, batch_size)
     model = _AsModel(encoder.config, features.observed)
+    features.corrections = corrected_answers(model.config.model_dump(mode="json", by_alias=True))
     has_further_files = given or any(by_origin(chosen))
     return EmbeddingSpace(
         features,

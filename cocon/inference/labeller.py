@@ -15,11 +15,17 @@ from cocon.classifiers.clips.multi_label import MultiLabelClassifier
 from cocon.classifiers.clips.novelty import Novelty
 from cocon.config.schema import Clip
 from cocon.data.windows import stride_of
-from cocon.datasets.chunks import chunks_of, extent_of
-from cocon.datasets.manifest import OK, SKIPPED, Video
+from cocon.datasets.manifest import Video
 from cocon.errors import ConfigError
 from cocon.inference.outputs.result import UNFAMILIAR
 from cocon.inference.timeline import MultiLabelScores, WindowScores
+from cocon.inference.views.chunked_windows import (
+    as_chunk,
+    as_windows,
+    chunks_if_long,
+    concatenated,
+    joined_chunks,
+)
 from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, reasons_of, resumed_chunks
 from cocon.inference.views.windows import Windows
@@ -31,8 +37,6 @@ _FEWEST_FRAMES = 6
 _CONTEXT = 1.5
 #: This many windows are classified in one call.
 _AT_ONCE = 256
-#: A video of up to this many chunks, about five minutes, is extracted as a whole.
-_MOST_WHOLE = 6
 #: Fewer seconds between two chunks are only the time until the next frame, and not a gap in the recording.
 _SEAM = 1.0
 
@@ -93,15 +97,7 @@ class Labeller:
         """Yield what :meth:`predict` does, for videos that are given as their consecutive chunks."""
         encoded = resumed_chunks(chunks_by_video, partial(self._encoded, self.features.clip), self.kept)
         for chunks in chunks_by_video:
-            reasons: list[str] = []
-            usable = list(self._usable(islice(encoded, len(chunks)), reasons))
-            video = Windows(chunks[0].id, SKIPPED, reasons_of(chunks, reasons))
-            if usable:
-                frames_F2 = np.concatenate([chunk.frames for chunk in usable])
-                times_W2 = np.concatenate([chunk.times for chunk in usable])
-                features = concatenated(*(chunk.features for chunk in usable))
-                video = Windows(video.id, OK, video.reason, frames_F2, times_W2, features)
-            yield self._classified(video)
+            yield self._classified(joined_chunks(chunks[0].id, chunks, islice(encoded, len(chunks))))
 
     def _classified(self, video: Windows) -> tuple[Windows, np.ndarray]:
         if not video.usable:
@@ -117,11 +113,7 @@ class Labeller:
 
         A long video is processed in chunks, and no window crosses from one chunk into the next.
         """
-        chunks_by_video = []
-        for video in videos:
-            video = replace(video, stretch="never")
-            chunks = chunks_of(video, extent_of(video.path))
-            chunks_by_video.append(chunks if len(chunks) > _MOST_WHOLE else [video])
+        chunks_by_video = [chunks_if_long(replace(video, stretch="never")) for video in videos]
         yield from self.score_chunks(chunks_by_video)
 
     def score_chunks(
@@ -138,24 +130,18 @@ class Labeller:
 
     def _usable(self, chunks: Iterable[EncodedChunk], reasons: list[str]) -> Iterator[Windows]:
         """Yield the chunks that have windows, and append what is wrong with each chunk to ``reasons``."""
-        for arrays, reason in chunks:
-            reasons.append(reason)
-            if arrays:
-                features = {
-                    view: arrays[f"features.{view}"] for view in self.views if f"features.{view}" in arrays
-                }
-                yield Windows("", OK, "", arrays["frames"], arrays["times"], features)
+        for windows in map(as_windows, chunks):
+            reasons.append(windows.reason)
+            if windows.usable:
+                yield windows
 
     def _encoded(self, clip: Clip, chunks: Sequence[Video], at_once: int) -> Iterator[EncodedChunk]:
         """Yield the features and times of each chunk's windows, extracting ``at_once`` chunks together."""
         for video in self.features.of_videos(chunks, self.views, clip, at_once):
-            if not video.usable:
-                yield EncodedChunk({}, video.reason)
-            elif np.isnan(video.frames).any():
+            if np.isnan(video.frames).any():
                 yield EncodedChunk({}, "it has neither timestamps nor a frame rate")
             else:
-                features = {f"features.{view}": x_WD for view, x_WD in video.features.items()}
-                yield EncodedChunk({"frames": video.frames, "times": video.times, **features}, video.reason)
+                yield as_chunk(video)
 
     def window_scores(self, video: Windows, following: Iterable[Windows] = ()) -> WindowScores:
         """Score every window, alone and pooled with the next ones.
@@ -216,17 +202,6 @@ class Labeller:
                 means = {view: (sum_ND / (extra + 1)).astype(np.float32) for view, sum_ND in sums.items()}
                 p_PWC[extra, first : first + rows] = self.probabilities(means)
         return p_PWC
-
-
-def concatenated(*chunks: Mapping[str, np.ndarray]) -> dict[str, np.ndarray]:
-    """Join the features of consecutive chunks. An observed view is NaN in those that it does not reach."""
-    widths = {view: x_WD.shape[1] for chunk in chunks for view, x_WD in chunk.items()}
-
-    def rows_of(chunk: Mapping[str, np.ndarray], view: str) -> np.ndarray:
-        count = len(next(iter(chunk.values())))
-        return chunk[view] if view in chunk else np.full((count, widths[view]), np.nan, np.float32)
-
-    return {view: np.concatenate([rows_of(chunk, view) for chunk in chunks]) for view in widths}
 
 
 def zero_shot_labeller(labels: Sequence[str], features: FeatureExtractor) -> Labeller:

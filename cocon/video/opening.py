@@ -50,7 +50,7 @@ def per_file(function: Callable[[Path], T]) -> Callable[[Path], T]:
     def remembered(path: Path) -> T:
         size = check_file(path)
         states = [os.stat(file) for file in Footage.of(path).files]
-        identities = [(state.st_mtime_ns, state.st_ino) for state in states]
+        identities = [(state.st_mtime_ns, state.st_ctime_ns, state.st_ino) for state in states]
         return cached(Path(path).absolute(), size, current_reading(), *identities)
 
     return remembered

@@ -167,7 +167,11 @@ class WholeFrames:
                 packet.opaque = coded
                 yield packet
         except (av.FFmpegError, OSError) as error:
-            self._record_fault(Coded(self.read.packets), f"reading stopped: {error_text(error)}")
+            fault = "reading stopped"
+            if not isinstance(error, av.FFmpegError):  # unlike any damage before it, this may pass
+                fault = "the rest cannot be read"
+                self.first_fault = ""
+            self._record_fault(Coded(self.read.packets), f"{fault}: {error_text(error)}")
             self.lost += 1
 
     def _find_hole(self, packet: Any, coded: Coded) -> None:

@@ -7,6 +7,7 @@ import pytest
 
 from cocon.datasets.check import facts_of_all
 from cocon.datasets.manifest import Video
+from cocon.inference.archive.computation import Computation
 from cocon.inference.archive.kept import KeptResults, folder_beside
 from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.resume import entry_of
@@ -25,7 +26,7 @@ def curves(folder: Path) -> None:
 
 
 def predictions(folder: Path) -> None:
-    kept = KeptResults([VIDEO], folder_beside([folder / "x.csv"]), {})
+    kept = KeptResults([VIDEO], folder_beside([folder / "x.csv"]), Computation("labels"))
     kept.keep(VIDEO, entry_of([Result("a", VIDEO.path, scores={"walk": 1.0})]))
 
 

@@ -374,7 +374,7 @@ def test_the_extraction_can_start_before_torch_is_imported() -> None:
 
 def test_a_long_video_is_scored_in_chunks_and_resumes(monkeypatch: pytest.MonkeyPatch) -> None:
     write_video(Path("long.mp4"), [0] * 300 + [2] * 500 + [1] * 300)
-    monkeypatch.setattr("cocon.inference.labeller._MOST_WHOLE", 2)
+    monkeypatch.setattr("cocon.inference.views.chunked_windows._MOST_WHOLE", 2)
     encoded, of_videos = [], FeatureExtractor.of_videos
 
     def stopping(*arguments: Any) -> Iterator[Windows]:

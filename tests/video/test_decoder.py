@@ -238,6 +238,7 @@ def test_read_error_keeps_what_was_read(tmp_path, monkeypatch):
     with open_video(path) as video:
         armed.append(True)
         frames = list(video)
+    assert "the rest cannot be read: Input/output error" in video.reason
     assert 0 < len(frames) <= len(whole)
     assert is_part_of(frames, whole)
 

@@ -30,7 +30,7 @@ def without_empty_borders(path: Path) -> Path:
 
 def _cached_picture(path: Path) -> Region | None:
     """Return the region between the borders. One process checks them, and the others wait for it."""
-    states = [FileState.on_disk(file) for file in Footage.of(path).files]
+    states = [[FileState.on_disk(file), file.stat().st_ctime_ns] for file in Footage.of(path).files]
     key = fingerprint([__version__, path.absolute(), states, current_reading().parameters()])
     file = assets.cache_folder() / "borders" / f"{key}.json"
     with file_lock(file.with_suffix(".lock")):

@@ -26,6 +26,7 @@ from cocon.inference.adaptation.recordings import (
     recentred_arrays,
     shift_of_place,
 )
+from cocon.inference.archive.computation import Computation
 from cocon.inference.events import EventSegmenter
 from cocon.inference.in_memory import IN_MEMORY
 from cocon.inference.observed import own_files
@@ -40,7 +41,6 @@ from cocon.text.terminal import printable
 from cocon.text.words import clauses_of, counted, listed
 from cocon.timelines.classifier.files import EVENTS, FAST_EVENTS
 from cocon.timelines.features.components import Projection
-from cocon.video.reading import Reading
 
 log = logging.getLogger(__name__)
 
@@ -85,10 +85,9 @@ def adapt_model(model: Model, videos: Sequence[Video], output: Path) -> Outcome:
     videos = _without_held_out(videos)
     config = model.config
     adaptation = Adaptation(model=config.unadapted_checksum, footage=_name_of(videos), is_new_place=False)
-    job: list[object] = [adaptation.model, *map(Reading.parameters, videos[0].readings.values())]
-    job += [[name, file.rate, file.options] for name, file in videos[0].signals.items()]
+    computation = Computation.of(adaptation.model, model.features)
     adapt = _adapt_recordings if model.untrimmed else _adapt_clips
-    with own_files(videos), kept_beside(Path(os.path.abspath(output)), job) as kept:
+    with own_files(videos), kept_beside(Path(os.path.abspath(output)), computation) as kept:
         outcome = adapt(model, videos, adaptation, kept, output)
     if not outcome.adaptation.is_new_place and not outcome.adaptation.labelled_clips:
         advice = _TRAIN_THERE if model.untrimmed else "label a clip of each class, and adapt again"

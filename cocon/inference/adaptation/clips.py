@@ -15,7 +15,8 @@ from cocon.classifiers.clips.adaptation import UNLABELLED, check_enough_clips
 from cocon.classifiers.clips.balance import balanced_sample
 from cocon.datasets.chunks import chunks_of, extent_of, within
 from cocon.datasets.manifest import Video
-from cocon.inference.labeller import Labeller, concatenated
+from cocon.inference.labeller import Labeller
+from cocon.inference.views.chunked_windows import concatenated
 from cocon.inference.views.features import AT_ONCE
 from cocon.inference.views.kept_chunks import CHUNKS_AT_ONCE, EncodedChunk, KeptChunks
 from cocon.inference.views.windows import Windows

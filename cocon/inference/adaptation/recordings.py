@@ -16,7 +16,7 @@ from cocon.datasets.chunks import chunks_of, extent_of
 from cocon.datasets.manifest import Video
 from cocon.files import fingerprint
 from cocon.inference.events import EventSegmenter
-from cocon.inference.labeller import concatenated
+from cocon.inference.views.chunked_windows import concatenated
 from cocon.inference.views.kept_chunks import CHUNKS_AT_ONCE, KeptChunks
 from cocon.timelines.features.components import COMPONENTS, Projection
 from cocon.timelines.features.sources import VIDEO, by_source

@@ -6,19 +6,18 @@ import argparse
 import logging
 from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from cocon import system
 from cocon.datasets.manifest import Video
 from cocon.errors import CoConError
 from cocon.inference.archive import part_files
+from cocon.inference.archive.computation import Computation
 from cocon.inference.archive.kept import Entry, KeptResults
 from cocon.inference.archive.parts import Workload
 from cocon.inference.commands.arguments import wants_jobs
-from cocon.inference.views.features import FeatureExtractor
 from cocon.installation import how_to_install, is_installed
 from cocon.text.terminal import printable
-from cocon.training.source_code import extraction_code
 
 if TYPE_CHECKING:
     from cocon.inference.archive.jobs import Jobs
@@ -49,19 +48,11 @@ class Computing:
 
             self._jobs = jobs.Jobs(args)
 
-    def kept_results(
-        self, videos: Sequence[Video], root: Path, job: Any, features: FeatureExtractor
-    ) -> KeptResults:
-        """Return the :class:`KeptResults` of all videos or, in a job, of its part.
-
-        They also depend on the code of the plugins with which ``features`` reads files and extracts views.
-        """
+    def kept_results(self, videos: Sequence[Video], root: Path, computation: Computation) -> KeptResults:
+        """Return the :class:`KeptResults` of all videos or, in a job, of its part."""
         if self._part:
             videos = part_files.videos_of_part(self._part, videos)
-        code = extraction_code(features.extraction, readers=True)
-        # An upgrade computes nothing again, and neither do files that have only moved.
-        digests = sorted(digest for name, digest in code.items() if name != "release")
-        kept = KeptResults(videos, root, [job, digests])
+        kept = KeptResults(videos, root, computation)
         if self._part:
             part_files.check_model(self._part, kept)
         kept.find_earlier()
@@ -76,6 +67,8 @@ class Computing:
             kept.keep_all(pending, compute(pending))
         if self._part:
             part_files.write_finished(self._part, kept)
+        else:
+            kept.clear_away()
 
 
 def log_finished(kept: KeptResults) -> None:
@@ -83,6 +76,13 @@ def log_finished(kept: KeptResults) -> None:
     if kept.names:
         done = f"{len(kept.names):,} of {len(kept.videos):,}"
         log.info("%s videos are done; %s keeps their results", done, printable(kept.root))
-    elif len(kept.videos) >= _MANY_VIDEOS and not kept.root.exists() and (other := kept.other_root()):
-        folders = printable(other), printable(kept.root)
-        log.info("%s has results of this model; to use them, stop and rename it to %s", *folders)
+    elif len(kept.videos) >= _MANY_VIDEOS and not kept.root.exists():
+        counts = kept.counts_of_other_outputs()
+        other = max(counts, key=counts.__getitem__, default=None)
+        if other and counts[other] >= _MANY_VIDEOS:
+            log.info(
+                "%s has the results of %s of these videos; to use them, stop and replace %s by a copy of it",
+                printable(other),
+                f"{counts[other]:,}",
+                printable(kept.root),
+            )

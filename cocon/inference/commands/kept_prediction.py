@@ -1,20 +1,18 @@
 """The part of ``cocon predict`` that scores only the videos without a result beside the output."""
 
 import argparse
-import shutil
 from collections.abc import Iterator, Sequence
 
 from cocon.datasets.manifest import Video
+from cocon.inference.archive.computation import Computation
 from cocon.inference.archive.computing import Computing
 from cocon.inference.archive.kept import Entry, folder_beside
 from cocon.inference.archive.parts import Workload
-from cocon.inference.compat.journal import adopt_journal, former_chunks
 from cocon.inference.observed import own_files
 from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.resume import entry_of, finished_in
 from cocon.inference.predictor import Predictor
 from cocon.inference.saved_model.load import Model
-from cocon.inference.views.kept_chunks import KeptChunks
 
 
 def kept_results(
@@ -26,19 +24,15 @@ def kept_results(
 ) -> Iterator[Result]:
     """Score the pending videos now, and return all results, which are read one video at a time."""
     outputs = list(filter(None, [*args.output, args.summary]))
-    kept = computing.kept_results(videos, folder_beside(outputs), predictor.fingerprint, predictor.features)
-    if not args.part:
-        adopt_journal(outputs[0], args, model, kept)
-    readings = [reading.parameters() for reading in videos[0].readings.values()]
-    chunks = former_chunks(outputs[0], args, model, videos) or KeptChunks(kept.folder / "chunks", readings)
+    task: object = predictor.fingerprint
+    if model and args.labels:  # the remarks compare each video with the training of that model
+        task = [task, model.config.unadapted_checksum]
+    kept = computing.kept_results(videos, folder_beside(outputs), Computation.of(task, predictor.features))
 
     def compute(pending: Sequence[Video]) -> Iterator[Entry]:
-        results_by_video = predictor.resuming_from(chunks).results_by_video(pending)
-        return map(entry_of, chunks.dropping(pending, results_by_video))
+        return map(entry_of, predictor.resuming_from(kept.chunks).results_by_video(pending))
 
     workload = Workload(predictor.features, predictor.scorer.views, args.per_person)
     with own_files(videos):
         computing.complete(kept, compute, workload)
-    if not args.part:
-        shutil.rmtree(chunks.folder, ignore_errors=True)
     return (result for video in finished_in(kept) for result in video.results)

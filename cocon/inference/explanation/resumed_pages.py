@@ -6,6 +6,7 @@ from pathlib import Path
 
 from cocon.datasets.manifest import Video
 from cocon.files.written import is_unchanged
+from cocon.inference.archive.computation import Computation
 from cocon.inference.archive.computing import log_finished
 from cocon.inference.archive.kept import Entry, KeptResults, folder_beside
 from cocon.inference.explanation.explain import explain
@@ -32,8 +33,8 @@ def explained(
         pages: the files, which all get the same content.
     """
     # Sections of the page are kept, which fit only the styles of their own release.
-    job = [predictor.fingerprint, threshold, __version__]
-    kept = KeptResults(videos, folder_beside(pages), job, by_id=True)
+    computation = Computation.of([predictor.fingerprint, threshold, __version__], predictor.features)
+    kept = KeptResults(videos, folder_beside(pages), computation, by_id=True)
     kept.find_earlier()
     log_finished(kept)
     partial_pages = [page.with_suffix(f".partial{page.suffix}") for page in pages]
@@ -44,6 +45,7 @@ def explained(
         if kept.names:
             _write(partial_pages, list(finished_in(kept)))
         raise
+    kept.clear_away()
     finished = list(finished_in(kept))
     _write(pages, finished)
     for path in partial_pages:

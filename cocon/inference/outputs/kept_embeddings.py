@@ -12,9 +12,11 @@ from cocon.datasets.manifest import SKIPPED, Video
 from cocon.errors import DatasetError
 from cocon.export.embeddings import Embeddings, VideoStatus, write_embeddings, write_table_of_embeddings
 from cocon.files.written import replacing
+from cocon.inference.archive.computation import Computation
 from cocon.inference.archive.computing import Computing
 from cocon.inference.archive.kept import Entry, KeptResults, folder_beside
 from cocon.inference.archive.parts import Workload
+from cocon.inference.archive.store import may_pass
 from cocon.inference.embedding import EmbeddingSpace
 from cocon.inference.observed import own_files
 from cocon.inference.outputs.remarks import Remarks
@@ -36,12 +38,13 @@ def embed_pending(
     at_once: int,
 ) -> KeptResults:
     """Embed the videos that have no kept result beside ``output``; see :meth:`EmbeddingSpace.embed`."""
+    computation = Computation.of([space.source, per_window], space.features)
+    kept = computing.kept_results(videos, folder_beside([output]), computation)
 
     def compute(pending: Sequence[Video]) -> Iterator[Entry]:
-        for windows in space.features.of_videos(pending, space.widths, at_once=at_once):
+        for windows in space.windows_of(pending, at_once, kept.chunks):
             yield _entry_of(space.gather([windows], per_window))
 
-    kept = computing.kept_results(videos, folder_beside([output]), [space.source, per_window], space.features)
     with own_files(videos):
         computing.complete(kept, compute, Workload(space.features, space.widths))
     return kept
@@ -99,7 +102,7 @@ def _entry_of(embeddings: Embeddings) -> Entry:
     (status,) = embeddings.videos.values()
     arrays = {"start": embeddings.start, "end": embeddings.end, "status": np.array(status)}
     arrays |= {_VIEW + view: x_ND for view, x_ND in embeddings.views.items()}
-    return Entry(arrays, is_readable=bool(embeddings.ids))
+    return Entry(arrays, is_lasting=bool(embeddings.ids) and not may_pass(status.reason))
 
 
 def _embeddings_of(video: Video, arrays: Mapping[str, np.ndarray]) -> Embeddings:

@@ -8,8 +8,10 @@ import numpy as np
 
 from cocon.datasets.manifest import Video
 from cocon.inference.archive.kept import Entry, KeptResults
+from cocon.inference.archive.store import may_pass
 from cocon.inference.outputs.result import Result
 from cocon.inference.outputs.scores_file import from_arrays, to_arrays
+from cocon.shards.format import FileState
 
 
 class Finished(NamedTuple):
@@ -24,7 +26,7 @@ def entry_of(results: Sequence[Result], text: str = "") -> Entry:
     arrays = to_arrays(results, timeline=results[0].over_time is not None)
     if text:
         arrays["text"] = np.array(text)
-    return Entry(arrays, is_readable=all(result.usable for result in results))
+    return Entry(arrays, is_lasting=all(result.usable and not may_pass(result.reason) for result in results))
 
 
 def finished_in(kept: KeptResults) -> Iterator[Finished]:
@@ -39,5 +41,10 @@ def finished_in(kept: KeptResults) -> Iterator[Finished]:
 def _as_given(result: Result, video: Video) -> Result:
     """Give a result the present name and place of its video, and the present cells of its table."""
     return replace(
-        result, video=video.id, path=video.path.absolute(), cells=video.cells, signals=video.signals
+        result,
+        video=video.id,
+        path=video.path.absolute(),
+        cells=video.cells,
+        signals=video.signals,
+        file_size=FileState.of(video.path).size,
     )

@@ -14,7 +14,7 @@ from cocon.classifiers.clips.multi_label import MultiLabelClassifier
 from cocon.classifiers.clips.novelty import Novelty
 from cocon.datasets.manifest import Video
 from cocon.errors import CheckpointError, ConfigError
-from cocon.files.checked import read_npz, reading
+from cocon.files.checked import read_npz, read_object, reading
 from cocon.files.folders import unmixed
 from cocon.files.held import HeldFiles
 from cocon.inference.events import EventSegmenter
@@ -45,6 +45,7 @@ from cocon.inference.views.features import FeatureExtractor
 from cocon.inference.views.observed import ObservedModel
 from cocon.inference.views.probabilities import WindowProbabilities
 from cocon.inference.views.reference import Reference
+from cocon.migrations.corrections import corrected_answers
 from cocon.migrations.event_classifiers import read_classifier
 from cocon.registry.views import MOBILENET, view_named
 from cocon.text.words import counted
@@ -65,9 +66,10 @@ def model_folder(folder: Path) -> Path:
 
 
 @unmixed
-def _opened(folder: Path) -> tuple[ModelConfig, dict[Encodes, Mapping[str, Path]], HeldFiles]:
-    """Verify a model, and return its settings, its ONNX files by kind and view, and all its files."""
+def _opened(folder: Path) -> tuple[ModelConfig, list[str], dict[Encodes, Mapping[str, Path]], HeldFiles]:
+    """Verify a model, and return its settings, its corrections, its ONNX files by kind, and all files."""
     config = read_config(folder)
+    corrections = corrected_answers(read_object(folder / NAME))
     onnx_names = {
         kind: {view: path.name for view, path in verified_onnx(folder.absolute(), config, kind).items()}
         for kind in Encodes
@@ -76,7 +78,7 @@ def _opened(folder: Path) -> tuple[ModelConfig, dict[Encodes, Mapping[str, Path]
     indices = [kind.index for kind, names in onnx_names.items() if names]
     card = [CARD] if (folder / CARD).is_file() else []
     files = HeldFiles(folder, [*config.files, *all_onnx_names, *indices, *card])
-    return config, {kind: files.paths(names) for kind, names in onnx_names.items()}, files
+    return config, corrections, {kind: files.paths(names) for kind, names in onnx_names.items()}, files
 
 
 class Model:
@@ -102,7 +104,7 @@ class Model:
         origin: Path | None = None,
     ) -> None:
         folder = model_folder(Path(folder))
-        config, onnx, self._files = _opened(folder)
+        config, corrections, onnx, self._files = _opened(folder)
         self.config = config
         warn_of_changed_plugins(folder, config.made_with, extraction_code(config.extraction, readers=True))
         self.folder = folder.absolute()
@@ -128,6 +130,7 @@ class Model:
             self.observed,
             self.untrimmed,
             self.origin,
+            corrections,
         )
 
     def __enter__(self) -> Self:

@@ -23,7 +23,7 @@ from cocon.config.schema.extraction import decoding_of
 from cocon.datasets.manifest import Video
 from cocon.errors import CheckpointError, ConfigError
 from cocon.export.parameters import settings_of
-from cocon.files import full_disk_named
+from cocon.files import full_disk_named, leftovers
 from cocon.inference.views.worker import Listener, Worker, new_worker
 from cocon.installation import is_installed
 from cocon.machine.exit_status import stops_postponed
@@ -308,7 +308,8 @@ class Extractor:
         if self._folder is None or not self._folder.is_dir() or self._process != os.getpid():
             self.close()
             self._process = os.getpid()
-            self._folder = Path(tempfile.mkdtemp(prefix="cocon-extract-")).absolute()
+            leftovers.clear_scratch()
+            self._folder = Path(tempfile.mkdtemp(prefix=leftovers.scratch_prefix("extract"))).absolute()
             self._cleanup = weakref.finalize(self, _end, self._workers, self._folder, self._process)
         return self._folder
 

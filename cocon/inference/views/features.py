@@ -74,6 +74,7 @@ class FeatureExtractor:
         observed: the tracks and sensors of recordings, by name.
         untrimmed: whether stored videos are recordings, whose views are joined second by second.
         home: the folder of the model, in or near which the networks of its extraction may lie.
+        corrections: the mended faults that have changed the answers of that model.
     """
 
     _of_windows = Encodes.WINDOWS
@@ -92,6 +93,7 @@ class FeatureExtractor:
         observed: Mapping[str, ObservedModel] | None = None,
         untrimmed: bool = False,
         home: Path | None = None,
+        corrections: Sequence[str] = (),
     ) -> None:
         if batch_size < 1:
             raise ConfigError("the number of windows at a time must be at least 1")
@@ -101,6 +103,7 @@ class FeatureExtractor:
         self.reference = reference or Reference()
         self.observed = observed or {}
         self.untrimmed = untrimmed
+        self.corrections = corrections
         self.batch_size = batch_size
         self.machine = machine or Machine()
         backends = {

@@ -1,24 +1,23 @@
-"""Caches the finished chunks of long recordings beside an output, so that a stopped timeline resumes."""
+"""Caches the finished chunks of long recordings beside an output, so that a stopped command resumes."""
 
 import contextlib
 import shutil
 import tempfile
-from collections import Counter
-from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from pathlib import Path
-from typing import Any, NamedTuple, TypeVar
+from typing import NamedTuple
 
 import numpy as np
 
 from cocon.datasets.manifest import Video
-from cocon.errors import DatasetError
-from cocon.files import atomic_path, fingerprint
-from cocon.files.checked import read_npz, reading
+from cocon.files import atomic_path, leftovers
+from cocon.files.atomic import hidden_beside
+from cocon.files.checked import read_npz
+from cocon.inference.archive.computation import Computation
+from cocon.inference.archive.inputs import Inputs
+from cocon.inference.archive.store import Store, may_pass
 from cocon.inference.views.features import AT_ONCE
-from cocon.shards.format import FileState
 from cocon.video.footage import Footage, decoding_key
-
-T = TypeVar("T")
 
 #: This many chunks of long recordings are extracted together, while the previous ones are encoded.
 CHUNKS_AT_ONCE = 2
@@ -30,74 +29,70 @@ class EncodedChunk(NamedTuple):
     arrays: dict[str, np.ndarray]
     reason: str
 
+    def to_arrays(self) -> dict[str, np.ndarray]:
+        """Return its arrays, with one more for the reason."""
+        return {"reason": np.array(self.reason), **self.arrays}
+
+    @classmethod
+    def from_arrays(cls, stored: dict[str, np.ndarray]) -> "EncodedChunk":
+        """Undo :meth:`to_arrays`."""
+        arrays = {name: array for name, array in stored.items() if name != "reason"}
+        return cls(arrays, str(stored["reason"]))
+
+
+def recording_of(video: Video) -> Path:
+    """Return the path that all chunks, ranges and regions of a recording share."""
+    return Footage.of(video.path).uncropped
+
 
 class KeptChunks:
-    """A cache of encoded chunks, with one file for each.
+    """The encoded chunks of one computation. One with a fault that may pass serves only this run.
 
     Args:
-        folder: where the files are kept.
-        job: a JSON-like description of everything besides the video that the features depend on.
+        folder: where their files are, which no other computation uses.
+        inputs: identifies a chunk, as it does a whole video.
     """
 
-    def __init__(self, folder: Path, job: Any) -> None:
+    def __init__(self, folder: Path, inputs: Inputs) -> None:
         self.folder = folder
-        self._job = job
-        self._used_paths: dict[Path, set[Path]] = {}
-
-    def _path(self, chunk: Video) -> Path:
-        key = fingerprint(
-            [
-                self._job,
-                chunk.path.absolute(),
-                chunk.span,
-                *map(FileState.of, chunk.files),
-                *chunk.states_of_pictures,
-            ]
-        )
-        path = self.folder / f"{key}.npz"
-        self._used_paths.setdefault(Footage.of(chunk.path).uncropped, set()).add(path)
-        return path
-
-    def dropping(self, videos: Sequence[Video], results: Iterable[T]) -> Iterator[T]:
-        """Yield the result of each video, and delete the chunks of a file once its last result is taken.
-
-        The chunks of a whole archive would fill the disk.
-        """
-        remaining = Counter(Footage.of(video.path).uncropped for video in videos)
-        for video, result in zip(videos, results, strict=True):
-            yield result
-            file = Footage.of(video.path).uncropped
-            remaining[file] -= 1
-            if not remaining[file]:
-                for path in self._used_paths.pop(file, ()):
-                    path.unlink(missing_ok=True)
+        # By id, so that dropping the chunks of a recording takes none from a copy of it.
+        self._store = Store(folder, inputs, by_id=True)
+        self._names: dict[Path, dict[str, str]] = {}
 
     def __contains__(self, chunk: Video) -> bool:
-        return self._path(chunk).is_file()
+        names = self._names.setdefault(recording_of(chunk), {})
+        if chunk.id not in names and (name := self._store.find(chunk)):
+            names[chunk.id] = name
+        return chunk.id in names
 
     def __getitem__(self, chunk: Video) -> EncodedChunk:
-        hint = f"delete {self.folder}"
-        with reading(self._path(chunk), "chunk of a timeline", DatasetError, missing=hint, damaged=hint):
-            arrays = read_npz(self._path(chunk))
-            return EncodedChunk(arrays, str(arrays.pop("reason")))
+        if chunk not in self:
+            raise KeyError(chunk.id)
+        return EncodedChunk.from_arrays(self._store.read(self._names[recording_of(chunk)][chunk.id]))
 
     def __setitem__(self, chunk: Video, encoded: EncodedChunk) -> None:
-        with atomic_path(self._path(chunk)) as temporary, temporary.open("wb") as file:
-            np.savez(file, allow_pickle=False, reason=np.array(encoded.reason), **encoded.arrays)
+        name = self._store.write(chunk, encoded.to_arrays(), is_lasting=not may_pass(encoded.reason))
+        self._names.setdefault(recording_of(chunk), {})[chunk.id] = name
+
+    def drop(self, recording: Path) -> None:
+        """Delete the chunks that this run has found or written of a :func:`recording_of`."""
+        for name in self._names.pop(recording, {}).values():
+            (self.folder / name).unlink(missing_ok=True)
 
 
 @contextlib.contextmanager
-def kept_beside(output: Path, job: Any) -> Iterator[KeptChunks]:
+def kept_beside(output: Path, computation: Computation) -> Iterator[KeptChunks]:
     """Provide a cache in the folder ``.<output>.pieces``, which is removed if the block succeeds."""
-    kept = KeptChunks(output.with_name(f".{output.name}.pieces"), job)
-    yield kept
-    shutil.rmtree(kept.folder, ignore_errors=True)
+    root = hidden_beside(output, ".pieces")
+    yield KeptChunks(root / computation.key, Inputs(root))
+    shutil.rmtree(root, ignore_errors=True)
 
 
 def resumed_chunks(
     chunks: Sequence[Sequence[Video]],
     compute: Callable[[Sequence[Video], int], Iterator[EncodedChunk]],
     kept: KeptChunks | None,
+    at_once: int = AT_ONCE,
 ) -> Iterator[EncodedChunk]:
     """Yield the encoded chunks of all videos in order, computing only those that are not cached.
 
@@ -105,6 +100,7 @@ def resumed_chunks(
         chunks: the chunks of each video.
         compute: encodes chunks in order; its second argument is how many to extract together.
         kept: the cache, if any. Only videos of several chunks use it.
+        at_once: how many are extracted together, unless there is such a video.
     """
     all_chunks = [chunk for video_chunks in chunks for chunk in video_chunks]
     cacheable_ids = {chunk.id for video_chunks in chunks if len(video_chunks) > 1 for chunk in video_chunks}
@@ -116,32 +112,42 @@ def resumed_chunks(
         if chunk.id not in cached_ids:
             by_decoding.setdefault(decoding_key(chunk.id, chunk.path, chunk.span), []).append(chunk)
     order = [chunk for regions in by_decoding.values() for chunk in regions]
-    computed = zip(order, compute(order, CHUNKS_AT_ONCE if cacheable_ids else AT_ONCE), strict=True)
-    with tempfile.TemporaryDirectory(prefix="cocon-regions-") as folder:
+    if cacheable_ids:
+        at_once = min(at_once, CHUNKS_AT_ONCE)
+    computed = zip(order, compute(order, at_once), strict=True)
+    with tempfile.TemporaryDirectory(prefix=leftovers.scratch_prefix("regions")) as folder:
         # Chunks that are computed before their turn wait on disk, because they could fill the memory.
-        spill = KeptChunks(Path(folder), None)
-        stores = dict.fromkeys(cached_ids, kept)
+        waiting: dict[str, Path] = {}
         for chunk in all_chunks:
-            if store := stores.get(chunk.id):
-                yield store[chunk]
+            if kept and chunk.id in cached_ids:
+                yield kept[chunk]
+                continue
+            if chunk.id in waiting:
+                yield EncodedChunk.from_arrays(read_npz(waiting[chunk.id]))
                 continue
             for other, encoded in computed:
                 if kept and other.id in cacheable_ids and encoded.arrays:
                     kept[other] = encoded
-                    stores[other.id] = kept
+                    cached_ids.add(other.id)
                 elif other is not chunk:
-                    spill[other] = encoded
-                    stores[other.id] = spill
+                    waiting[other.id] = Path(folder, f"{len(waiting)}.npz")
+                    with atomic_path(waiting[other.id]) as temporary:
+                        np.savez(temporary, allow_pickle=False, **encoded.to_arrays())
                 if other is chunk:
                     yield encoded
                     break
 
 
 def reasons_of(chunks: Sequence[Video], reasons: Sequence[str]) -> str:
-    """Join the first three distinct faults of a video's chunks, each with the time when it began."""
+    """Join the first three distinct faults of a video's chunks, each with the time when it began.
+
+    A fault that may pass is never left out, since it decides whether the video's result is kept.
+    """
     prefixes: dict[str, str] = {}
     for chunk, reason in zip(chunks, reasons, strict=True):
         if reason:
             prefix = f"from {chunk.span.start:.0f} s: " if chunk.span and len(chunks) > 1 else ""
             prefixes.setdefault(reason, prefix)
-    return "; ".join(prefix + reason for reason, prefix in list(prefixes.items())[:3])
+    first_passing = next(filter(may_pass, prefixes), None)
+    shown = [reason for place, reason in enumerate(prefixes) if place < 3 or reason == first_passing]
+    return "; ".join(prefixes[reason] + reason for reason in shown)

@@ -46,6 +46,7 @@ class WindowProbabilities(FeatureExtractor):
             onnx=features._onnx,
             reference=features.reference,
             untrimmed=features.untrimmed,
+            corrections=features.corrections,
         )
         self.machine = features.machine
         self._extractor = features._extractor

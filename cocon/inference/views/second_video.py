@@ -3,7 +3,9 @@
 from collections.abc import Iterator, Sequence
 
 from cocon.datasets.manifest import Video
-from cocon.datasets.partners.cameras import second_chunks
+from cocon.datasets.partners.cameras import extent_at_rate, second_chunks
+from cocon.export.embeddings import video_status
+from cocon.inference.archive.store import may_pass
 from cocon.inference.views.features import FeatureExtractor
 from cocon.registry.views import view_named
 from cocon.timelines.classifier.classifier import StepClassifier
@@ -15,7 +17,7 @@ from cocon.timelines.features.presence import presence_of
 def second_features(
     view: str, chunks: Sequence[Video], at_once: int, extractor: FeatureExtractor, classifier: StepClassifier
 ) -> Iterator[tuple[StepFeatures, list[str]]]:
-    """Yield the features of each chunk in a second video, and how that is unlike the training.
+    """Yield the features of each chunk in a second video, and how that is unlike the training or unreadable.
 
     They are empty if it shows nothing of the chunk.
 
@@ -36,12 +38,16 @@ def second_features(
     shards_of_chunks = (shards for part, shards in batches for _ in part)
     for chunk in chunks:
         shards = next(shards_of_chunks) if chunk.id in shown else {}
+        fault = video_status(shards, chunk.id).reason if shards else ""
+        if chunk.path in files and not extent_at_rate(files[chunk.path], rate):
+            fault = "cannot be opened"
+        faults = [f"{origin}: {fault}"] if may_pass(fault) else []
         if not (shards and shards[view].has(chunk.id)):
-            yield StepFeatures({}, {}, projection, step=step), []
+            yield StepFeatures({}, {}, projection, step=step), faults
             continue
         times = step_times(shards[view].times(chunk.id), step)
         z_TK = projection(extractor.of_steps(view, shards, chunk.id, extractor.clip, step))
         presence_T = presence_of(shards[view], chunk.id, step)
         presence = {} if presence_T is None else {chunk.id: presence_T}
         features = StepFeatures({chunk.id: times}, {chunk.id: z_TK}, projection, presence, step)
-        yield features, extractor.reference.about_pictures(shards, chunk.id)
+        yield features, [*faults, *extractor.reference.about_pictures(shards, chunk.id)]

@@ -12,6 +12,7 @@ from cocon.data.signal_clips import SignalClips
 from cocon.datasets.manifest import Video
 from cocon.datasets.partners.placing import ClipFile
 from cocon.errors import DatasetError
+from cocon.files import leftovers
 from cocon.registry.views import view_named
 from cocon.shards.signals import SHARD, write_signals
 from cocon.signals.measures import Measures
@@ -41,7 +42,7 @@ def stored_signals(
         except DatasetError as error:
             faults[video.id] = "; ".join(filter(None, [error.message, error.hint]))
     paths = {video.id: video.signals[origin].path for video in videos if video.id in signals}
-    with tempfile.TemporaryDirectory(prefix="cocon-signals-") as folder:
+    with tempfile.TemporaryDirectory(prefix=leftovers.scratch_prefix("signals")) as folder:
         write_signals(Path(folder, view, f"{SHARD}.h5"), view, measures, paths, signals.__getitem__)
         yield SignalClips(Path(folder), view), faults
 

@@ -15,6 +15,7 @@ from typing import IO, Any
 
 from cocon import errors
 from cocon.errors import ShardError
+from cocon.files import leftovers
 from cocon.inference.views.forked_worker import ForkedProcess, may_fork
 from cocon.machine import gpu
 from cocon.machine.exit_status import stops_postponed
@@ -142,11 +143,13 @@ def new_worker(python: str, scratch: Path) -> Worker:
 @contextlib.contextmanager
 def head_start(threads: int | None) -> Iterator[None]:
     """Start the block's first worker now: as a fork, or else so that its imports run beside the caller's."""
+    leftovers.clear_scratch()
     forked = may_fork()
     if threads == 1 and not forked:
         yield
         return
-    with tempfile.TemporaryDirectory(prefix="cocon-extract-", ignore_cleanup_errors=True) as scratch:
+    prefix = leftovers.scratch_prefix("extract")
+    with tempfile.TemporaryDirectory(prefix=prefix, ignore_cleanup_errors=True) as scratch:
         try:
             with stops_postponed():
                 _early[sys.executable] = Worker(sys.executable, Path(scratch), forked)

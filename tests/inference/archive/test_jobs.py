@@ -12,6 +12,7 @@ import pytest
 import torch
 
 from cocon.files.locks import file_lock
+from cocon.inference.archive.computation import Computation
 from cocon.inference.archive.kept import KeptResults
 from cocon.inference.archive.part_files import write_part
 from tests import warm
@@ -43,7 +44,7 @@ def test_jobs_give_the_table_of_one_command(command: str, computed: list[str]) -
     assert "5 videos, 4.6 s: 2 jobs with 1 thread" in done.stderr
     assert "archive/{broken} 'é'.mp4: cannot be opened" in done.stderr
     assert sorted(os.listdir()) == [".cocon_written", ".out.csv.kept", "archive", "model", "out.csv"]
-    assert len(os.listdir(".out.csv.kept")) == 1, "the files of the jobs are removed"
+    assert not list(Path(".out.csv.kept").glob("jobs*")), "the files of the jobs are removed"
     table = Path("out.csv").read_bytes()
     assert cocon(*command.split()) == 3
     assert not any(name.startswith("day") for name in computed), "the plain command has the jobs' results"
@@ -102,7 +103,7 @@ def test_the_networks_are_fetched_before_any_job(monkeypatch: pytest.MonkeyPatch
 def test_the_progress_counts_the_new_videos(monkeypatch: pytest.MonkeyPatch) -> None:
     assert cocon(*TIMELINES.split()) == 0
     write_video(Path("archive/day9.mp4"), [1] * 20)
-    (folder,) = Path(".out.csv.kept").absolute().iterdir()
+    (folder,) = Path(".out.csv.kept").absolute().glob("*/")
     shown: queue.Queue[float] = queue.Queue()
 
     def finish_one(*arguments: object) -> None:
@@ -121,7 +122,7 @@ def test_the_progress_counts_the_new_videos(monkeypatch: pytest.MonkeyPatch) -> 
 
 
 def test_a_job_refuses_another_model_than_that_of_its_command(capfd: pytest.CaptureFixture[str]) -> None:
-    write_part(Path("part.json"), KeptResults([], Path(".out.csv.kept"), "former model"), [])
+    write_part(Path("part.json"), KeptResults([], Path(".out.csv.kept"), Computation("former model")), [])
     assert cocon(*TIMELINES.split(), "--part", "part.json") == 2
     assert "the model has changed since the command began" in capfd.readouterr().err
 

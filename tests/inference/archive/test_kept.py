@@ -1,16 +1,29 @@
 """The same command computes only the videos that are new."""
 
+import errno
 import os
 import shutil
+from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import pytest
 
+from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import Video
-from cocon.inference.archive import kept
+from cocon.inference.archive import inputs
+from cocon.inference.archive.computation import Computation
 from cocon.inference.archive.kept import Entry, KeptResults
+from cocon.inference.embedding import space_of_model
 from cocon.inference.outputs.results import Results
+from cocon.inference.saved_model.load import Model
+from cocon.inference.views.features import FeatureExtractor
+from cocon.inference.views.kept_chunks import EncodedChunk
+from cocon.inference.views.windows import Windows
+from cocon.migrations.correction import Correction
+from cocon.video import Span
+from tests.inference.archive.edits import damage, overwrite
 from tests.inference.project import Project, cocon, write_video
 from tests.releases.archives import unpacked
 from tests.tables import read_csv
@@ -56,7 +69,7 @@ def test_a_moved_archive_is_not_read_and_a_copied_one_not_computed(
     monkeypatch.chdir(copy)
     assert cocon(*command.split()) == 0
     monkeypatch.chdir(copy.rename(lab.with_name("moved")))
-    monkeypatch.setattr(kept, "whole_hash", lambda files: pytest.fail("a video is read"))
+    monkeypatch.setattr(inputs, "hash_of_files", lambda files: pytest.fail("a video is read"))
     assert cocon(*command.split()) == 0
     assert computed == []
     assert Path("out.csv").read_bytes() == table
@@ -103,15 +116,110 @@ def test_an_unreadable_video_is_listed_and_tried_again(
     assert capfd.readouterr().err.count("\n    archive/broken.mp4: cannot be opened") == 2
 
 
-def test_a_kept_result_that_is_cut_short_or_deleted_is_computed_again(computed: list[str]) -> None:
-    assert cocon(*LABELS.split()) == 0
+@each_command
+def test_damaged_and_deleted_results_are_computed_again(command: str, computed: list[str]) -> None:
+    assert cocon(*command.split()) == 0
     table = Path("out.csv").read_bytes()
-    cut, deleted, *_ = Path(".out.csv.kept").glob("*/*.npz")
+    cut, deleted, damaged, _ = Path(".out.csv.kept").glob("*/*.npz")
     cut.write_bytes(cut.read_bytes()[:100])
     deleted.unlink()
-    assert cocon(*LABELS.split()) == 0
-    assert len(computed) == 4 + 2
+    damage(damaged)
+    damage(Path(".out.csv.kept/hashes.txt"))
+    assert cocon(*command.split()) == cocon(*command.split()) == 0
+    assert len(computed) == 4 + 3
     assert Path("out.csv").read_bytes() == table
+
+
+@each_command
+def test_a_correction_of_the_model_computes_all_again(
+    command: str, computed: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    of_flow = Correction("0.20.0", "flow", lambda result: False, lambda model: "flow" in model["views"])
+    of_rgb = Correction("0.20.0", "rgb", lambda result: False, lambda model: "rgb" in model["views"])
+    for corrections, count in [((), 4), ((of_flow,), 4), ((of_flow, of_rgb), 8), ((of_flow, of_rgb), 8)]:
+        monkeypatch.setattr("cocon.migrations.corrections.CORRECTIONS", corrections)
+        assert cocon(*command.split()) == 0
+        assert len(computed) == count
+
+
+@pytest.fixture
+def long_video(lab: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """The only video of the archive, in the four chunks from 0, 2, 4 and 6 s on."""
+    monkeypatch.setattr("cocon.datasets.chunks.CHUNK", 2)
+    monkeypatch.setattr("cocon.inference.views.chunked_windows._MOST_WHOLE", 2)
+    shutil.rmtree(lab / "archive")
+    return write_video(Path("archive/long.mp4"), [0] * 30 + [2] * 50)
+
+
+@pytest.mark.usefixtures("long_video")
+@pytest.mark.parametrize("command", [TIMELINES, EMBEDDINGS, EMBEDDINGS.replace("--per-window", "")])
+def test_a_long_video_resumes_with_its_intact_chunks(command: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    starts = []
+    of_videos = FeatureExtractor.of_videos
+
+    def stopping(*arguments: Any, **named: Any) -> Iterator[Windows]:
+        for chunk in of_videos(*arguments, **named):
+            starts.append(chunk.frames[0, 0])
+            if len(starts) == 3:
+                raise KeyboardInterrupt
+            yield chunk
+
+    monkeypatch.setattr(FeatureExtractor, "of_videos", stopping)
+    assert cocon(*command.split()) == 130
+    damage(next(Path(".out.csv.kept").glob("*/chunks/*.npz")))
+    assert cocon(*command.split()) == 0
+    assert starts[3:] in (pytest.approx([0, 4, 6]), pytest.approx([2, 4, 6]))
+    assert not list(Path(".out.csv.kept").glob("*/chunks"))
+    assert Path("out.csv").read_bytes() == table_of_a_first_run(command)
+
+
+def test_the_chunks_of_an_embedding_cover_its_video_in_python_too(long_video: Path, model: Model) -> None:
+    assert cocon(*EMBEDDINGS.replace(".csv", ".npz").split()) == 0
+    embeddings = space_of_model(model, GivenViews()).embed([Video("long", long_video, "", "", {})], True)
+    assert embeddings.views["rgb"] == pytest.approx(np.load("out.npz")["rgb"], abs=1e-4)
+    assert [embeddings.start[0], embeddings.end[-1]] == pytest.approx([0, 8])
+    assert (embeddings.start[1:] <= embeddings.end[:-1] + 1e-6).all()
+
+
+@pytest.mark.usefixtures("long_video")
+@pytest.mark.parametrize("command", [TIMELINES, EMBEDDINGS])
+@pytest.mark.parametrize(
+    ("reason", "may_pass"),
+    [(f"cannot be opened as a video: {os.strerror(errno.EACCES)}", True), ("no frame can be decoded", False)],
+)
+def test_only_a_chunk_whose_fault_may_pass_is_tried_again(
+    command: str, reason: str, may_pass: bool, computed: list[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The file's state stays the same, as on a share that denies access for a while."""
+    of_videos = FeatureExtractor.of_videos
+
+    def failing(*arguments: Any, **named: Any) -> Iterator[Windows]:
+        for chunk in of_videos(*arguments, **named):
+            yield Windows(chunk.id, "skipped", reason) if chunk.id.endswith("-end") else chunk
+
+    with monkeypatch.context() as patch:
+        patch.setattr(FeatureExtractor, "of_videos", failing)
+        assert cocon(*command.split()) == 0
+    assert cocon(*command.split()) == 0
+    assert len(computed) == 4 + may_pass
+    assert (Path("out.csv").read_bytes() == table_of_a_first_run(command)) == may_pass
+
+
+@each_command
+def test_the_longest_name_of_an_output_keeps_its_results(command: str, computed: list[str]) -> None:
+    for letter in "aab":
+        assert cocon(*command.replace("out.csv", f"{'x' * 234}{letter}.csv").split()) == 0
+    assert len(computed) == 2 * 4
+
+
+def test_what_a_killed_command_has_half_written_is_removed(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert cocon(*LABELS.split()) == 0
+    (folder,) = Path(".out.csv.kept").glob("*/")
+    for process in (7, 8):
+        (folder / f".result.{process}.tmp.npz").touch()
+    monkeypatch.setattr("cocon.system.is_running", lambda process: process != 7)
+    assert cocon(*LABELS.split()) == 0
+    assert [path.name for path in folder.glob(".*")] == [".result.8.tmp.npz"]
 
 
 def test_embeddings_in_one_array_list_the_videos_without_a_row() -> None:
@@ -131,26 +239,37 @@ def test_an_output_of_a_new_name_is_told_of_the_former_results(
 ) -> None:
     monkeypatch.setattr("cocon.inference.archive.computing._MANY_VIDEOS", 4)
     assert cocon(*LABELS.split()) == cocon(*LABELS.replace("out.csv", "monday.csv").split()) == 0
-    advice = ".out.csv.kept has results of this model; to use them, stop and rename it to .monday.csv.kept"
-    assert advice in capfd.readouterr().err
+    advice = ".out.csv.kept has the results of 4 of these videos; to use them, stop and replace"
+    assert f"{advice} .monday.csv.kept by a copy of it" in capfd.readouterr().err
     computed.clear()
-    Path(".out.csv.kept").rename(".tuesday.csv.kept")
+    shutil.copytree(".out.csv.kept", ".tuesday.csv.kept")
     assert cocon(*LABELS.replace("out.csv", "tuesday.csv").split()) == 0
     assert computed == []
+
+
+def test_the_results_of_another_archive_are_not_advised(
+    monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr("cocon.inference.archive.computing._MANY_VIDEOS", 4)
+    for day in range(4):
+        write_video(Path(f"ward/day{day}.mp4"), [1] * 10, seed=10 + day)
+    assert cocon(*LABELS.split()) == cocon("predict", "ward", "--model", "model", "--output", "ward.csv") == 0
+    assert ".out.csv.kept" not in capfd.readouterr().err
 
 
 def test_an_output_among_tracks_is_no_recording(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.chdir(unpacked("0.12.0", tmp_path))
+    monkeypatch.chdir(unpacked("0.12.0", tmp_path / "release"))
     count = len(os.listdir("tracks"))
     words = "predict tracks --model results/tracks/model --timeline --output tracks/all.npz"
     assert cocon(*words.split()) == cocon(*words.split()) == 0
     assert f"{count} of {count} videos are done" in capfd.readouterr().err
 
 
-def store_of(*names: str) -> KeptResults:
-    store = KeptResults([Video(name, name, "", "", {}) for name in names], Path(".kept"), "job")
+def store_of(*names: str, **fields: Any) -> KeptResults:
+    videos = [Video(name, name, "", "", {}, **fields) for name in names]
+    store = KeptResults(videos, Path(".kept"), Computation("labels"))
     store.find_earlier()
     return store
 
@@ -166,10 +285,68 @@ def test_files_of_one_name_size_and_time_are_told_apart() -> None:
     write_at_one_time("left/video.avi", b"a" * 100)
     write_at_one_time("right/video.avi", b"b" * 100)
     store = store_of("left/video.avi")
-    store.keep(store.videos[0], Entry({"x": np.ones(1)}, is_readable=True))
+    store.keep(store.videos[0], Entry({"x": np.ones(1)}, is_lasting=True))
     assert [video.id for video in store_of("left/video.avi", "right/video.avi").pending] == [
         "right/video.avi"
     ]
+
+
+@pytest.mark.parametrize(
+    ("name", "fields", "file"),
+    [
+        ("day.avi", {}, "day.avi"),
+        ("day.avi", {"span": Span(9.2, 10.7)}, "day.avi"),
+        ("first.avi#then=day.avi&xywh=0,0,9,9", {}, "day.avi"),
+        ("first.avi", {"second_videos": {"side": Path("day.avi#offset=2")}}, "day.avi"),
+        ("frames", {}, "frames/depth_2.png"),
+        ("first.avi", {"precomputed": {"mask": Path("masks")}}, "masks/2.png"),
+    ],
+)
+def test_one_byte_counts_though_size_and_time_stay(name: str, fields: dict[str, Any], file: str) -> None:
+    for other in ("first.avi", "frames/rgb_1.png", "frames/rgb_2.png", "frames/depth_1.png", "masks/1.png"):
+        write_at_one_time(other, b"a")
+    content = bytearray(33_000_000)
+    write_at_one_time(file, bytes(content))
+    store = store_of(name, **fields)
+    store.keep(store.videos[0], Entry({"x": np.ones(1)}, is_lasting=True))
+    overwrite(Path(file), bytes(content))
+    assert not store_of(name, **fields).pending
+    content[5_300_000] = 1
+    overwrite(Path(file), bytes(content))
+    assert store_of(name, **fields).pending
+
+
+def test_another_range_or_computation_does_not_read_a_file_again(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert cocon(*LABELS.split()) == 0
+    monkeypatch.setattr(inputs, "hash_of_files", lambda files: pytest.fail("a video is read"))
+    assert cocon(*LABELS.replace("archive", "archive/day0.mp4@0-0.8").split(), "--timeline") == 0
+
+
+def test_the_result_of_a_file_that_cannot_be_hashed_serves_one_run(monkeypatch: pytest.MonkeyPatch) -> None:
+    def failing(files: object) -> str:
+        raise OSError(errno.EIO, os.strerror(errno.EIO))
+
+    monkeypatch.setattr(inputs, "hash_of_files", failing)
+    store = store_of("archive/day0.mp4")
+    store.keep(store.videos[0], Entry({"x": np.ones(1)}, is_lasting=True))
+    assert store.arrays_of(store.videos[0])["x"] == 1
+    assert store_of("archive/day0.mp4").pending
+
+
+def test_the_chunks_of_a_file_go_once_its_last_result_is_kept() -> None:
+    store = store_of("archive/day0.mp4#xywh=0,0,9,9", "archive/day1.mp4", "archive/day0.mp4#xywh=9,0,9,9")
+    for video in store.videos:
+        store.chunks[video] = EncodedChunk({}, "")
+    left = []
+
+    def entries() -> Iterator[Entry]:
+        for _ in store.videos:
+            left.append([video in store.chunks for video in store.videos])
+            yield Entry({"x": np.ones(1)}, is_lasting=True)
+
+    store.keep_all(store.videos, entries())
+    assert left == [[True, True, True], [True, True, True], [True, False, True]]
+    assert not list(store.chunks.folder.iterdir())
 
 
 def test_folders_of_landmarks_are_known_by_their_files() -> None:
@@ -181,7 +358,7 @@ def test_folders_of_landmarks_are_known_by_their_files() -> None:
     }.items():
         write_at_one_time(name, content)
     store = store_of("wave/0")
-    store.keep(store.videos[0], Entry({"x": np.ones(1)}, is_readable=True))
+    store.keep(store.videos[0], Entry({"x": np.ones(1)}, is_lasting=True))
     assert [video.id for video in store_of("wave/0", "sit/0").pending] == ["sit/0"]
     Path("wave/0/1.npy").write_bytes(b"c")
     assert store_of("wave/0").pending
@@ -199,6 +376,6 @@ def test_a_file_that_is_filled_during_its_prediction_is_computed_again() -> None
     write_at_one_time("reserved.avi", bytes(100))
     store = store_of("reserved.avi")
     Path("reserved.avi").write_bytes(b"a" * 100)
-    store.keep(store.videos[0], Entry({"x": np.ones(1)}, is_readable=True))
+    store.keep(store.videos[0], Entry({"x": np.ones(1)}, is_lasting=True))
     assert not store.pending
     assert store_of("reserved.avi").pending

@@ -1,12 +1,11 @@
-from pathlib import Path
-
 import numpy as np
 import pytest
 
 from cocon.datasets.chunks import chunks_of
 from cocon.datasets.manifest import Video
+from cocon.inference.archive.inputs import Inputs
 from cocon.inference.views.extraction import _in_batches, _short_ones_joined
-from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, resumed_chunks
+from cocon.inference.views.kept_chunks import EncodedChunk, KeptChunks, reasons_of, resumed_chunks
 from cocon.video import Span
 
 
@@ -20,7 +19,7 @@ def test_the_regions_of_a_chunk_are_computed_together_and_given_in_order(tmp_pat
         batches.extend(" ".join(chunk.id for chunk in batch) for batch in _in_batches(wanted, 1))
         return (EncodedChunk({"times": np.zeros(1)}, chunk.id) for chunk in wanted)
 
-    found = resumed_chunks(chunks, compute, KeptChunks(tmp_path, "job") if keep else None)
+    found = resumed_chunks(chunks, compute, KeptChunks(tmp_path, Inputs(tmp_path)) if keep else None)
     assert [each.reason for each in found] == [chunk.id for own in chunks for chunk in own]
     assert batches == ["left@0-48 right@0-48", "left@48-end right@48-end", "b@0-48", "b@48-end"]
 
@@ -46,12 +45,7 @@ def test_a_short_recording_stays_with_one_replica_while_the_others_have_work(chu
     assert [chunk for batch in batches for chunk in batch] == every
 
 
-def test_the_chunks_of_a_file_go_once_its_last_result_is_taken(tmp_path: Path) -> None:
-    names = ["a.mp4#xywh=0,0,9,9", "b.mp4", "a.mp4#xywh=9,0,9,9"]
-    videos = [Video(name, name, "", "", {}) for name in names]
-    kept = KeptChunks(tmp_path, "job")
-    for video in videos:
-        kept[video] = EncodedChunk({}, "")
-    left = [[video in kept for video in videos] for _ in kept.dropping(videos, names)]
-    assert left == [[True, True, True], [True, True, True], [True, False, True]]
-    assert not list(tmp_path.iterdir())
+def test_a_fault_that_may_pass_is_named_after_any_number_of_others() -> None:
+    chunks = chunks_of(Video("a", "a.mp4", "", "", {}), Span(0, 240))
+    reason = reasons_of(chunks, ["one", "two", "three", "four", "file is missing"])
+    assert reason == "from 0 s: one; from 48 s: two; from 96 s: three; from 192 s: file is missing"

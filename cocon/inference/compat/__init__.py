@@ -1,1 +1,0 @@
-"""Supports the models of earlier releases, and the predictions that these have left unfinished."""
