@@ -1,8 +1,9 @@
 """Lists the observed views of a data set, and checks that their files fit each other."""
 
 import re
+from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -13,6 +14,7 @@ from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.known.kept import known_pairs
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.label_columns import label_columns
+from cocon.datasets.partners.cameras import without_second_videos
 from cocon.datasets.partners.offsets import Offsets, offset_in
 from cocon.datasets.partners.placing import ClipFile, FilesByView, place_signals
 from cocon.datasets.partners.search import Partners, PartnerSearch, ViewSource
@@ -26,6 +28,7 @@ from cocon.signals.read import readable_suffixes
 from cocon.signals.recordings import as_recordings, files_in, signal_at
 from cocon.signals.signal import Signal
 from cocon.text.words import counted, listed
+from cocon.video import Footage
 
 _OTHERS = "the other files"
 #: A larger file has more than a header.
@@ -91,7 +94,7 @@ def observed_files(
     are_clips = settings.form == CLIPS
     if settings.in_place_of_videos:
         videos = _with_main_file(settings, videos)
-    partners = _find_partners(settings, videos)
+    partners = _find_partners(settings, videos, strict=not are_clips)
     by_view: FilesByView = {}
     for name, files in partners.signals.items():
         if are_clips:
@@ -110,11 +113,32 @@ def observed_files(
     return observed, partners
 
 
-def _find_partners(settings: Dataset, videos: Sequence[Video]) -> Partners:
-    are_clips = settings.form == CLIPS
+def partner_paths(settings: Dataset, videos: Sequence[Video]) -> dict[Path, list[Path]]:
+    """Return the footage that each video has in other modalities, by its path.
+
+    Empty files are left out. So are all if the pairing fails, which :func:`observed_files` reports.
+    """
+    paths = defaultdict(list)
+    with suppress(DatasetError), with_own_files(settings):
+        clips = list(videos)
+        for name, folder in settings.second_cameras.items():
+            clips = without_second_videos(clips, name, folder)
+        partners = _find_partners(settings, clips, strict=False)
+        path_by_id = {clip.id: clip.path for clip in clips}
+        for files in partners.signals.values():
+            for clip, file in files.items():
+                if not _is_empty(file):
+                    paths[path_by_id[clip]].append(Footage((file.path,), file.options.region).path)
+        for second_videos in partners.second_videos.values():
+            for path, second in second_videos.items():
+                paths[path].append(second)
+    return dict(paths)
+
+
+def _find_partners(settings: Dataset, videos: Sequence[Video], *, strict: bool) -> Partners:
     home = home_of(settings)
     offsets = Offsets(home)
-    if not are_clips:  # the table of clips may name only some of the folder's
+    if strict:  # the table of clips may name only some of the folder's
         offsets.check_names(settings.observed, [video.path for video in videos])
 
     def offset_of(view: str, video: Video) -> float | None:
@@ -133,7 +157,7 @@ def _find_partners(settings: Dataset, videos: Sequence[Video]) -> Partners:
         offset_of,
         home,
         table,
-        strict=not are_clips,
+        strict=strict,
         known_pairs=partial(known_pairs, settings),
     )
     return search.find(sources)
