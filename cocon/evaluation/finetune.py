@@ -327,7 +327,7 @@ def _trained(job: FinetuneJob, device: torch.device) -> Iterator[Path]:
         if settings.head == "probe":
             start_from_probe(classifier, clips, shards, settings, device, balanced=balanced)
     # A stored description that lacks a key was trained with this value of it.
-    unrecorded = training_settings(type(settings)()) | {"as_authors": False}
+    unrecorded = training_settings(type(settings)())
     state = RunState(
         job.state,
         _description(job, clip, shards, labels, split.classes),

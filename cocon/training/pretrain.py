@@ -26,7 +26,6 @@ from cocon.files import check_output, fingerprint, sha256_of
 from cocon.losses.clip_vectors import ClipQueue
 from cocon.losses.cocon import CoConLoss, canonical_order
 from cocon.machine.host import processor
-from cocon.migrations.former_defaults import WITHOUT_GLOBAL_BATCH
 from cocon.models.network import ViewNetwork
 from cocon.registry.pretrainings import PRESETS, STAGE1
 from cocon.registry.views import view_named
@@ -278,7 +277,7 @@ def _state(job: PretrainJob, description: dict[str, Any]) -> RunState:
         job.state,
         description,
         settings.keep_checkpoints,
-        defaults_of() | WITHOUT_GLOBAL_BATCH,
+        defaults_of(),
         extendable=_extendable_sections(job),
         code=training_code(job.stage, map(job.settings.network.of, job.views), job.preset, settings.loss),
     )

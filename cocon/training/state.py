@@ -18,7 +18,7 @@ from cocon.config.keys_read import differences
 from cocon.errors import CheckpointError, CoConError
 from cocon.files import atomic_path, file_lock, fingerprint
 from cocon.files.checked import as_type, reading
-from cocon.migrations.networks import upgraded_description
+from cocon.migrations.networks import UNDESCRIBED, upgraded_description
 from cocon.system import copy_file
 from cocon.text.terminal import printable
 from cocon.training.provenance import provenance
@@ -82,7 +82,7 @@ class RunState:
         self.folder = self.root / (fingerprint([self.key, self.code]) if code else self.key)
         self._finished = self.root / _FINISHED / fingerprint(self.description.get("run"))
         self.keep = keep
-        self.usual = {"version": 1, **usual}
+        self.usual = {**usual, **UNDESCRIBED}
         self._length_keys = {f"{section}.{key}" for section, key in product(extendable, _LENGTH_KEYS)}
 
     def save(self, content: Mapping[str, Any], step: int) -> Path:
