@@ -189,7 +189,7 @@ def runs_to_the_end(case: tuple[str, str, str]) -> object:
     return pytest.param(release, command, marks=() if is_usual else pytest.mark.thorough)
 
 
-@pytest.mark.parametrize(("release", "command"), map(runs_to_the_end, PROJECTS))
+@pytest.mark.parametrize(("release", "command"), [runs_to_the_end(case) for case in PROJECTS])
 def test_a_project_runs_to_its_end_and_then_accepts_one_more_video(
     project: Callable[[str], Project], release: str, command: str
 ) -> None:
@@ -208,26 +208,30 @@ def test_a_project_runs_to_its_end_and_then_accepts_one_more_video(
 
 def add_file(folder: Path, dataset: str) -> str:
     """Add a near copy of a data set's first file, with its partners and its rows; return its name."""
-    settings = next(file for file in (folder / f"{dataset}.yaml", folder / "config.yaml") if file.exists())
+    names = (f"{dataset}.yaml", "config.yaml")
+    settings = next(folder / name for name in names if (folder / name).exists())
     section = yaml.safe_load(settings.read_text())["datasets"][dataset]
     videos = folder / section["videos"]
-    first = min(file for file in videos.rglob("*.*")).relative_to(videos).with_suffix("")
-    added = first.with_name(f"{first.name}x")
+    first = min(videos.rglob("*.*")).relative_to(videos).with_suffix("").as_posix().partition("DLC")[0]
+    added = f"{first}77"
     partners = [folder / view["files"] for view in section.get("observed", {}).values() if view.get("files")]
-    for file in (file for place in (videos, *partners) for file in place.glob(f"{first}.*")):
-        content = file.read_bytes()
-        # An exact copy would get its original's frames. A video gains an empty box, and a table loses a row.
-        content = (
-            content + b"\0\0\0\x08free" if file.suffix == ".mp4" else content.rstrip().rpartition(b"\n")[0]
-        )
-        file.with_stem(added.name).write_bytes(content)
+    for place in (videos, *partners):
+        for file in [*place.glob(f"{first}.*"), *place.glob(f"{first}DLC*")]:
+            copy = place / file.relative_to(place).as_posix().replace(first, added, 1)
+            copy.write_bytes(nearly(file))
     if "table" in section and not section.get("follow_folders"):
         table = folder / section["table"]
-        rows = [row for row in table.read_text().splitlines() if row.startswith(f"{first}.")]
-        table.write_text(
-            table.read_text() + "".join(f"{added}{row.removeprefix(str(first))}\n" for row in rows)
-        )
-    return added.name
+        rows = table.read_text().splitlines()
+        rows += [row.replace(first, added, 1) for row in rows if row.startswith(f"{first}.")]
+        table.write_text("\n".join([*rows, ""]))
+    return added
+
+
+def nearly(file: Path) -> bytes:
+    """A video with an empty box, or a table without its last row. A copy would get its original's frames."""
+    if file.suffix == ".mp4":
+        return file.read_bytes() + b"\0\0\0\x08free"
+    return file.read_bytes().rstrip().rpartition(b"\n")[0] + b"\n"
 
 
 def test_a_corrected_result_stays_until_its_successor_is_complete(project: Callable[[str], Project]) -> None:
