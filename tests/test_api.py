@@ -106,7 +106,7 @@ def test_a_repeated_fit_finds_its_model_up_to_date(capfd: pytest.CaptureFixture[
     classifier.set_params(verbose=True).fit("videos/")
     said = capfd.readouterr().err
     assert "all results are up to date" in said
-    assert "fit.yaml: written anew" in said
+    assert "fit.yaml: as before" in said
     assert f"Relative paths in these messages start in {Path('run').absolute()}." in said
 
 

@@ -101,7 +101,9 @@ def test_the_method_has_the_equation_and_the_constants_of_the_loss(repository: P
 
 
 def test_the_ablation_names_the_constants_of_its_recipe(repository: Path) -> None:
-    loss = yaml.safe_load((repository / "config.yaml").read_text())["recipes"]["small"]["pretraining"]["loss"]
+    loss = yaml.safe_load((repository / "config/recipes.yaml").read_text())["recipes"]["small"][
+        "pretraining"
+    ]["loss"]
     page = (repository / "docs" / "results.md").read_text()
     assert f"`small`, which has λ = {loss['cooperation']} and τ = {loss['temperature']} " in page
 

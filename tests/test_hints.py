@@ -88,7 +88,7 @@ def messages() -> list[tuple[str, str]]:
     return [
         (str(path.relative_to(REPOSITORY)), text)
         for path in files
-        if "--" in (source := path.read_text()) and "compat" not in path.parts
+        if "--" in (source := path.read_text())
         for text in texts(ast.parse(source))
         if " " in text.strip()
         and not text.startswith(" --")

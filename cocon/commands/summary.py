@@ -217,12 +217,7 @@ def format_results(results: Path) -> str:
     text = format_summary(summary, brief=summary.own)
     if summary.own and summary.results:
         text += f"\nFor the tables of all views: cocon summary --show {shlex.quote(str(path))}"
-    if all(row.groups for row in summary.results):
-        return text
-    return (
-        f"{text}\nAn earlier release has computed these intervals, as if all videos were independent.\n"
-        "To correct them, repeat your cocon run with --forcerun summary. That trains no encoder."
-    )
+    return text
 
 
 def _unfinished_on_top_of(config: Config, dataset: str) -> list[str]:

@@ -177,7 +177,7 @@ def _exports_other_encoders(result: StoredResult) -> bool:
 CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "0.20.0",
-        "its classifier neglected rare classes or dropped views; choose your --threshold again",
+        "its classifier neglected rare classes or dropped views; choose your threshold again",
         _has_former_classifier,
     ),
     Correction("0.20.0", "its fine-tuning neglected rare classes", _is_unbalanced_fine_tuning),

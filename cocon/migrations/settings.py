@@ -87,9 +87,9 @@ def is_of_this_fit(
     path: Path, recipe: str | None, published_models: Sequence[str] | None, overrides: Mapping[str, Any]
 ) -> bool:
     """Return whether ``fit`` of a release up to 0.19.0 has written a file for a call with these arguments."""
-    text = path.read_text(encoding="utf-8") if path.exists() else ""
-    if not text or text.startswith("# arguments: "):
+    if not path.exists():
         return False
+    text = path.read_text(encoding="utf-8")
     document = as_snakemake_reads(path)
     section = document["datasets"]["videos"]
     if recipe not in (None, section["recipe"]) or merged(document, overrides) != document:

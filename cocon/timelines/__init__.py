@@ -8,5 +8,4 @@ The other packages follow the data:
 * ``classifier`` learns the events from these, and ``evaluation`` measures it on held-out time.
 * ``motifs`` finds classes where there are no labels, and ``marking`` chooses the excerpts to annotate.
 * ``prediction`` scores and checks new recordings for :mod:`cocon.inference`.
-* ``compat`` opens what earlier releases have stored.
 """

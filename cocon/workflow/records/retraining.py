@@ -101,8 +101,8 @@ class RetrainingThreshold:
         recover: returns the clips behind the recorded value of an entry where no run has noted them, or None.
         is_waived: whether the user has asked for a pretraining on today's clips.
         may_test_seen: whether a clip that the encoders have seen may be held out. The summary then says so.
-        is_inherited: whether the training clips are those that an earlier release has left. Its decision
-            stands, for which a clip that had only changed its split was not new.
+        is_inherited: whether the training clips are known only from the results, and not from a ledger. Their
+            decision stands, for which a clip that had only changed its split was not new.
         noun: what a clip is called.
     """
 

@@ -77,9 +77,10 @@ def trained(
         if (workdir / config.results / NAME).exists() and not (workdir / SETTINGS).exists():
             raise ConfigError(f"{workdir} has results of another run", "choose another workdir")
         arguments = fingerprint(json.dumps([recipe, sources, overrides], sort_keys=True, default=str))
-        is_repeated = _arguments_in(workdir / SETTINGS) == arguments or is_of_this_fit(
-            workdir / SETTINGS, recipe, sources, overrides
-        )
+        if noted := _arguments_in(workdir / SETTINGS):
+            is_repeated = noted == arguments
+        else:
+            is_repeated = is_of_this_fit(workdir / SETTINGS, recipe, sources, overrides)
         if not isinstance(videos, Path):
             shards = _former_shards(workdir, len(videos))
             is_repeated = is_repeated and bool(shards)

@@ -92,7 +92,7 @@ def test_the_subject_alone_chooses_the_views(
         assert (name, views, recipe.clip.framing, recipe.evaluation.motion) == chosen
         has_whole = table == QUICK and recipe.clip.framing == "persons"
         assert ("rgb_whole" in views_of_steps(config, "x")) == has_whole
-        Path("results/x/shards").mkdir(exist_ok=True)
+        Path("results/x/shards").mkdir(parents=True, exist_ok=True)
 
 
 def test_persons_keep_their_mask_where_it_is_chosen_in_the_place_of_pose(tmp_path: Path) -> None:

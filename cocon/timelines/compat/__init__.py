@@ -1,1 +1,0 @@
-"""Reads timeline classifiers and scores that earlier releases stored, so that they keep their answers."""
