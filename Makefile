@@ -78,7 +78,7 @@ test-hub: .venv/dev
 	$(BIN)/python -m pytest $(call MARKED,hub)
 
 test-browser: .venv/dev
-	@sh tests/apt_install.sh chromium chromium
+	@sh tests/apt_install.sh "chromium firefox-esr /usr/share/doc/libavcodec-extra" chromium firefox-esr libavcodec-extra
 	$(BIN)/python -m pytest $(call MARKED,browser)
 
 test-rtsp: .venv/dev

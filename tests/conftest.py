@@ -17,6 +17,8 @@ import torch
 from cocon.registry.forms import rule_files
 from cocon.text.messages import of_command
 from tests import warm
+from tests.browsers import browser as browser
+from tests.browsers import tab as tab
 
 REPOSITORY = Path(__file__).parent.parent
 TESTS = REPOSITORY / "tests"

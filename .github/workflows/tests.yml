@@ -38,7 +38,7 @@ jobs:
     name: ${{ matrix.target }}
     runs-on: ubuntu-24.04
     timeout-minutes: 90
-    container: python:3.11-bookworm # as root: SLURM and Chromium are installed from Debian
+    container: python:3.11-bookworm # as root: SLURM and the browsers are installed from Debian
     strategy:
       fail-fast: false
       matrix:

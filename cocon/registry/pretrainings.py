@@ -254,7 +254,7 @@ PRETRAININGS: dict[str, PretrainingMethod] = {
     ),
     "cmc_sync": PretrainingMethod(
         "CMC + sync",
-        "CMC with CoCon's cooperation",
+        "contrastive multiview coding, which compares the views of a clip, with CoCon's cooperation",
         f"{_CMC}; {_COCON}",
         terms=("cmc", "sync"),
         start=RANDOM,

@@ -55,7 +55,7 @@ class Series:
     Attributes:
         name: of the line; empty: it has none.
         x, y: its points.
-        styles: classes that set the colour; a second one is dashed over the first.
+        style: the class that sets its colour.
         dashed: whether it is drawn only for comparison.
         around: half of the width of a band around it, at each point; empty: there is none.
         marker: path of the marks on some of its points; empty: there are none.
@@ -65,7 +65,7 @@ class Series:
     name: str
     x: Sequence[float]
     y: Sequence[float]
-    styles: tuple[str, ...]
+    style: str
     dashed: bool = False
     around: Sequence[float] = ()
     marker: str = ""
@@ -193,7 +193,7 @@ def _finite(line: Series, scale: Scale) -> Series:
 def _tip(line: Series, scale: Scale) -> dict[str, object]:
     """Return what ``report.js`` shows of a line under the pointer."""
     name = f"{line.name}, {line.compares}" if line.dashed else line.name
-    return {"name": name, "style": line.styles[0], "x": line.x, "text": [show(y, scale) for y in line.y]}
+    return {"name": name, "style": line.style, "x": line.x, "text": [show(y, scale) for y in line.y]}
 
 
 def _grid(axes: Axes) -> list[Markup]:
@@ -220,7 +220,7 @@ def _points(xs: Sequence[float], ys: Sequence[float], axes: Axes) -> str:
 def _band_around(line: Series, axes: Axes) -> Markup:
     lower, upper = zip(*line.edges, strict=True)
     points = _points([*line.x, *reversed(line.x)], [*upper, *reversed(lower)], axes)
-    return element("polygon", f"band {line.styles[0]}", points=points)
+    return element("polygon", f"band {line.style}", points=points)
 
 
 def _marks(line: Series, axes: Axes) -> Markup:
@@ -229,7 +229,7 @@ def _marks(line: Series, axes: Axes) -> Markup:
     for x, y in zip(map(axes.x_at, reversed(line.x)), map(axes.y_at, reversed(line.y)), strict=True):
         if not places or places[-1][0] - x >= _MARKS_APART:
             places.append((x, y))
-    return Markup().join(marker(line.marker, x, y, f"mark {line.styles[0]}") for x, y in places)
+    return Markup().join(marker(line.marker, x, y, f"mark {line.style}") for x, y in places)
 
 
 def marker(path: str, x: float, y: float, classes: str = "") -> Markup:
@@ -238,19 +238,17 @@ def marker(path: str, x: float, y: float, classes: str = "") -> Markup:
 
 
 def _line(line: Series, axes: Axes) -> Markup:
-    first, *others = line.styles
     if len(line.x) == 1:
-        return element("circle", f"point {first}", cx=axes.x_at(line.x[0]), cy=axes.y_at(line.y[0]), r=3)
+        return element("circle", f"point {line.style}", cx=axes.x_at(line.x[0]), cy=axes.y_at(line.y[0]), r=3)
     points = _points(line.x, line.y, axes)
-    below = element("polyline", f"{'validation' if line.dashed else 'line'} {first}", points=points)
-    return below + Markup().join(element("polyline", f"over {style}", points=points) for style in others)
+    return element("polyline", f"{'validation' if line.dashed else 'line'} {line.style}", points=points)
 
 
 def _end_labels(series: Sequence[Series], axes: Axes) -> list[Markup]:
     series = sorted(series, key=lambda line: axes.y_at(line.y[-1]))
     placed = spread([axes.y_at(line.y[-1]) for line in series], _LABEL_HEIGHT, _TOP, _BOTTOM)
     return [
-        element("text", f"name {line.styles[-1]}", line.name, x=axes.right + 7, y=y + 4)
+        element("text", f"name {line.style}", line.name, x=axes.right + 7, y=y + 4)
         for line, y in zip(series, placed, strict=True)
     ]
 

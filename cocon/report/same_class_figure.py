@@ -243,7 +243,7 @@ def _series(curve: Curve) -> Series:
         style += " hollow"
     name = "" if curve.pretraining == STAGE1 else printable(curve.pretraining)
     steps, means, sds = (spaced(values, _SHOWN) for values in (curve.steps, curve.means, curve.sds))
-    return Series(name, steps, means, (style,), around=sds, marker=path)
+    return Series(name, steps, means, style, around=sds, marker=path)
 
 
 def _style(curves: Sequence[Curve]) -> str:

@@ -1,11 +1,12 @@
 """Colours and marks of views and pretrainings, and the style sheet of reports."""
 
 import re
-from collections.abc import Iterable
+from collections.abc import Sequence
+from itertools import combinations
 from pathlib import Path
 
 from cocon.registry.pretrainings import PRESETS, RANDOM, STAGE1
-from cocon.registry.views import VIEWS, view_named
+from cocon.registry.views import VIEWS, View, view_named
 
 _CIRCLE = "M-4.2 0a4.2 4.2 0 1 0 8.4 0a4.2 4.2 0 1 0-8.4 0z"
 _SQUARE = "M-4-4H4V4H-4z"
@@ -41,15 +42,38 @@ def colour_of(pretraining: str) -> str:
     return f"class-{1 + others.index(pretraining) % _CLASSES}" if pretraining in others else "quiet"
 
 
-def style_sheet(views: Iterable[str] = ()) -> str:
-    """Return the page's CSS. Classes ``view-<name>`` colour lines, and ``dot-<name>`` colour marks."""
+def line_style(name: str, views: Sequence[str]) -> str:
+    """Return the CSS class of the line of a view or of a pair such as ``rgb-flow``, or else plain ink."""
+    if name in views:
+        return f"view-{name}"
+    for number, (one, other) in enumerate(combinations(views, 2)):
+        if name in (f"{one}-{other}", f"{other}-{one}"):
+            return f"pair-{number}"
+    return "view-all"
+
+
+def _colour(number: int) -> str:
+    """Return one of the style sheet's twelve colours. Further ones have hues a golden angle apart."""
+    return f"var(--class-{number})" if number <= _CLASSES else f"hsl({number * 137.5 % 360:.0f} 65% 50%)"
+
+
+def _lacks_colour(name: str) -> bool:
+    """Return whether a view has no colour of its own, as further cameras and most plugins' views."""
+    view = view_named(name)
+    return bool(view.origin) or view.colours == View.colours
+
+
+def style_sheet(views: Sequence[str] = ()) -> str:
+    """Return the page's CSS. The classes of :func:`line_style` colour lines, and ``dot-<name>`` marks."""
     light, dark = (
         " ".join(f"--{view.name}: {view.colours[theme]};" for view in VIEWS.values()) for theme in (0, 1)
     )
     classes = "".join(f".view-{view} {{ --series: var(--{view}); }}\n" for view in VIEWS)
     # The first four colours are those of the pictures.
-    for place, view in enumerate(view for view in views if view_named(view).origin):
-        classes += f'[class~="view-{view}"] {{ --series: var(--class-{4 + place % (_CLASSES - 3)}); }}\n'
+    for number, view in enumerate(filter(_lacks_colour, views), 4):
+        classes += f'[class~="view-{view}"] {{ --series: {_colour(number)}; }}\n'
+    for number, _ in enumerate(combinations(views, 2)):
+        classes += f".pair-{number} {{ --series: {_colour(number)}; }}\n"
     classes += "".join(f".dot-{name} {{ --mark: var(--{colour_of(name)}); }}\n" for name in PRESETS)
     return (
         f"{asset('report.css')}:root {{ {light} }}\n"

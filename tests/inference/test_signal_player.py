@@ -1,6 +1,6 @@
 import base64
-import shutil
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import numpy as np
 import pytest
@@ -11,6 +11,9 @@ from cocon.inference.outputs.timeline_files import write_page
 from cocon.inference.timeline import WindowScores
 from cocon.signals.clock import SignalFile
 from cocon.timelines.prediction.scores import Segment
+
+if TYPE_CHECKING:
+    from playwright.sync_api import Page
 
 
 @pytest.fixture
@@ -34,22 +37,19 @@ def test_the_page_holds_the_samples_of_its_time(result: Result) -> None:
 
 
 @pytest.mark.browser
-@pytest.mark.skipif(not shutil.which("chromium"), reason="needs Chromium")
-def test_without_a_video_the_page_plays_the_points(result: Result, tmp_path: Path) -> None:
-    from playwright.sync_api import expect, sync_playwright
+def test_without_a_video_the_page_plays_the_points(tab: "Page", result: Result, tmp_path: Path) -> None:
+    from playwright.sync_api import expect
 
     place = """({width, height}) => {
         const {data} = document.querySelector("canvas").getContext("2d").getImageData(0, 0, width, height);
         return data.findIndex(Boolean) / 4 % width / width;
     }"""
     write_page(tmp_path / "a.html", result)
-    with sync_playwright() as driver:
-        page = driver.chromium.launch(executable_path=shutil.which("chromium")).new_page()
-        page.goto((tmp_path / "a.html").as_uri())
-        page.get_by_role("slider").fill("0.5")
-        early = page.locator("canvas").evaluate(place)
-        page.locator("[data-start='5.000']").click()
-        assert 0 < early < 0.5 < page.locator("canvas").evaluate(place)
-        page.get_by_text("Play", exact=True).click()
-        expect(page.locator("#controls")).to_have_text("Play6.0 s", timeout=30_000)
-        expect(page.locator("#fault")).to_be_hidden()
+    tab.goto((tmp_path / "a.html").as_uri())
+    tab.get_by_role("slider").fill("0.5")
+    early = tab.locator("canvas").evaluate(place)
+    tab.locator("[data-start='5.000']").click()
+    assert 0 < early < 0.5 < tab.locator("canvas").evaluate(place)
+    tab.get_by_text("Play", exact=True).click()
+    expect(tab.locator("#controls")).to_have_text("Play6.0 s", timeout=30_000)
+    expect(tab.locator("#fault")).to_be_hidden()

@@ -1,8 +1,8 @@
-import shutil
 from collections.abc import Mapping
 from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import av
 import numpy as np
@@ -22,8 +22,12 @@ from cocon.inference.views.times import frame_times
 from cocon.inference.views.windows import Windows
 from cocon.timelines.annotations import read_annotations
 from cocon.timelines.recordings.listing import annotated_time
+from tests.http_server import serving
 from tests.inference.project import CLASSES, write_video
 from tests.tables import read_csv
+
+if TYPE_CHECKING:
+    from playwright.sync_api import Page
 
 A, B, C, UNSURE = (0.9, 0.05, 0.05), (0.05, 0.9, 0.05), (0.05, 0.05, 0.9), (0.4, 0.3, 0.3)
 
@@ -206,52 +210,74 @@ def test_a_player_reads_the_subtitles_as_text(tmp_path: Path) -> None:
 
 
 @pytest.mark.browser
-@pytest.mark.skipif(not shutil.which("chromium"), reason="needs Chromium")
-def test_a_click_on_a_bar_seeks(tmp_path: Path) -> None:
-    from playwright.sync_api import expect, sync_playwright
+def test_a_click_on_a_bar_seeks(tab: "Page", tmp_path: Path) -> None:
+    from playwright.sync_api import expect
 
     video = write_video(tmp_path / "my videos" / '<a> #1?%20"ü.webm', [0] * 30 + [2] * 30)
     results_of(video, SEGMENTS).save(tmp_path / "pages" / "a.html")
-    with sync_playwright() as driver:
-        page = driver.chromium.launch(executable_path=shutil.which("chromium")).new_page()
-        page.goto((tmp_path / "pages" / "a.html").as_uri())
-        page.wait_for_function("document.querySelector('video').duration > 5")
-        expect(page.locator("h1")).to_have_text(f"Timeline of {video.name}")
-        expect(page.locator(".name").nth(1)).to_have_text(CLASSES[0])
-        expect(page.locator("#fault")).to_be_hidden()
-        page.locator("[data-start='3.000']").click()
-        expect(page.locator("video")).to_have_js_property("currentTime", 3)
-        expect(page.locator("#now")).to_contain_text("</script>")
-        lane = page.locator(".lane").last
-        box = lane.bounding_box()
-        assert box
-        lane.click(position={"x": box["width"] / 6, "y": 5})
-        assert page.evaluate("document.querySelector('video').currentTime") == pytest.approx(1, abs=0.02)
-        page.evaluate("document.querySelector('video').play()")
-        expect(page.locator("#now")).to_contain_text("none of the classes", timeout=30_000)
-        write_video(video, [0] * 60, pause=(0, 10))  # its clock begins at 10 s
-        results_of(video, SEGMENTS).save(tmp_path / "pages" / "a.html")
-        page.reload()
-        page.wait_for_function("document.querySelector('video').duration > 5")
-        page.locator("[data-start='3.000']").click()
-        expect(page.locator("video")).to_have_js_property("currentTime", 13)
-        expect(page.locator("#now")).to_contain_text("</script>")
-        page.evaluate("Object.defineProperty(video, 'videoWidth', {value: 0}); video.load()")  # only sound
-        expect(page.locator("#fault")).to_be_visible()
-        first, _ = (write_video(tmp_path / name, [0] * 25) for name in ("1.webm", "2.webm"))
-        results_of(Path(f"{first}#then=2.webm&xywh=4,0,8,8"), SEGMENTS).save(tmp_path / "divided.html")
-        page.goto((tmp_path / "divided.html").as_uri())
-        page.locator("[data-start='3.000']").click()
-        page.wait_for_function("video.readyState && video.src.endsWith('2.webm') && video.currentTime == 0.5")
-        page.wait_for_function("document.querySelector('#region').viewBox.baseVal.width == video.videoWidth")
-        page.locator("[data-start='2.000']").click()
-        expect(page.locator("#now")).to_contain_text("none of the classes")
-        page.evaluate("video.play()")
-        expect(page.locator("#now")).to_contain_text("</script>", timeout=30_000)
-        page.go_back()
-        video.unlink()
-        page.reload()
-        expect(page.locator("#fault")).to_be_visible()
+    tab.goto((tmp_path / "pages" / "a.html").as_uri())
+    tab.wait_for_function("document.querySelector('video').duration > 5")
+    expect(tab.locator("h1")).to_have_text(f"Timeline of {video.name}")
+    expect(tab.locator(".name").nth(1)).to_have_text(CLASSES[0])
+    expect(tab.locator("#fault")).to_be_hidden()
+    tab.locator("[data-start='3.000']").click()
+    expect(tab.locator("video")).to_have_js_property("currentTime", 3)
+    expect(tab.locator("#now")).to_contain_text("</script>")
+    lane = tab.locator(".lane").last
+    box = lane.bounding_box()
+    assert box
+    lane.click(position={"x": box["width"] / 6, "y": 5})
+    assert tab.evaluate("document.querySelector('video').currentTime") == pytest.approx(1, abs=0.02)
+    tab.evaluate("document.querySelector('video').play()")
+    expect(tab.locator("#now")).to_contain_text("none of the classes", timeout=30_000)
+    write_video(video, [0] * 60, pause=(0, 10))  # its clock begins at 10 s
+    results_of(video, SEGMENTS).save(tmp_path / "pages" / "a.html")
+    tab.reload()
+    tab.wait_for_function("document.querySelector('video').duration > 5")
+    tab.locator("[data-start='3.000']").click()
+    expect(tab.locator("video")).to_have_js_property("currentTime", 13)
+    expect(tab.locator("#now")).to_contain_text("</script>")
+    tab.evaluate("Object.defineProperty(video, 'videoWidth', {value: 0}); video.load()")  # only sound
+    expect(tab.locator("#fault")).to_be_visible()
+    first, _ = (write_video(tmp_path / name, [0] * 25) for name in ("1.webm", "2.webm"))
+    results_of(Path(f"{first}#then=2.webm&xywh=4,0,8,8"), SEGMENTS).save(tmp_path / "divided.html")
+    tab.goto((tmp_path / "divided.html").as_uri())
+    tab.locator("[data-start='3.000']").click()
+    tab.wait_for_function("video.readyState && video.src.endsWith('2.webm') && video.currentTime == 0.5")
+    tab.wait_for_function("document.querySelector('#region').viewBox.baseVal.width == video.videoWidth")
+    tab.locator("[data-start='2.000']").click()
+    expect(tab.locator("#now")).to_contain_text("none of the classes")
+    tab.evaluate("video.play()")
+    expect(tab.locator("#now")).to_contain_text("</script>", timeout=30_000)
+    tab.go_back()
+    video.unlink()
+    tab.reload()
+    expect(tab.locator("#fault")).to_be_visible()
+
+
+@pytest.mark.browser
+def test_without_range_requests_the_video_jumps_or_the_page_says_why(tab: "Page", tmp_path: Path) -> None:
+    video = write_video(tmp_path / "a.webm", [0] * 60)
+    results_of(video, SEGMENTS).save(tmp_path / "a.html")
+    with serving() as server:
+        server.ranges = False
+        server.add("/a.webm", video.read_bytes())
+        tab.goto(server.add("/a.html", (tmp_path / "a.html").read_bytes()))
+        tab.wait_for_function("video.duration > 5")
+        tab.locator("[data-start='3.000']").click()
+        tab.wait_for_function("!video.seeking")
+        assert tab.is_visible("#unseekable") == (tab.evaluate("video.currentTime") != 3)
+
+
+@pytest.mark.browser
+@pytest.mark.parametrize(("width", "count"), [(1280, 5), (600, 3), (320, 2)])
+def test_the_times_of_the_axis_stand_apart(tab: "Page", tmp_path: Path, width: int, count: int) -> None:
+    results_of(write_video(tmp_path / "a.webm", [0] * 60), SEGMENTS).save(tmp_path / "a.html")
+    tab.set_viewport_size({"width": width, "height": 800})
+    tab.goto((tmp_path / "a.html").as_uri())
+    boxes = [box for time in tab.locator(".axis span:visible").all() if (box := time.bounding_box())]
+    assert len(boxes) == count
+    assert all(left["x"] + left["width"] + 8 < right["x"] for left, right in pairwise(boxes))
 
 
 @pytest.mark.parametrize("name", ["x.eaf", "x.csv", "two.vtt"])

@@ -290,6 +290,6 @@ def test_a_class_of_the_maps_is_lit_and_a_drawing_enlarged(html: str, tmp_path: 
     assert re.findall(r'data-class="(\w+)" aria-pressed="true"', document) == ["jump"]
     dialog = document[document.index('<dialog id="enlarged"') :]
     dialog = dialog[: dialog.index("</dialog>")]
-    assert re.match(r'<dialog[^>]* class="drawing"', dialog)
+    assert re.match(r'<dialog[^>]* class="single"', dialog)
     assert '<svg class="heatmap"' in dialog
     assert "Cosines of blocks, rgb: rows box/box_s04, columns box/box_s05" in dialog

@@ -28,8 +28,8 @@ def test_spread_keeps_order_and_distance() -> None:
 
 def test_a_falling_loss_goes_down_and_right_without_points_that_are_not_finite() -> None:
     series = [
-        Series("rgb", [1, 2, 3, 4], [9, 4, math.nan, 1], ("view-rgb",)),
-        Series("x", [1], [math.inf], ("a",)),
+        Series("rgb", [1, 2, 3, 4], [9, 4, math.nan, 1], "view-rgb"),
+        Series("x", [1], [math.inf], "a"),
     ]
     (line,) = parsed(line_chart(series)).all(".line")
     (x0, y0), (x1, y1), (x2, y2) = line.points()
@@ -38,19 +38,19 @@ def test_a_falling_loss_goes_down_and_right_without_points_that_are_not_finite()
     assert line_chart(series[1:]) == ""
 
 
-def test_a_pair_shows_both_colours_validation_is_dotted_and_one_epoch_is_a_point() -> None:
-    pair = Series("rgb–flow", [1, 2], [1, 2], ("view-rgb", "view-flow"))
+def test_validation_is_dotted_and_one_epoch_is_a_point() -> None:
+    pair = Series("rgb–flow", [1, 2], [1, 2], "pair-0")
     others = [
-        Series("rgb", [1, 2], [1, 2], ("view-rgb",), dashed=True),
-        Series("rgb", [1], [2], ("view-rgb",)),
+        Series("rgb", [1, 2], [1, 2], "view-rgb", dashed=True),
+        Series("rgb", [1], [2], "view-rgb"),
     ]
     svg = parsed(line_chart([pair, *others]))
     classes = [line.get("class") for line in svg.all("polyline") + svg.all("circle")]
-    assert classes == ["line view-rgb", "over view-flow", "validation view-rgb", "point view-rgb"]
+    assert classes == ["line pair-0", "validation view-rgb", "point view-rgb"]
 
 
 def test_a_logarithmic_axis_spaces_decades_evenly() -> None:
-    svg = parsed(line_chart([Series("", [1, 2, 3], [1e-3, 1e-4, 1e-5], ("view-all",))], "log"))
+    svg = parsed(line_chart([Series("", [1, 2, 3], [1e-3, 1e-4, 1e-5], "view-all")], "log"))
     first, second, third = (y for _, y in svg.all(".line")[0].points())
     assert second - first == pytest.approx(third - second, abs=0.2)
 
@@ -60,7 +60,7 @@ def test_a_logarithmic_axis_spaces_decades_evenly() -> None:
     [("percent", 0.125, "12.5 %"), ("log", 1e-5, "1e-5"), ("number", 3.14159, "3.142")],
 )
 def test_names_are_escaped_and_the_hover_data_is_json(scale: Scale, value: float, text: str) -> None:
-    (svg,) = parsed(line_chart([Series('<b>"&', [1], [value], ("view-all",))], scale))
+    (svg,) = parsed(line_chart([Series('<b>"&', [1], [value], "view-all")], scale))
     (line,) = json.loads(svg.get("data-chart"))["series"]
     assert svg.texts(".name") == [line["name"]] == ['<b>"&']
     assert line["text"] == [text]
@@ -76,7 +76,7 @@ def test_names_are_escaped_and_the_hover_data_is_json(scale: Scale, value: float
 def test_ranges_of_zero_and_absurd_ones_have_a_chart(
     scale: Scale, values: tuple[float, float], x: tuple[float, float]
 ) -> None:
-    svg = line_chart([Series("rgb", x, values, ("view-rgb",))], scale)
+    svg = line_chart([Series("rgb", x, values, "view-rgb")], scale)
     assert "nan" not in svg
     assert parsed(svg).all(".chart") or max(values) > 1e100 or min(values) < 1e-100
 

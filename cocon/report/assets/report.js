@@ -1,5 +1,17 @@
 "use strict";
 
+// The menu: an arrow shows that it goes on.
+const menu = document.querySelector("nav");
+const more = menu.querySelector(".more");
+
+function showMore() {
+  more.hidden = menu.scrollLeft + menu.clientWidth >= menu.scrollWidth - 1;
+}
+
+more.addEventListener("click", () => menu.scrollBy({ left: 0.7 * menu.clientWidth, behavior: "smooth" }));
+menu.addEventListener("scroll", showMore);
+new ResizeObserver(showMore).observe(menu);
+
 // Tables: a click on a heading sorts; numbers from the largest, texts from A; empty cells stay last.
 function cellValue(row, column, numeric) {
   const cell = row.cells[column];
@@ -75,8 +87,7 @@ function framed(source, name) {
 function showInstant() {
   const shots = strip.querySelectorAll(`.shot[data-column="${column}"]`);
   stage.replaceChildren(...[...shots].map((shot) => framed(shot.firstElementChild.src, shot.dataset.view)));
-  stage.classList.remove("single");
-  dialog.classList.remove("drawing");
+  dialog.classList.remove("single");
   const time = strip.querySelectorAll(".time")[column].textContent;
   const frame = shots[0].firstElementChild.alt.split(", ").pop();
   caption.textContent = `\u2068${strip.dataset.video}\u2069 · ${frame} · ${time}`;
@@ -90,11 +101,14 @@ function step(by) {
   showInstant();
 }
 
-function showSingle(content, text) {
+// Show a copy of a picture, larger than the element that has it on the page.
+function showSingle(content, text, original) {
+  const { width, height } = original.getBoundingClientRect();
   strip = null;
+  content.style.setProperty("--on-page", `${width}px`);
+  content.style.setProperty("--aspect", width / height);
   stage.replaceChildren(content);
-  stage.classList.add("single");
-  dialog.classList.toggle("drawing", content.tagName === "svg");
+  dialog.classList.add("single");
   caption.textContent = text;
   dialog.querySelector(".steps").hidden = true;
   dialog.showModal();
@@ -112,12 +126,12 @@ document.addEventListener("click", (event) => {
   } else if (still) {
     const image = still.querySelector("img");
     const source = image ? image.src : getComputedStyle(still).backgroundImage.slice(5, -2);
-    showSingle(framed(source, ""), still.getAttribute("aria-label"));
+    showSingle(framed(source, ""), still.getAttribute("aria-label"), still);
   } else if (large) {
-    const figure = large.closest(".enlargeable");
-    const drawing = figure.querySelector("svg").cloneNode(true);
+    const original = large.closest(".enlargeable").querySelector("svg");
+    const drawing = original.cloneNode(true);
     drawing.removeAttribute("style");
-    showSingle(drawing, drawing.getAttribute("aria-label"));
+    showSingle(drawing, drawing.getAttribute("aria-label"), original);
   } else if (event.target === dialog) {
     dialog.close();
   } else if (event.target.dataset && event.target.dataset.step) {

@@ -7,8 +7,8 @@ from cocon.report.charts import element, shades, svg
 from cocon.report.inputs import Inputs, Missing, Values
 from cocon.report.pictures import filmstrip, spaced
 
-_STRIP = 9  # frames above the heatmaps: one of every second block
-_CELL = 12.0
+_STRIP = 9  # frames above the heatmaps
+_SIDE = 216.0  # of a heatmap's longer side
 
 
 def section(inputs: Inputs, missing: Missing) -> Values:
@@ -19,7 +19,7 @@ def section(inputs: Inputs, missing: Missing) -> Values:
     if not chosen:
         missing.append("No class has two test videos with frames, so there is nothing to align.")
         return {}
-    from cocon.evaluation.alignment import BLOCKS, block_features
+    from cocon.evaluation.alignment import BLOCKS, block_features, block_frames
     from cocon.training.network_file import load_network
 
     ids = list(dict.fromkeys(video for pair in chosen for video in pair))
@@ -28,7 +28,12 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         path = inputs.encoders / inputs.pretraining / f"{view}.safetensors"
         with missing.on_failure(f"Blocks cannot be encoded by {inputs.pretraining}, {view}"):
             network, info = load_network(path, view=view)
-            blocks = {video: block_features(network, shards, video, info.clip) for video in ids}
+            blocks = {}
+            for video in ids:
+                # In a short video, neighbouring blocks have the same frames.
+                frames_NK = block_frames(shards.videos[video].frames, info.clip)
+                _, distinct = np.unique(frames_NK, axis=0, return_index=True)
+                blocks[video] = block_features(network, shards, video, info.clip)[distinct]
             for first, second in chosen:
                 heatmap = _heatmap(blocks[first] @ blocks[second].T, view, first, second)
                 heatmaps.setdefault((first, second), []).append(heatmap)
@@ -56,13 +61,14 @@ def _choose_pairs(inputs: Inputs) -> list[tuple[str, str]]:
     return [*pairs, (pairs[0][0], pairs[1][0])] if len(pairs) == 2 else pairs
 
 
-def _heatmap(cosines_NN: np.ndarray, view: str, first: str, second: str) -> Values:
-    """Return the range of the cosines and their drawing, shaded from the lowest to the highest."""
-    low = float(cosines_NN.min())
-    high = float(cosines_NN.max())
-    side = _CELL * len(cosines_NN)
-    squares = shades((cosines_NN - low) / max(high - low, 1e-6), _CELL, levels=20)
-    parts = [squares, element("rect", "frame", width=side, height=side)]
+def _heatmap(cosines_NM: np.ndarray, view: str, first: str, second: str) -> Values:
+    """Return the cosines' range and shape, and their drawing, shaded from the lowest to the highest."""
+    low = float(cosines_NM.min())
+    high = float(cosines_NM.max())
+    rows, columns = cosines_NM.shape
+    cell = _SIDE / max(rows, columns)
+    squares = shades((cosines_NM - low) / max(high - low, 1e-6), cell, levels=20)
+    parts = [squares, element("rect", "frame", width=cell * columns, height=cell * rows)]
     name = f"Cosines of blocks, {view}: rows {first}, columns {second}"
-    drawing = svg("heatmap", f"-1 -1 {side + 2:.0f} {side + 2:.0f}", name, parts)
-    return {"view": view, "low": low, "high": high, "drawing": drawing}
+    drawing = svg("heatmap", f"-1 -1 {_SIDE + 2:.0f} {cell * rows + 2:.0f}", name, parts)
+    return {"view": view, "low": low, "high": high, "rows": rows, "columns": columns, "drawing": drawing}

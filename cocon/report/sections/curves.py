@@ -10,6 +10,7 @@ from cocon.registry.protocols import PROTOCOLS
 from cocon.registry.views import MOBILENET
 from cocon.report.charts import HUGE, Scale, Series, line_chart
 from cocon.report.inputs import Inputs, Missing, Values
+from cocon.report.style import line_style
 
 #: The title, the scale and the note of a chart.
 _Chart = tuple[str, Scale, str]
@@ -190,8 +191,6 @@ def _lines(term: Lines, views: tuple[str, ...]) -> list[Series]:
     series = []
     for label, compares in sorted(term, key=lambda key: (places(key[0]), key)):
         x, y = zip(*term[label, compares], strict=True)
-        # The colour of its view, those of both views of a pair, or neutral ink.
-        styles = tuple(f"view-{view}" for view in label.split("-") if view in views) or ("view-all",)
         name = label.replace("-", "\N{EN DASH}")
-        series.append(Series(name, x, y, styles, dashed=bool(compares), compares=compares))
+        series.append(Series(name, x, y, line_style(label, views), dashed=bool(compares), compares=compares))
     return series

@@ -54,4 +54,5 @@ def _view(inputs: Inputs, view: str, place: Callable[[str], int | None]) -> Valu
         ]
         queries.append({"id": query, "label": labels_N[row], "picture": place(query), "neighbours": near})
     precision = (labels_NK == labels_N[:, None]).mean()
-    return {"split": split, "queries": queries, "precision": precision, "total": len(ids)}
+    classes = len(set(labels_N))
+    return {"split": split, "queries": queries, "precision": precision, "total": len(ids), "classes": classes}

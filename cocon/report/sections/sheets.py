@@ -10,6 +10,7 @@ from cocon.report import pictures
 from cocon.report.flow_colour import colour_of_stored, wheel_picture
 from cocon.report.inputs import Inputs, Missing, Values
 from cocon.shards import ShardSet
+from cocon.text.words import counted
 
 _SHEETS = 6
 _FRAMES = 8
@@ -30,7 +31,22 @@ def section(inputs: Inputs, missing: Missing) -> Values:
         missing.append("No video has frames in all of these views.")
         return {}
     contents = {view_named(view).content for view in inputs.shards}
-    return {"sheets": sheets, "contents": contents, "wheel": pictures.png_uri(wheel_picture(160))}
+    wheel = pictures.png_uri(wheel_picture(160))
+    return {"sheets": sheets, "subject": _subject(inputs, list(sheets)), "contents": contents, "wheel": wheel}
+
+
+def _subject(inputs: Inputs, shown: list[str]) -> str:
+    """Say which videos are shown, for the caption."""
+    labels = {inputs.label(video) for video in shown} - {""}
+    if len(labels) < 2:
+        return counted(len(shown), "video")
+    if inputs.summary.multi_label:
+        return f"{len(shown)} videos with different labels"
+    classes = {video.label for video in inputs.videos.values()} - {""}
+    subject = "One video per class"
+    if len(labels) < len(classes):
+        subject = f"One video each of {len(labels)} of the {len(classes):,} classes"
+    return f"{subject} and one without a label" if len(labels) < len(shown) else subject
 
 
 def _choose(inputs: Inputs) -> list[str]:

@@ -159,3 +159,8 @@ def test_accuracy_stands_beside_its_cost(tmp_path: Path) -> None:
         ["the model", "flow", "0.17", "50.0"],
     ]
     assert page.texts(".label") == ["Linear probe, top-1, the model's views, pretraining cocon"]
+
+
+def test_each_pretraining_is_explained_in_the_text(inputs: Inputs) -> None:
+    notes = shown(accuracy, inputs).texts(".pretraining-note")
+    assert [note.split()[0] for note in notes] == ["cocon", "random", "stage1"]

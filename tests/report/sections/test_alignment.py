@@ -17,6 +17,7 @@ def test_pairs_are_of_one_class_and_of_two_groups(inputs: Inputs) -> None:
     for caption in page.all("figcaption"):
         low, high = map(float, caption.texts("span")[0].split(" to "))
         assert -1 <= low <= high <= 1
+        assert caption.texts("span")[1] == "8 \N{MULTIPLICATION SIGN} 8 blocks", "of 3 frames, among 10"
     assert all(len(heatmap.all(".heat")) > 1 for heatmap in page.all(".heatmap"))
     assert [len(film) for film in page.all(".film")] == [9] * 6
     assert not shown(alignment, Inputs(inputs.results, views=["flow"])).all("img"), "flow is no picture"

@@ -1,3 +1,5 @@
+import pytest
+
 from cocon.report.inputs import Inputs
 from cocon.report.sections import nearest_videos
 from tests.report.page import shown
@@ -16,3 +18,9 @@ def test_neighbours_are_marked_right_or_wrong(inputs: Inputs) -> None:
     assert page.texts("style")[0].count("data:") <= 24, "each is stored once"
     inputs.shards = {}
     assert "named but not shown" in shown(nearest_videos, inputs).texts(".missing")[0]
+
+
+def test_the_caption_says_how_many_classes_are_asked(inputs: Inputs, monkeypatch: pytest.MonkeyPatch) -> None:
+    assert shown(nearest_videos, inputs).texts(".note")[0].endswith("of each tested class.")
+    monkeypatch.setattr(nearest_videos, "_QUERIES", 3)
+    assert shown(nearest_videos, inputs).texts(".note")[0].endswith("of 3 of the 4 tested classes.")

@@ -1,6 +1,7 @@
 from pathlib import Path
 
 import numpy as np
+import pytest
 
 from cocon.report.inputs import Inputs
 from cocon.report.sections import sheets
@@ -31,3 +32,11 @@ def test_persons_are_told_apart_where_there_are_several(inputs: Inputs, tmp_path
         writer.finish()
     inputs.shards["pose"] = ShardSet([path])
     assert "several persons" in shown(sheets, inputs).texts(".prose")[0]
+
+
+def test_the_caption_says_how_many_classes_are_shown(inputs: Inputs, monkeypatch: pytest.MonkeyPatch) -> None:
+    assert shown(sheets, inputs).texts(".prose")[0].startswith("One video per class,")
+    monkeypatch.setattr(sheets, "_SHEETS", 3)
+    assert shown(sheets, inputs).texts(".prose")[0].startswith("One video each of 3 of the 4 classes,")
+    inputs.videos = {}
+    assert shown(sheets, inputs).texts(".prose")[0].startswith("3 videos,")
