@@ -31,6 +31,10 @@ _RARER = {
     "video": ("video file name", "video id", "recording", "recording name", "movie", "media file", "media"),
     "label": (*BEHAVIOUR, "event", "event name", "annotation", "gesture", "state", "code", "event type"),
 }
+#: The column of a saved table that says when a row was answered on a page.
+ACCEPTED_AT = "accepted_at"
+#: The column by which a table of ``cocon suggest`` or of its pages names its project.
+PROJECT = "cocon_project"
 #: What pandas and NumPy write for an empty cell.
 EMPTY = frozenset({"nan", "NaN", "<NA>"})
 #: Matches the columns and tiers that hold no behaviours.

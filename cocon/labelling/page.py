@@ -1,17 +1,19 @@
 """The page on which suggested videos are labelled: one file that holds their frames and the whole table."""
 
 import os
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
 from cocon import system
-from cocon.datasets.columns import EMPTY
+from cocon.datasets.columns import ACCEPTED_AT, EMPTY, PROJECT
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.label_table import LabelTable, name_of
+from cocon.datasets.own.label_table import LabelTable, Row, name_of
 from cocon.files import fingerprint, write_text
+from cocon.migrations.browser_answers import script_for_labels
 from cocon.report.pictures import spaced, thumbnail
 from cocon.report.signal_pictures import aspect_of_curves, curves, stacked_skeletons
 from cocon.shards import ShardSet
@@ -49,20 +51,40 @@ def write_page(
     """
     labels = {row["label"] for row in table.rows.values()} - {"", background}
     data = {
-        "project": fingerprint([title, str(path.resolve().parent)]),
-        "columns": table.columns,
-        "rows": list(table.rows.items()),
-        "suggested": list(table.suggested.items()),
+        **shared_data(title, table),
+        "rows": _by_id(table.rows),
+        "suggested": _by_id(table.suggested),
         "classes": sorted(labels),
         "background": background,
-        "unreadable": sorted(EMPTY),
     }
-    data["key"] = fingerprint([title, data])
     if isinstance(shards, ShardSet):
         clips = [_clip(video, shards, path.parent) for video in videos]
     else:
         clips = [_drawn_clip(video, shards, path.parent) for video in videos]
-    write_text(path, render_page("label.html.jinja", title=printable(title), clips=clips, data=data))
+    migration = script_for_labels(title, path)
+    text = render_page(
+        "label.html.jinja", title=printable(title), clips=clips, data=data, migration=migration
+    )
+    write_text(path, text)
+
+
+def shared_data(title: str, table: LabelTable) -> dict[str, Any]:
+    """Return what the scripts of both pages need to keep answers in the browser, and to save the table.
+
+    The time tells the page which answers were saved too late to be in its table.
+    """
+    return {
+        "project": fingerprint([title, table.project]),
+        "made": datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z"),
+        "columns": [*table.columns, ACCEPTED_AT],
+        "constant": {PROJECT: table.project},
+        "unreadable": sorted(EMPTY),
+    }
+
+
+def _by_id(rows: Mapping[str, Row]) -> list[tuple[str, Row]]:
+    """Return the rows of a table of clips, each with the id of its clip."""
+    return [(key.removesuffix(f"\n{row['label']}"), row) for key, row in rows.items()]
 
 
 def render_page(template: str, **values: Any) -> str:

@@ -11,9 +11,10 @@ from typing import NamedTuple
 import numpy as np
 
 from cocon.data.training_videos import sorted_by_hash
-from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest, splits_of
+from cocon.datasets.manifest import TEST, TRAIN, Video, splits_of
 from cocon.datasets.own.copies import FRAMES, find_copies, signature
 from cocon.datasets.own.label_table import LabelTable, name_of
+from cocon.datasets.own.table_owner import SUGGESTED, project_cell
 from cocon.datasets.own.unlabelled import FEWEST_TESTED
 from cocon.errors import CoConError, ConfigError, DatasetError
 from cocon.files import write_json
@@ -24,7 +25,7 @@ from cocon.labelling.events.marking_page import table_to_mark, write_marking_pag
 from cocon.labelling.events.playback import stored_pictures
 from cocon.labelling.page import write_page
 from cocon.labelling.pool import Pool, pool_of, read_views
-from cocon.labelling.saved_labels import with_saved_labels
+from cocon.labelling.saved_labels import read_with_saved_labels
 from cocon.registry.views import PHOTOGRAPH, SIGNAL
 from cocon.shards import ShardSet
 from cocon.shards.signals import SignalShard
@@ -37,8 +38,6 @@ _ROW_SECONDS = 2.4
 _NEAREST = 3
 #: cosine of features that only copies reach
 _SAME = 0.999
-#: in the project: by id, how many labels there were when a video was first suggested
-_HISTORY = "suggested.json"
 
 
 class Suggestion(NamedTuple):
@@ -116,8 +115,7 @@ def _suggest_excerpts(results: Path, count: int, output: Path | None, shards: Pa
 def _suggest_clips(results: Path, count: int, output: Path | None, shards: Path) -> list[Suggestion]:
     """Choose clips of a project, and write the page or the table."""
     pictures = stored_pictures(shards)
-    manifest = results / "manifest.csv"
-    videos = with_saved_labels(read_manifest(manifest), _tables_since(manifest, output))
+    videos = read_with_saved_labels(results, output)
     label_count = sum(bool(video.label) for video in videos)
     skipped = _read_skipped(results, label_count)
     chosen = choose(videos, pool_of(videos, read_views(results)), count, pictures, skipped)
@@ -127,8 +125,9 @@ def _suggest_clips(results: Path, count: int, output: Path | None, shards: Path)
             "each clip without a label looks like a copy of a labelled one, so there is nothing to suggest",
             "add other clips without a label, and run `cocon run` again",
         )
+    table = LabelTable.of(videos, suggested, project_cell(results))
     if output and _is_table(output):
-        LabelTable.of(videos, suggested).write(output)
+        table.write(output)
     elif output:
         signals = [SignalShard(shards, folder.name) for folder in sorted(shards.glob(f"*{SIGNAL}"))]
         are_drawn = all(any(video.id in shard.videos for shard in signals) for video in suggested)
@@ -136,18 +135,9 @@ def _suggest_clips(results: Path, count: int, output: Path | None, shards: Path)
             raise ConfigError(
                 "the project has no shards with frames to show", "use --output next.csv, or --shards"
             )
-        table = LabelTable.of(videos, suggested)
         write_page(output, results.resolve().name, table, suggested, pictures or signals)
     _write_history(results, {video.id: label_count for video in suggested} | skipped)
     return [_suggestion(video, reason) for video, reason in chosen]
-
-
-def _tables_since(result: Path, output: Path | None) -> list[Path]:
-    """Return the CSV files here and beside the output that are newer than a result, the newest first."""
-    folders = {Path(), output.parent if output else Path()}
-    paths = [path for folder in folders for path in folder.glob("[!.]*.csv") if path.is_file()]
-    newer = [path for path in paths if path.stat().st_mtime > result.stat().st_mtime]
-    return sorted(newer, key=lambda path: -path.stat().st_mtime)
 
 
 def _is_table(output: Path) -> bool:
@@ -283,12 +273,12 @@ def _check(results: Path, count: int, output: Path | None) -> None:
 def _read_skipped(results: Path, label_count: int) -> dict[str, int]:
     """Return the part of the history that was suggested when there were fewer labels than now."""
     with suppress(OSError, ValueError):  # without the file, skipped videos may come again
-        history = as_type(dict[str, int], read_object(results / _HISTORY))
+        history = as_type(dict[str, int], read_object(results / SUGGESTED))
         return {video: count for video, count in history.items() if count < label_count}
     return {}
 
 
 def _write_history(results: Path, history: dict[str, int]) -> None:
-    """Note what was suggested, unless the results are somebody else's and cannot be written."""
+    """Note by id how many labels there were when a video was first suggested, if that can be written."""
     with suppress(OSError, CoConError):
-        write_json(results / _HISTORY, history)
+        write_json(results / SUGGESTED, history)

@@ -1,22 +1,27 @@
 """The page for labelling, in a browser."""
 
-import shutil
+import re
 from dataclasses import replace
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.label_table import LabelTable
 from cocon.labelling.page import write_page
+from cocon.labelling.suggestions import suggest
 from cocon.shards import ShardSet
 from cocon.shards.signals import SignalShard, write_signals
 from cocon.signals.measures import Measures
-from tests.labelling.browser import collect_errors, reload, visit
+from tests.browsers import double_click, reload, save, visit
 from tests.labelling.conftest import Results, listed
 from tests.signals.animals import wandering
 
-HOSTILE = '=<img src=x onerror="alert(1)">, ü'
+if TYPE_CHECKING:
+    from playwright.sync_api import Page
+
+HOSTILE = '=<img src=x onerror="alert(1)"> ü'
 
 
 def page_of(results: Results, path: Path, shown: slice = slice(7)) -> Path:
@@ -54,53 +59,197 @@ def test_the_page_is_one_file_and_labels_stay_text(results: Results, tmp_path: P
     assert "<videos>" not in text
 
 
+def enter(page: "Page", *names: str) -> None:
+    for name in names:
+        page.keyboard.type(name)
+        page.keyboard.press("Enter")
+
+
+def digits(page: "Page") -> list[str]:
+    return [" ".join(text.split()) for text in page.locator("#classes button").all_text_contents()]
+
+
+def labels_in(table: Path) -> dict[str, str]:
+    return {video.id: video.label for video in listed(table) if video.label}
+
+
+def next_page(page: "Page", results: Results, count: int = 6) -> list[str]:
+    """Write label.html beside the results as a user does, open it, and return the ids of its clips."""
+    file = results.folder.parent.parent / "label.html"
+    found = suggest(results.folder, count, file)
+    visit(page, file)
+    return [one.video.removesuffix(".mp4") for one in found]
+
+
+def run(results: Results, table: Path) -> None:
+    """Do what a run with this table does to the manifest."""
+    results.rewrite(listed(table))
+
+
+def edit(table: Path, clip: str, label: str) -> None:
+    """Change a label by hand."""
+    table.write_text(re.sub(rf"^({clip}\.mp4),[^,]*", rf"\1,{label}", table.read_text(), flags=re.M))
+
+
 @pytest.mark.browser
-@pytest.mark.skipif(not shutil.which("chromium"), reason="needs Chromium")
-def test_clips_move_and_keys_label_them_across_a_reload(results: Results, tmp_path: Path) -> None:
-    from playwright.sync_api import expect, sync_playwright
-
-    with sync_playwright() as driver:
-        page = driver.chromium.launch(executable_path=shutil.which("chromium")).new_page()
-        errors = collect_errors(page)
-        visit(page, page_of(results, tmp_path / "label.html"))
-        page.wait_for_function(
-            "getComputedStyle(document.querySelector('#stage img')).objectPosition.includes('100%')"
-        )
-        keyboard = page.keyboard
-
-        def enter(text: str) -> None:
-            keyboard.type(text)
-            keyboard.press("Enter")
-
-        page.dispatch_event("body", "keydown", {"key": "&", "code": "Digit1"})  # of a French keyboard
-        page.dispatch_event("body", "keydown", {"key": "-", "code": "Digit6"})  # there is no sixth class
-        keyboard.press("Escape")
-        enter(HOSTILE)
-        keyboard.press("ArrowRight")
-        enter("run; jump")
-        expect(page.locator("#refused")).to_contain_text("several labels")
-        keyboard.press("Escape")
-        enter("Walk ")
-        reload(page)
-        expect(page.locator("#progress")).to_have_text("Clip 5 of 7; 3 labelled")
-        keyboard.press("Enter")
-        enter("007")
-        keyboard.press("-")
-        keyboard.type("wa")
-        keyboard.press("Tab")
-        expect(page.locator("#classes bdi")).to_have_text(
-            ["</script>", "walk", HOSTILE, "007", "none of the classes"]
-        )
-        # Another page, which shows none of these clips, saves their labels too.
-        visit(page, page_of(results, tmp_path / "label.html", slice(8, 9)))
-        with page.expect_download() as download:
-            page.locator("#save").click()
-        download.value.save_as(tmp_path / "labels.csv")
-    saved = listed(tmp_path / "labels.csv")
-    assert not errors
+def test_clips_move_and_keys_label_them_across_a_reload(
+    tab: "Page", results: Results, tmp_path: Path
+) -> None:
+    visit(tab, page_of(results, tmp_path / "label.html"))
+    tab.wait_for_function(
+        "getComputedStyle(document.querySelector('#stage img')).objectPosition.includes('100%')"
+    )
+    keyboard = tab.keyboard
+    tab.dispatch_event("body", "keydown", {"key": "&", "code": "Digit1"})  # of a French keyboard
+    tab.dispatch_event("body", "keydown", {"key": "-", "code": "Digit6"})  # there is no sixth class
+    keyboard.press("Escape")
+    enter(tab, HOSTILE)
+    keyboard.press("ArrowRight")
+    enter(tab, "run; jump")
+    assert "several labels" in tab.inner_text("#refused")
+    keyboard.press("Escape")
+    enter(tab, "Walk ")
+    reload(tab)
+    assert tab.inner_text("#progress") == "Clip 5 of 7; 3 labelled"
+    keyboard.press("Enter")
+    enter(tab, "007")
+    keyboard.press("-")
+    keyboard.type("wa")
+    keyboard.press("Tab")
+    assert digits(tab) == ["1 </script>", "2 walk", f"3 {HOSTILE}", "4 007", "- none of the classes"]
+    # Another page, which shows none of these clips, saves their labels too.
+    visit(tab, page_of(results, tmp_path / "label.html", slice(8, 9)))
+    assert f"0_1.mp4: {HOSTILE}" in tab.inner_text("#others")
+    saved = listed(save(tab, tmp_path / "labels.csv"))
     assert [video.label for video in saved[:12]] == [
         *("</script>", HOSTILE, "", "walk", "007", "none of the classes", "walk"),
         *("", "", "", "</script>", "walk"),
     ]
     assert [video.splits["1"] for video in saved] == ["train", "test", *["train"] * 78]
     assert saved[12].id == "caf\udce9"
+
+
+@pytest.mark.browser
+@pytest.mark.parametrize("name", ["labels.csv", "labels (1).csv"])
+def test_what_is_corrected_or_removed_on_the_page_after_a_run_stays_so(
+    tab: "Page", results: Results, tmp_path: Path, name: str
+) -> None:
+    ids = next_page(tab, results)
+    enter(tab, "walk", "run", "walk", "run")
+    run(results, save(tab, tmp_path / "labels.csv"))
+    tab.locator("#clips button").first.click()
+    tab.keyboard.press("2")
+    tab.locator("#clips button").nth(3).click()
+    tab.keyboard.press("Delete")
+    save(tab, tmp_path / name)
+    next_page(tab, results)
+    assert not tab.locator(".notice:visible").count()
+    assert labels_in(save(tab, tmp_path / "next.csv")) == {ids[0]: "run", ids[1]: "run", ids[2]: "walk"}
+    assert tab.evaluate("remembered().size") == 0, "the browser holds nothing that is saved"
+
+
+@pytest.mark.browser
+@pytest.mark.parametrize("runs_again", [True, False])
+def test_what_is_corrected_or_removed_by_hand_stays_so(
+    tab: "Page", results: Results, tmp_path: Path, runs_again: bool
+) -> None:
+    ids = next_page(tab, results)
+    enter(tab, "walk", "run", "walk")
+    table = save(tab, tmp_path / "labels.csv")
+    run(results, table)
+    edit(table, ids[0], "jump")
+    edit(table, ids[2], "")
+    if runs_again:
+        run(results, table)
+    next_page(tab, results)
+    assert not tab.locator(".notice:visible").count()
+    assert labels_in(save(tab, table)) == {ids[0]: "jump", ids[1]: "run"}
+
+
+@pytest.mark.browser
+def test_a_save_that_no_command_has_seen_is_offered_and_not_applied(
+    tab: "Page", results: Results, tmp_path: Path
+) -> None:
+    """It looks just like a save from which every label has been removed."""
+    ids = next_page(tab, results)
+    enter(tab, "walk")
+    save(tab, tmp_path / "downloads" / "labels.csv")
+    assert next_page(tab, results) == ids
+    assert f"{ids[0]}.mp4: walk" in tab.inner_text("#offered")
+    assert labels_in(save(tab, tmp_path / "labels.csv")) == {}
+    tab.locator("#add-offered").click()
+    assert labels_in(save(tab, tmp_path / "labels.csv")) == {ids[0]: "walk"}
+
+
+@pytest.mark.browser
+def test_unsaved_changes_reach_the_next_page_unless_the_table_has_changed_too(
+    tab: "Page", results: Results, tmp_path: Path
+) -> None:
+    ids = next_page(tab, results)
+    enter(tab, "walk", "walk", "walk", "walk")
+    table = save(tab, tmp_path / "labels.csv")
+    tab.locator("#clips button").nth(1).click()
+    enter(tab, "run", "run")
+    tab.keyboard.press("Delete")
+    edit(table, ids[2], "jump")
+    run(results, table)
+    next_page(tab, results)
+    assert tab.locator("#offered li").all_inner_texts() == [f"{ids[2]}.mp4: run"]
+    assert labels_in(save(tab, table)) == {ids[0]: "walk", ids[1]: "run", ids[2]: "jump"}
+    assert {video.splits["1"] for video in listed(table)} == {"train"}, "the fourth was for the test"
+
+
+@pytest.mark.browser
+def test_a_double_click_answers_once_and_undo_goes_back(
+    tab: "Page", results: Results, tmp_path: Path
+) -> None:
+    ids = next_page(tab, results)
+    enter(tab, "walk")
+    double_click(tab, "#classes button")
+    assert tab.inner_text("#progress") == "Clip 3 of 6; 2 labelled"
+    tab.keyboard.press("ArrowLeft")
+    enter(tab, "run", "jump")
+    reload(tab)
+    tab.keyboard.press("Control+z")
+    tab.locator("#undo").click()
+    assert tab.inner_text("#progress") == "Clip 2 of 6; 2 labelled"
+    assert labels_in(save(tab, tmp_path / "labels.csv")) == dict.fromkeys(ids[:2], "walk")
+
+
+@pytest.mark.browser
+def test_a_name_in_the_field_is_saved_or_asked_about(tab: "Page", results: Results, tmp_path: Path) -> None:
+    ids = next_page(tab, results)
+    tab.keyboard.type("walk")
+    assert labels_in(save(tab, tmp_path / "labels.csv")) == {ids[0]: "walk"}
+    tab.keyboard.type("wa")
+    tab.locator("#save").click()
+    assert 'Do you mean "walk"?' in tab.inner_text("#refused")
+    tab.keyboard.press("Tab")
+    assert labels_in(save(tab, tmp_path / "labels.csv")) == dict.fromkeys(ids[:2], "walk")
+
+
+@pytest.mark.browser
+def test_each_class_keeps_its_digit(tab: "Page", results: Results, tmp_path: Path) -> None:
+    next_page(tab, results)
+    enter(tab, "wlak", "Run", "jump", "sit")
+    tab.locator("#clips button").first.click()
+    enter(tab, "walk", "run")
+    tab.keyboard.press("Delete")
+    assert digits(tab) == ["1 walk", "2 run", "4 sit"]
+    tab.keyboard.press("4")
+    run(results, save(tab, tmp_path / "labels.csv"))
+    next_page(tab, results)
+    assert digits(tab) == ["1 walk", "2 run", "4 sit"]
+
+
+@pytest.mark.browser
+def test_the_page_refuses_every_class_that_a_run_would(tab: "Page", results: Results, tmp_path: Path) -> None:
+    next_page(tab, results, 8)
+    taken = ["walk", "talk", "I/O", "sit & eat", "sit"]
+    refused = ["walk, talk", "walk+talk", "O/I", "eat", "a|b", "[a]", "(1 2)", "nan"]
+    for name in (*taken, *refused):
+        tab.fill("#name", name)
+        tab.keyboard.press("Enter")
+        assert tab.is_visible("#refused") == (name in refused), name
+    tab.keyboard.press("Escape")
+    assert sorted(labels_in(save(tab, tmp_path / "labels.csv")).values()) == sorted(taken)

@@ -71,8 +71,9 @@ def test_the_table_begins_with_the_suggestions_and_keeps_earlier_labels(
     assert main(["suggest", str(results.folder), "-n", "8", "--output", str(tmp_path / "next.csv")]) == 0
     with (tmp_path / "next.csv").open(encoding="utf-8-sig") as handle:
         rows = list(csv.reader(handle))
-    assert rows[:9] == [["video", "label", "split"], *([one.video, "", one.split] for one in found)]
-    assert ["2_0.mp4", "'=1+1, ü", "train"] in rows
+    assert rows[0] == ["video", "label", "split", "cocon_project"]
+    assert [row[:3] for row in rows[1:9]] == [[one.video, "", one.split] for one in found]
+    assert ["2_0.mp4", "'=1+1, ü", "train"] in [row[:3] for row in rows]
     assert {v.id: v.label for v in listed(tmp_path / "next.csv")} == {v.id: v.label for v in results.videos}
 
 

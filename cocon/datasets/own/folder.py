@@ -15,7 +15,7 @@ from functools import partial
 from pathlib import Path, PurePosixPath
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.columns import COLUMNS, Row, read_rows, split_number
+from cocon.datasets.columns import ACCEPTED_AT, COLUMNS, PROJECT, Row, read_rows, split_number
 from cocon.datasets.known.kept import with_kept_split, with_kept_split_of_sets
 from cocon.datasets.known.ledger import knows_its_files
 from cocon.datasets.labels.files import completed_names, has_file
@@ -225,7 +225,7 @@ def select_columns(settings: FolderDataset, table: Table) -> RangeColumns | None
     if ranges:
         table.notes.append(str(ranges))
         read += [ranges.start, ranges.end]
-    table.read_only(read)
+    table.read_only([*read, ACCEPTED_AT, PROJECT])
     return ranges
 
 

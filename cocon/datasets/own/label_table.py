@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 from typing import Self
 
+from cocon.datasets.columns import PROJECT
 from cocon.datasets.manifest import Video, splits_of
 from cocon.files import write_csv
 from cocon.files.videos import video_id
@@ -21,14 +22,16 @@ class LabelTable:
         columns: in their order.
         rows: all that the project has, by id and label: behaviours may share a range.
         suggested: the rows to label. Each replaces the row of its key, or is a further one.
+        project: the cell by which every written row names the project; empty: there is no such column.
     """
 
     columns: list[str]
     rows: Mapping[str, Row]
     suggested: Mapping[str, Row]
+    project: str = ""
 
     @classmethod
-    def of(cls, videos: Sequence[Video], suggested: Sequence[Video]) -> Self:
+    def of(cls, videos: Sequence[Video], suggested: Sequence[Video], project: str = "") -> Self:
         """Return the table in which these videos keep their ids, labels, roles and groups."""
         every = [*videos, *suggested]
         splits = {name: f"split_{name}" for name in splits_of(every)}
@@ -38,7 +41,8 @@ class LabelTable:
         new = {f"{video.id}\n{video.label}": _row(video, splits) for video in suggested}
         used = {column for row in (*rows.values(), *new.values()) for column in row}
         columns = ["video", "start", "end", "start_frame", "end_frame", "label", *splits.values(), "group"]
-        return cls([column for column in columns if column in used], rows, new)
+        columns = [column for column in columns if column in used]
+        return cls([*columns, PROJECT] if project else columns, rows, new, project)
 
     def renamed(self, names: Mapping[str, str]) -> Self:
         """Return the table with new names for some columns."""
@@ -50,12 +54,14 @@ class LabelTable:
             [names.get(column, column) for column in self.columns],
             {key: rename(row) for key, row in self.rows.items()},
             {key: rename(row) for key, row in self.suggested.items()},
+            self.project,
         )
 
     def write(self, path: Path) -> None:
         """Write it as CSV, the rows to label first."""
         others = [row for name, row in self.rows.items() if name not in self.suggested]
-        write_csv(path, [*self.suggested.values(), *others], self.columns)
+        rows = (row | {PROJECT: self.project} for row in (*self.suggested.values(), *others))
+        write_csv(path, rows, self.columns)
 
 
 def name_of(video: Video) -> str:

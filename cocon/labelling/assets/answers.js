@@ -1,13 +1,13 @@
 // Turns accepted excerpts into the rows of the saved table: those of this page, and of others in this browser.
-// An entry {video, start, end, split, answer} is an excerpt with its answer. `answer.versions` has the events of each
-// time that it was accepted, and the last one counts. `deliveredAt` is when a page first had the excerpt in its table.
+// An entry {id, video, start, end, split, answer} is an excerpt with its answer, see memory.js. `answer.version` has
+// the events that were accepted last, or is null.
 const [, START, END] = data.columns;
 
 function entryOf({ row, edges, first, stop }, answer) {
-  return { video: row.video, start: edges[first], end: edges[stop], split: row.split, answer };
+  const [start, end] = [edges[first], edges[stop]];
+  return { id: `${row.video}@${start}-${end}`, video: row.video, start, end, split: row.split, answer };
 }
 
-const idOf = ({ video, start, end }) => `${video}@${start}-${end}`;
 const eventOf = (row) => ({ start: Number(row[START]), end: Number(row[END]), label: row.label });
 
 // Return the events and the background of an excerpt in seconds, as they are accepted now.
@@ -18,50 +18,47 @@ function versionOf(excerpt, marks) {
   return { events, acceptedAt: new Date().toISOString() };
 }
 
-// Return the rows of the page's table that mark some of an entry's time.
-function carriedRows(entry) {
-  return data.rows.filter((row) => {
-    if (row.video !== entry.video || !row.label) return false;
-    const { start, end } = eventOf(row);
-    return start < entry.end && (entry.start < end || entry.start === start);
-  });
+// Return whether a row marks some of an entry's time.
+function marksTimeOf(row, entry) {
+  if (row.video !== entry.video || !row.label) return false;
+  const { start, end } = eventOf(row);
+  return start < entry.end && (entry.start < end || entry.start === start);
 }
 
-// Return a text that is equal for equal events.
+// A table may have the background in other pieces, so it only tells a watched excerpt from an unknown one.
 function signature(events) {
   const marked = events.filter(({ label }) => label !== data.background);
-  return JSON.stringify(marked.map(({ start, end, label }) => [start, end, label]).sort());
+  return events.length ? JSON.stringify(marked.map(({ start, end, label }) => [start, end, label]).sort()) : "";
 }
 
-function noteDeliveries() {
-  changeRemembered((entries) => {
-    for (const entry of entries.values()) {
-      if (carriedRows(entry).length) entry.deliveredAt ??= Date.now();
-    }
-  });
+const signatureOf = (entry) => signature(entry.answer.version?.events ?? []);
+
+function signatureInTable(entry) {
+  if (!data.rows.some((row) => row.video === entry.video)) return undefined;
+  const events = data.rows.filter((row) => marksTimeOf(row, entry)).map(eventOf);
+  return signature(events.map(({ start, end, label }) => ({ start: Math.max(start, entry.start), end: Math.min(end, entry.end), label })));
 }
 
-// Return whether an entry adds to the table of a page that was first opened at this time, or corrects it.
-function isNews(entry, openedAt) {
-  if (!data.rows.some((row) => row.video === entry.video)) return false;
-  const carried = carriedRows(entry);
-  // What an earlier page had in its table, and this one has not, was deleted on purpose.
-  if (!carried.length) return !entry.deliveredAt || openedAt < entry.deliveredAt;
-  const events = carried.map(eventOf);
-  if (events.some(({ start, end }) => start < entry.start || entry.end < end)) return false;
-  const signatures = entry.answer.versions.map((version) => signature(version.events));
-  return signatures.includes(signature(events)) && signatures.at(-1) !== signature(events);
+const titleOf = ({ video, start, end }) => `${video}, ${start.toFixed(1)} to ${end.toFixed(1)} s`;
+
+// Return what is left of a row outside an entry's time: up to two rows.
+function rowOutside(row, entry) {
+  if (!marksTimeOf(row, entry)) return [row];
+  const { start, end } = eventOf(row);
+  const before = start < entry.start ? [{ ...row, [END]: entry.start.toFixed(3) }] : [];
+  const after = entry.end < end ? [{ ...row, [START]: entry.end.toFixed(3) }] : [];
+  return [...before, ...after];
 }
 
-// Return the page's table with these entries, which have all been accepted at some time.
+// Return the page's table in which these entries take the place of whatever it has about their time.
 function tableWith(entries) {
-  const replaced = new Set(entries.flatMap(carriedRows));
-  const rows = data.rows.filter((row) => !replaced.has(row));
-  for (const { video, split, answer } of entries) {
+  let rows = data.rows;
+  for (const entry of entries) {
+    const { video, split, answer } = entry;
     const { group } = data.rows.find((row) => row.video === video);
-    const { events, acceptedAt } = answer.versions.at(-1);
-    for (const { start, end, label } of events) {
-      rows.push({ video, [START]: start.toFixed(3), [END]: end.toFixed(3), label, split, group, accepted_at: acceptedAt });
+    rows = rows.flatMap((row) => rowOutside(row, entry));
+    for (const { start, end, label } of answer.version?.events ?? []) {
+      rows.push({ video, [START]: start.toFixed(3), [END]: end.toFixed(3), label, split, group, accepted_at: answer.version.acceptedAt });
     }
   }
   return rows;

@@ -1,28 +1,45 @@
 // The page on which each clip gets one class.
 const clips = [...document.querySelectorAll("#clips button")];
 const field = byId("name");
+const UNDO_STEPS = 200;
+const tableRows = new Map(data.rows);
 
-// labels: by clip, "" for none. added: the classes that were typed here, so that each keeps its key.
-let state = { current: 0, labels: clips.map(() => ""), added: [] };
+// All that outlives a reload. An answer without a label is "". `undo` has former labels, with the places of their clips.
+let state = { current: 0, answers: clips.map(() => ({ label: "" })), slots: [], undo: [] };
 
-const restore = () => withStorage((storage) => (state = JSON.parse(storage.getItem(STORE)) ?? state));
-const classes = () => [...data.classes, ...state.added];
+const signatureOf = (entry) => entry.answer.label;
+const signatureInTable = (entry) => tableRows.get(entry.id)?.label;
+const currentLabel = () => state.answers[state.current].label;
+const ownEntries = () => data.suggested.map(([id, row], place) => ({ id, row, answer: state.answers[place] }));
 
-// Take over the labels of other pages, as far as this page's table lacks them.
-function recall() {
-  const rows = new Map(data.rows);
-  const lacking = new Map([...remembered()].filter(([id]) => rows.has(id)));
-  state.labels = data.suggested.map(([id], place) => lacking.get(id)?.label ?? state.labels[place]);
-  for (const { label: name } of lacking.values()) {
-    if (name && name !== data.background && !classes().includes(name)) state.added.push(name);
-  }
+function titleOf({ row, answer }) {
+  const start = row.start ?? row.start_frame;
+  return `${row.video}${start ? ` at ${start}` : ""}: ${answer.label || "no label"}`;
 }
 
-// Return the labelled rows of other pages whose clips have no label here, with their ids.
-function otherAnswers() {
-  const rows = new Map(data.rows);
-  const shown = new Map(data.suggested);
-  return [...remembered()].filter(([id, row]) => row.label && rows.has(id) && !shown.has(id));
+// Read the state of this page, and what other pages of the project have answered.
+function refresh() {
+  state = stored(STORE) ?? state;
+  const ownIds = data.suggested.map(([id]) => id);
+  for (const { id, answer } of recall(ownIds)) {
+    if (ownIds.includes(id)) state.answers[ownIds.indexOf(id)] = answer;
+  }
+  updateClasses();
+  show();
+}
+
+// Return the classes of the table and of all answers, but for that of the clip at one place.
+function usedClasses(except) {
+  const entries = [...ownEntries().filter((_, place) => place !== except), ...noticed.others];
+  const names = new Set([...data.classes, ...entries.map(signatureOf)]);
+  return [...names].filter((name) => name && name !== data.background);
+}
+
+// A typing error leaves no class, and its correction takes over its digit.
+function updateClasses() {
+  const used = usedClasses();
+  keepClasses((name) => used.includes(name));
+  addClasses(used);
 }
 
 function matches() {
@@ -35,38 +52,53 @@ function go(place) {
   state.current = Math.min(Math.max(place, 0), clips.length - 1);
   field.value = "";
   document.activeElement.blur();
-  byId("refused").hidden = true;
-  withStorage((storage) => storage.setItem(STORE, JSON.stringify(state)));
+  sayAboutName("");
+  keep(STORE, state);
   show();
 }
 
+function putLabel(place, name) {
+  const shown = ownEntries()[place];
+  state.answers[place] = { label: name, acceptedAt: new Date().toISOString() };
+  remember(ownEntries()[place], shown);
+  recall(data.suggested.map(([id]) => id));
+  updateClasses();
+}
+
 function label(name) {
-  state.labels[state.current] = name;
-  const [id, row] = data.suggested[state.current];
-  changeRemembered((entries) => entries.set(id, { ...row, label: name }));
-  const used = [...state.labels, ...otherAnswers().map(([, other]) => other.label)];
-  state.added = state.added.filter((added) => used.includes(added)); // a typing error leaves no class
-  byId("saved").hidden = true;
+  if (name !== currentLabel()) {
+    state.undo = [...state.undo, { place: state.current, name: currentLabel() }].slice(-UNDO_STEPS);
+    putLabel(state.current, name);
+  }
   go(state.current + Boolean(name));
 }
 
+function undo() {
+  const last = state.undo.pop();
+  if (!last) return;
+  putLabel(last.place, last.name);
+  go(last.place);
+}
+
+const typedName = () => field.value.normalize("NFC").trim();
+
+// Label the clip with the name in the field, and return whether that was possible.
 function labelAsTyped() {
-  const typed = field.value.normalize("NFC").trim();
-  if (!typed) return;
-  const known = [...classes(), data.background].find((name) => plain(name) === plain(typed));
-  if (known) return label(known);
-  if (refuseName(typed)) return;
-  state.added.push(typed);
-  label(typed);
+  const typed = typedName();
+  const others = usedClasses(state.current); // the only clip of a class may spell it anew
+  const known = [...others, data.background].find((name) => plain(name) === plain(typed));
+  if (!known && refuseName(typed, others)) return false;
+  label(known ?? typed);
+  return true;
 }
 
 function showClasses() {
   const buttons = matches().map((name) => {
-    const button = Object.assign(document.createElement("button"), { type: "button", onclick: () => label(name) });
-    const key = name === data.background ? "-" : DIGITS[classes().indexOf(name)];
-    if (key) button.append(Object.assign(document.createElement("kbd"), { textContent: key }), " ");
-    button.append(Object.assign(document.createElement("bdi"), { textContent: name }));
-    button.setAttribute("aria-pressed", name === state.labels[state.current]);
+    const button = element("button", { type: "button", onclick: () => label(name) });
+    const key = name === data.background ? "-" : digitOf(name);
+    if (key) button.append(element("kbd", {}, key), " ");
+    button.append(element("bdi", {}, name));
+    button.setAttribute("aria-pressed", name === currentLabel());
     return button;
   });
   byId("classes").replaceChildren(...buttons);
@@ -74,41 +106,69 @@ function showClasses() {
 
 function show() {
   const clip = clips[state.current];
-  const count = state.labels.filter(Boolean).length;
+  const count = state.answers.filter((answer) => answer.label).length;
   byId("stage").replaceChildren(clip.querySelector(".screen").cloneNode(true));
   Object.assign(byId("original"), { href: clip.dataset.link, textContent: clip.title });
   byId("speed").textContent = clip.dataset.speed > 1 ? `at ${clip.dataset.speed} times its speed` : "";
   byId("progress").textContent = `Clip ${state.current + 1} of ${clips.length}; ${count} labelled`;
   byId("save").classList.toggle("due", count > 0 && state.current === clips.length - 1);
+  byId("undo").disabled = !state.undo.length;
   clips.forEach((each, place) => {
-    each.querySelector("bdi").textContent = state.labels[place];
+    each.querySelector("bdi").textContent = state.answers[place].label;
     each.setAttribute("aria-current", each === clip);
   });
   showClasses();
-  showOtherAnswers(otherAnswers().map(([id]) => id));
+}
+
+// Return the table's row with an answer. A clip gets its role with its first label, and is not tested without one.
+function answeredRow({ id, row, answer }) {
+  const inTable = tableRows.get(id);
+  const answered = { ...inTable, label: answer.label, accepted_at: answer.acceptedAt };
+  for (const column of data.columns.filter((name) => name.startsWith("split"))) {
+    if (answer.label && !inTable.label) answered[column] = row[column] ?? inTable[column];
+    if (!answer.label && inTable[column] === "test") answered[column] = "train";
+  }
+  return answered;
+}
+
+// A name that still stands in the field is an answer, unless it may be the beginning of a class.
+function settleField() {
+  const typed = typedName();
+  if (!typed) return true;
+  const found = matches();
+  if (!found.length || found.some((name) => plain(name) === plain(typed))) return labelAsTyped();
+  sayAboutName(`Nothing is saved yet. Do you mean "${found[0]}"? Choose it, or press Enter for a new class "${typed}".`);
+  field.focus();
+  return false;
 }
 
 function save() {
-  const rows = new Map([...data.rows, ...otherAnswers()]);
-  data.suggested.forEach(([id, row], place) => {
-    if (state.labels[place]) rows.set(id, { ...row, label: state.labels[place] });
-  });
+  if (!settleField()) return;
+  // cocon/labelling/saved_labels.py says what the times mean.
+  const rows = new Map(data.rows.map(([id, row]) => [id, { ...row, accepted_at: row.label && data.made }]));
+  const entries = remembered();
+  for (const entry of [...noticed.others, ...ownEntries()]) {
+    if (entry.answer.label || entries.get(entry.id)?.former.length) rows.set(entry.id, answeredRow(entry));
+  }
   downloadTable([...rows.values()]);
 }
 
 function onKey(event) {
   // Safari ends a composition before its last key, which then has the code 229.
   const composing = event.isComposing || (event.keyCode === 229 && event.target === field);
-  if (event.ctrlKey || event.metaKey || event.altKey || composing) return;
+  if (event.altKey || composing) return;
   let act;
-  if (event.target === field) {
+  if (event.ctrlKey || event.metaKey) {
+    // The browser undoes the typing in the field.
+    act = event.key.toLowerCase() === "z" && !event.shiftKey && !field.value && undo;
+  } else if (event.target === field) {
     const first = field.value && matches()[0];
     act = { Escape: () => go(state.current), Tab: first && (() => label(first)) }[event.key];
   } else {
     // On a French keyboard the key 6 gives "-"; its letters, as "é", may begin the name of a class.
     const digit = !event.shiftKey && !/^\p{L}$/u.test(event.key) && /^Digit(\d)$/.exec(event.code);
     const key = digit ? digit[1] : event.key;
-    const name = key === "-" ? data.background : classes()[DIGITS.indexOf(key)];
+    const name = key === "-" ? data.background : state.slots[DIGITS.indexOf(key)];
     act = name ? () => label(name) : {
       ArrowLeft: () => go(state.current - 1),
       ArrowRight: () => go(state.current + 1),
@@ -124,16 +184,17 @@ function onKey(event) {
   }
 }
 
-whenStorageIsReady(() => {
+startPage(refresh).then(() => {
   document.addEventListener("keydown", onKey);
   document.querySelector("form").onsubmit = (event) => {
     event.preventDefault();
-    labelAsTyped();
+    if (typedName()) labelAsTyped();
   };
   field.oninput = showClasses;
   byId("back").onclick = () => go(state.current - 1);
   byId("skip").onclick = () => go(state.current + 1);
   byId("clear").onclick = () => label("");
+  byId("undo").onclick = undo;
   byId("save").onclick = save;
   clips.forEach((clip, place) => {
     clip.onclick = () => {
@@ -141,12 +202,4 @@ whenStorageIsReady(() => {
       scrollTo(0, 0);
     };
   });
-  addEventListener("storage", () => { // the page is open twice
-    restore();
-    recall();
-    show();
-  });
-  restore();
-  recall();
-  go(state.current);
 });

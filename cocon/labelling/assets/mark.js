@@ -4,18 +4,17 @@ const SLOW_MOTION = 0.25;
 const UNDO_STEPS = 200;
 // An edge can be grabbed from so many pixels away, and a shorter drag is a click.
 const GRIP = 5;
+// A grabbed edge stays until the pointer has moved so many pixels, so that a click on a short event leaves it whole.
+const JITTER = 2;
 
-// All that outlives a reload. `added` are the classes that were typed here; `undo` has former answers.
+// All that outlives a reload. `undo` has former answers.
 let state = {
   current: 0,
-  answers: data.excerpts.map(({ marks }) => ({ marks, accepted: false, edited: false, versions: [] })),
-  added: [],
+  answers: data.excerpts.map(({ marks }) => ({ marks, accepted: false, edited: false, version: null })),
+  slots: [],
   mayOverlap: data.overlap,
   undo: [],
-  openedAt: Date.now(),
 };
-// The accepted excerpts of other pages that are saved with those of this one.
-let others = [];
 let player;
 let playing = true;
 let slow = false;
@@ -26,52 +25,50 @@ const excerpt = () => data.excerpts[state.current];
 const answer = () => state.answers[state.current];
 const frameCount = () => excerpt().edges.length - 1;
 const timeline = () => new Timeline(excerpt(), answer().marks, state.mayOverlap);
-const classes = () => [...data.classes, ...state.added];
 const lanes = () => [...classes(), data.background, data.unknown];
 const chosenName = () => lanes()[chosenLane];
 const laneTitle = (name) => (name === data.unknown ? "cannot tell" : name);
 const frameToMark = () => clamp(player.frame, excerpt().first, excerpt().stop - 1);
 const percent = (frames) => `${(100 * frames) / frameCount()}%`;
 const ownEntries = () => data.excerpts.map((each, place) => entryOf(each, state.answers[place]));
-const wasAccepted = (entry) => entry.answer.versions.length > 0;
+const ownIds = () => ownEntries().map(({ id }) => id);
+const entriesToSave = () => [...noticed.others, ...ownEntries().filter((entry) => entry.answer.version)];
 
-// Read the state of this page, and what other pages of the project have added.
-function restore() {
-  withStorage((storage) => (state = JSON.parse(storage.getItem(STORE)) ?? state));
-  const ownIds = ownEntries().map(idOf);
-  others = [];
-  for (const [id, entry] of remembered()) {
-    if (!isNews(entry, state.openedAt)) continue;
-    if (ownIds.includes(id)) state.answers[ownIds.indexOf(id)] = entry.answer;
-    else if (wasAccepted(entry)) others.push(entry);
-    addLanes(entry.answer);
+// Read the state of this page, and what other pages of the project have answered.
+function refresh() {
+  const before = state.current;
+  state = stored(STORE) ?? state;
+  for (const entry of recall(ownIds())) {
+    if (ownIds().includes(entry.id)) state.answers[ownIds().indexOf(entry.id)] = entry.answer;
   }
-  showOtherAnswers(others.map(idOf));
+  addLanes([...state.answers, ...noticed.others.map((entry) => entry.answer)]);
+  if (!player || state.current !== before) loadPlayer();
+  show();
 }
 
-function addLanes({ marks }) {
-  for (const { name } of marks) {
-    if (!lanes().includes(name)) state.added.push(name);
-  }
+// Give a lane to every class of the table and of some answers.
+function addLanes(answers) {
+  const names = [...data.classes, ...answers.flatMap(({ marks }) => marks.map(({ name }) => name))];
+  addClasses(names.filter((name) => name !== data.background && name !== data.unknown));
 }
 
 function laneKey(name) {
   if (name === data.background) return "-";
-  return name === data.unknown ? "u" : DIGITS[classes().indexOf(name)];
+  return name === data.unknown ? "u" : digitOf(name);
 }
 
 // ---- Changes
 
 function store() {
-  withStorage((storage) => storage.setItem(STORE, JSON.stringify(state)));
+  keep(STORE, state);
   show();
 }
 
 function putAnswer(place, given) {
+  const shown = ownEntries()[place];
   state.answers[place] = given;
-  const entry = entryOf(data.excerpts[place], given);
-  changeRemembered((entries) => entries.set(idOf(entry), entry));
-  byId("saved").hidden = true;
+  remember(ownEntries()[place], shown);
+  recall(ownIds());
 }
 
 function setAnswer(changes) {
@@ -92,13 +89,13 @@ function undo() {
   const last = state.undo.pop();
   if (!last) return;
   putAnswer(last.place, last.answer);
-  addLanes(last.answer);
+  addLanes([last.answer]);
   go(last.place);
 }
 
 function accept() {
-  const { accepted, marks, versions } = answer();
-  if (!accepted) setAnswer({ accepted: true, versions: [...versions, versionOf(excerpt(), marks)] });
+  const { accepted, marks } = answer();
+  if (!accepted) setAnswer({ accepted: true, version: versionOf(excerpt(), marks) });
   go(state.current + 1);
 }
 
@@ -110,31 +107,28 @@ function go(place) {
 }
 
 function addClass(typed) {
-  let name = lanes().find((lane) => [plain(lane), plain(laneTitle(lane))].includes(plain(typed)));
-  if (typed && !name) {
-    if (refuseName(typed)) return;
-    state.added.push(typed);
-    name = typed;
+  const known = lanes().find((lane) => [plain(lane), plain(laneTitle(lane))].includes(plain(typed)));
+  if (typed && !known) {
+    if (refuseName(typed, classes())) return;
+    addClasses([typed]);
   }
-  if (name) chosenLane = lanes().indexOf(name);
-  byId("refused").hidden = true;
+  if (typed) chosenLane = lanes().indexOf(known ?? typed);
+  sayAboutName("");
   byId("name").value = "";
   byId("name").blur();
   store();
 }
 
 function removeClass(name) {
-  state.added = state.added.filter((added) => added !== name);
+  keepClasses((kept) => kept !== name);
   chosenLane = 0;
   store();
 }
 
 function save() {
-  const stillRemembered = remembered();
-  const entries = [...others.filter((entry) => stillRemembered.has(idOf(entry))), ...ownEntries().filter(wasAccepted)];
   const leftOut = state.answers.flatMap(({ edited, accepted }, place) => (edited && !accepted ? [place + 1] : []));
   byId("left-out").textContent = leftOut.length ? `Changes that were not accepted are not saved: excerpt ${leftOut.join(", ")}.` : "";
-  downloadTable(tableWith(entries));
+  downloadTable(tableWith(entriesToSave()));
 }
 
 // ---- Playing
@@ -178,12 +172,6 @@ function followPlayer() {
 
 // ---- Drawing
 
-function element(tag, properties, ...children) {
-  const made = Object.assign(document.createElement(tag), properties);
-  made.append(...children);
-  return made;
-}
-
 function showBars(shown) {
   const marks = [...shown.marks, ...shown.background];
   const tracks = document.querySelectorAll("#lanes .track");
@@ -200,10 +188,11 @@ function laneElement(name, lane) {
   const key = element("kbd", { hidden: !laneKey(name) }, laneKey(name)?.toUpperCase() ?? "");
   const title = element("button", { title: laneTitle(name), onclick: () => chooseLane(lane) }, key, " ", element("bdi", {}, laneTitle(name)));
   const head = element("div", { className: "head" }, title);
+  const slot = state.slots.indexOf(name);
   const isUsed = state.answers.some(({ marks }) => marks.some((mark) => mark.name === name));
-  if (state.added.includes(name) && !isUsed) head.append(element("button", { title: "Remove this class", onclick: () => removeClass(name) }, "×"));
+  if (slot >= 0 && !data.classes.includes(name) && !isUsed) head.append(element("button", { title: "Remove this class", onclick: () => removeClass(name) }, "×"));
   const track = element("div", { className: "track", onpointerdown: (event) => dragInLane(event, lane), ondblclick: ACTIONS.p });
-  const colour = lane < classes().length ? COLOURS[lane % COLOURS.length] : "var(--quiet)";
+  const colour = slot < 0 ? "var(--quiet)" : COLOURS[slot % COLOURS.length];
   return element("div", { className: "lane", style: `--colour: ${colour}` }, head, track);
 }
 
@@ -232,7 +221,7 @@ function show() {
   byId("progress").textContent = `Excerpt ${state.current + 1} of ${data.excerpts.length}; ${accepted} accepted`;
   byId("recording").textContent = excerpt().row.video;
   byId("hint").textContent = hint();
-  byId("save").disabled = ![...others, ...ownEntries()].some(wasAccepted);
+  byId("save").disabled = !entriesToSave().length;
   byId("save").classList.toggle("due", state.answers.at(-1).accepted);
   byId("overlap").setAttribute("aria-pressed", state.mayOverlap);
   byId("before").style.width = percent(excerpt().first);
@@ -253,9 +242,9 @@ const pointerFrame = (event) => (event.clientX - byId("ruler").getBoundingClient
 function followPointer(down, onMove, onRelease) {
   const track = down.currentTarget;
   track.setPointerCapture(down.pointerId);
-  pauseAt(Math.round(pointerFrame(down)));
+  pauseAt(Math.floor(pointerFrame(down)));
   track.onpointermove = (event) => {
-    pauseAt(Math.round(pointerFrame(event)));
+    pauseAt(Math.floor(pointerFrame(event)));
     onMove?.(event);
   };
   track.onlostpointercapture = () => {
@@ -264,7 +253,8 @@ function followPointer(down, onMove, onRelease) {
   };
 }
 
-// A drag from an edge moves it, and any other drag marks an event.
+// A drag from an edge moves it, and any other drag marks an event. Afterwards the playhead stands in the event that
+// was dragged or clicked, since Del removes the event at the playhead.
 function dragInLane(down, lane) {
   if (down.button) return;
   chooseLane(lane);
@@ -272,17 +262,23 @@ function dragInLane(down, lane) {
   const origin = Math.round(pointerFrame(down));
   const edges = edgesNear(answer().marks.filter((mark) => mark.name === name), pointerFrame(down));
   const grabbed = edges.find(({ distance }) => distance * pixelsPerFrame() <= GRIP);
+  let edge = grabbed ? grabbed.mark[grabbed.side] : origin;
   let dragged = null;
   const onMove = (event) => {
-    if (!grabbed && !dragged && Math.abs(event.clientX - down.clientX) < GRIP) return;
-    const edge = Math.round(pointerFrame(event));
+    if (!dragged && Math.abs(event.clientX - down.clientX) < (grabbed ? JITTER : GRIP)) return;
+    edge = Math.round(pointerFrame(event));
     dragged = timeline();
     if (grabbed) dragged.moveEdge(grabbed.mark, grabbed.side, edge);
     else dragged.paint(name, Math.min(origin, edge), Math.max(origin, edge));
     showBars(dragged);
   };
   followPointer(down, onMove, () => {
+    const before = answer();
     if (dragged) edit((changed) => (changed.marks = dragged.marks));
+    const isOfPoint = grabbed && isPoint(grabbed.mark);
+    if (answer() === before && !isOfPoint) return;
+    const isEnd = grabbed ? grabbed.side === "to" && !isOfPoint : edge > origin;
+    pauseAt(clamp(isEnd ? edge - 1 : edge, excerpt().first, excerpt().stop - 1));
   });
 }
 
@@ -304,7 +300,7 @@ const ACTIONS = {
     if (player.frame === frameToMark()) edit((changed) => changed.togglePoint(chosenName(), frameToMark()));
   },
   m: () => edit((changed) => changed.moveNearestEdge(player.frame)),
-  delete: () => edit((changed) => changed.remove(changed.at(chosenName(), frameToMark()))),
+  delete: () => edit((changed) => changed.remove(changed.at(chosenName(), player.frame))),
   backspace: () => ACTIONS.delete(),
   o: () => {
     state.mayOverlap = !state.mayOverlap;
@@ -344,7 +340,7 @@ function onKey(event) {
   }
 }
 
-whenStorageIsReady(() => {
+startPage(refresh).then(() => {
   document.addEventListener("keydown", onKey);
   document.addEventListener("click", (event) => {
     const button = event.target.closest("button");
@@ -358,15 +354,5 @@ whenStorageIsReady(() => {
   byId("ruler").onpointerdown = followPointer;
   byId("save").onclick = save;
   new ResizeObserver(() => (drawnFrame = null)).observe(byId("picture"));
-  addEventListener("storage", (event) => {
-    if (![STORE, PROJECT_STORE].includes(event.key)) return;
-    restore(); // another page is open too
-    loadPlayer();
-    show();
-  });
-  noteDeliveries();
-  restore();
-  loadPlayer();
-  store();
   followPlayer();
 });

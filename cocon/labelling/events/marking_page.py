@@ -7,16 +7,15 @@ from typing import Any
 
 import numpy as np
 
-from cocon.datasets.columns import EMPTY
 from cocon.datasets.own.label_table import LabelTable
-from cocon.files import fingerprint, write_text
+from cocon.files import write_text
 from cocon.labelling.events.excerpts import Excerpt
 from cocon.labelling.events.playback import prepare_playback
-from cocon.labelling.page import render_page
+from cocon.labelling.page import render_page, shared_data
+from cocon.migrations.browser_answers import script_for_marks
 from cocon.text.terminal import printable
 from cocon.timelines.annotations import NONE
 from cocon.timelines.annotations.annotation import UNWATCHED
-from cocon.timelines.annotations.saved_tables import ACCEPTED_AT
 from cocon.timelines.classifier.annotated import classes_in
 from cocon.timelines.classifier.intervals import merged
 from cocon.timelines.evaluation.summary import natural
@@ -54,19 +53,17 @@ def write_marking_page(
         for excerpt, row, playback in zip(excerpts, table.suggested.values(), playbacks, strict=True)
     ]
     data = {
-        "project": fingerprint(str(shards.resolve())),
-        "columns": [*table.columns, ACCEPTED_AT],
+        **shared_data(title, table),
         "rows": list(table.rows.values()),
         "excerpts": shown,
         "classes": sorted(classes_in(recordings.events), key=natural),
         "overlap": _classes_overlap(recordings.events),
         "background": NONE,
         "unknown": UNWATCHED,
-        "unreadable": sorted(EMPTY),
+        "media": [playback.media for playback in playbacks],
     }
-    data["key"] = fingerprint([title, data])
-    data["media"] = [playback.media for playback in playbacks]
-    write_text(path, render_page("mark.html.jinja", title=printable(title), data=data))
+    migration = script_for_marks(shards)
+    write_text(path, render_page("mark.html.jinja", title=printable(title), data=data, migration=migration))
 
 
 def _in_frames(excerpt: Excerpt, times_F: np.ndarray) -> dict[str, Any]:

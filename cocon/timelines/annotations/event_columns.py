@@ -7,7 +7,9 @@ from dataclasses import dataclass, field, replace
 
 from cocon.config.schema import Columns
 from cocon.datasets.columns import (
+    ACCEPTED_AT,
     COLUMNS,
+    PROJECT,
     REMARKS,
     Row,
     is_total,
@@ -36,7 +38,6 @@ from cocon.text.words import listed
 from cocon.timelines.annotations.annotation import Context, NoAnnotationsError
 from cocon.timelines.annotations.observers import observer_column
 from cocon.timelines.annotations.runs import SLACK, are_frames, frame_times_of
-from cocon.timelines.annotations.saved_tables import ACCEPTED_AT
 
 #: The columns of a timeline that ``cocon predict`` has written.
 _TIMELINE_COLUMNS = {"video", "start", "end", "label", "score", "reason"}
@@ -211,7 +212,7 @@ def _layout(table: Table, video: str, times: RangeColumns, columns: Columns, our
     free = [column for column in table.columns if column not in (video, *labels)]
     observer = named(free, [columns.observer]).get(columns.observer) or observer_column(free)
     subject = next((column for column in named(free, _SUBJECT).values() if column != observer), "")
-    table.read_only([video, *(labels or table.columns), times.start, times.end, *roles, ACCEPTED_AT])
+    table.read_only([video, *(labels or table.columns), times.start, times.end, *roles, ACCEPTED_AT, PROJECT])
     return Layout(video, labels, times, observer, subject, roles, ours)
 
 

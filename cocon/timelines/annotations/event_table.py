@@ -8,7 +8,7 @@ from functools import cache
 from itertools import pairwise
 from operator import attrgetter
 
-from cocon.datasets.columns import Row, known_names, named, to_type
+from cocon.datasets.columns import ACCEPTED_AT, Row, known_names, named, to_type
 from cocon.datasets.time_columns import FRAMES, in_seconds, is_time, times_of_frames, value_of
 from cocon.errors import DatasetError
 from cocon.text.tables import Sheet, Table
@@ -23,7 +23,6 @@ from cocon.timelines.annotations.annotation import (
 from cocon.timelines.annotations.event_columns import Layout, layout_of
 from cocon.timelines.annotations.rates import check_rate
 from cocon.timelines.annotations.runs import Change, Steps, are_frames, frame_times_of, regular_step
-from cocon.timelines.annotations.saved_tables import ACCEPTED_AT
 from cocon.timelines.annotations.wall_clock import convert_clock_times
 
 TABLE = "a table of events"

@@ -13,14 +13,13 @@ from itertools import combinations, product
 from pathlib import Path
 from typing import NamedTuple
 
+from cocon.datasets.columns import ACCEPTED_AT, PROJECT
 from cocon.text.words import look_alike
 from cocon.timelines.annotations.annotation import NONE, Annotation, Export
 from cocon.timelines.annotations.observers import SecondOpinion
 from cocon.timelines.annotations.stretches import ROUNDING, clipped, span_of, stretches_of, time_outside
 from cocon.video import Span
 
-#: The column that says when an excerpt was accepted on the page. It is empty in the rows of earlier rounds.
-ACCEPTED_AT = "accepted_at"
 #: `cocon suggest` gives these names to its columns of times in a project whose settings name other columns or
 #: units. They tell that those settings are not meant for this table.
 SAVED_TIME_COLUMNS = {"start": "start_seconds", "end": "end_seconds"}
@@ -31,7 +30,8 @@ def has_saved_columns(path: Path, times: Sequence[str]) -> bool:
     with contextlib.suppress(OSError), path.open(encoding="utf-8-sig", errors="replace") as file:
         # A spreadsheet may have saved it again with semicolons.
         header = file.readline(200).strip().replace(";", ",").split(",")
-        return header[:5] == ["video", *times, "label", "split"] and set(header[5:]) <= {"group", ACCEPTED_AT}
+        optional = {"group", PROJECT, ACCEPTED_AT}
+        return header[:5] == ["video", *times, "label", "split"] and set(header[5:]) <= optional
     return False
 
 

@@ -6,12 +6,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from cocon.config.load import load_settings
 from cocon.config.schema import Columns, FolderDataset
 from cocon.datasets.chunks import range_id
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
 from cocon.datasets.own.label_table import LabelTable
 from cocon.datasets.own.observed import with_own_files
+from cocon.datasets.own.table_owner import project_cell, read_settings
 from cocon.errors import CoConError, DatasetError
 from cocon.shards.ranges import range_of
 from cocon.timelines.annotations.read import annotation_files
@@ -36,6 +36,7 @@ class Recordings:
         events: all annotated time, including the background.
         features: the stored features of all time steps, by view.
         has_own_columns: whether the project's settings name the columns or the unit of its table.
+        project: how a table names their project.
     """
 
     paths: Mapping[str, Path]
@@ -44,6 +45,7 @@ class Recordings:
     events: Sequence[Event]
     features: Mapping[str, StepFeatures]
     has_own_columns: bool = False
+    project: str = ""
 
     def row(self, recording: str, span: Span | None, label: str, split: str) -> Video:
         """Return one row of a table.
@@ -73,7 +75,7 @@ class Recordings:
             for event in events:
                 rows.append(self.row(recording, Span(event.start, event.end), event.label, event.split))
         suggested = [self.row(recording, span, "", split) for recording, span, split in excerpts]
-        table = LabelTable.of(rows, suggested)
+        table = LabelTable.of(rows, suggested, self.project)
         return table.renamed(SAVED_TIME_COLUMNS) if self.has_own_columns else table
 
     def _unknown_rows(self, recording: str, events: Sequence[Event]) -> list[Video]:
@@ -109,7 +111,9 @@ def read_recordings(results: Path) -> Recordings:
         return recordings
     recordings = replace(recordings, has_own_columns=settings.columns != Columns())
     try:
-        return replace(recordings_in_table(settings), features=recordings.features)
+        return replace(
+            recordings_in_table(settings), features=recordings.features, project=recordings.project
+        )
     except CoConError:
         if _is_newer(settings.table, results / "events.csv"):
             raise
@@ -128,20 +132,8 @@ def _read_results(results: Path) -> Recordings:
     with_role = {stretch.group for stretch in stretches} | {event.recording for event in events}
     trained = {stretch.group for stretch in stretches if TRAIN in stretch.splits.values()}
     trained |= {event.recording for event in events if event.split == TRAIN}
-    return Recordings(paths, groups, frozenset(with_role - trained), events, read_features(results))
-
-
-def read_settings(results: Path) -> FolderDataset | None:
-    """Return the settings that ``cocon run`` wrote for these results, if they are in the working folder."""
-    name = results.resolve().name
-    file = Path(f"{name}.yaml")
-    if not file.is_file():
-        return None
-    config = load_settings(files=[file], lenient=True)
-    settings = config.datasets.get(name)
-    if isinstance(settings, FolderDataset) and (config.results / name).resolve() == results.resolve():
-        return settings
-    return None
+    test_only = frozenset(with_role - trained)
+    return Recordings(paths, groups, test_only, events, read_features(results), project=project_cell(results))
 
 
 def recordings_in_table(settings: FolderDataset) -> Recordings:

@@ -2,7 +2,8 @@
 
 They may be in another saved table, such as ``labels (1).csv``, or in one that has been overwritten since.
 For that case, ``marks/`` among the results keeps each state of the marks that a command has seen.
-No table of the user's is ever changed, and where the project's table marks a moment, it counts.
+No table of the user's is ever changed. Where the project's table marks a moment, it counts, unless that
+moment has been accepted again since the table was written.
 """
 
 import contextlib
@@ -11,12 +12,15 @@ import shlex
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from datetime import datetime
 from itertools import count
 from pathlib import Path, PurePosixPath
+from typing import NamedTuple
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.columns import rows_of
+from cocon.datasets.columns import ACCEPTED_AT, PROJECT, rows_of
 from cocon.datasets.manifest import TEST, TRAIN
+from cocon.datasets.own.table_owner import is_of_project, project_cell, read_settings
 from cocon.errors import CoConError, DatasetError
 from cocon.text.tables import open_table
 from cocon.text.terminal import duration, printable
@@ -25,7 +29,7 @@ from cocon.timelines.annotations.annotation import as_meant
 from cocon.timelines.annotations.read import annotation_files
 from cocon.timelines.annotations.saved_tables import SAVED_TIME_COLUMNS, has_saved_columns
 from cocon.timelines.annotations.stretches import clipped, span_of, stretches_of, time_outside
-from cocon.timelines.marking.recordings import Recordings, read_recordings, read_settings, recordings_in_table
+from cocon.timelines.marking.recordings import Recordings, read_recordings, recordings_in_table
 from cocon.timelines.recordings.events import Event, read_events, write_events
 
 log = logging.getLogger(__name__)
@@ -37,6 +41,20 @@ _STATES = "marks"
 _JOINED = "joined_labels_"
 #: Less time that a table has lost beside its rows is a correction, and no missing excerpt, s.
 _SHORTEST_EXCERPT = 2.0
+
+
+class _Saved(NamedTuple):
+    """The marks of a saved table.
+
+    Attributes:
+        events: all of them, sorted.
+        accepted: when each was accepted, in seconds since 1970, unless it is carried from an earlier round.
+        projects: its cells that name a project.
+    """
+
+    events: list[Event]
+    accepted: dict[Event, float]
+    projects: set[str]
 
 
 def read_with_saved_marks(results: Path, output: Path | None) -> Recordings:
@@ -53,8 +71,10 @@ def read_with_saved_marks(results: Path, output: Path | None) -> Recordings:
     settings = read_settings(results)
     table = settings.table if settings else None
     folders = [Path(), results.absolute().parent.parent, *([output.parent] if output else [])]
-    others = {path: _read_marks(path, recordings) for path in _other_tables(table, folders)}
-    joined = _joined(recordings, [*others.values(), _last_state(results)])
+    tables, last_state = _read_saved(_other_tables(table, folders), recordings, results)
+    others = {path: saved.events for path, saved in tables.items()}
+    recordings = _corrected(recordings, tables, _written_at(table, results))
+    joined = _joined(recordings, [*others.values(), last_state])
     # Elsewhere the project's table is unknown, and so is whether it has lost anything.
     if settings:
         with contextlib.suppress(OSError, CoConError):  # the project may be somebody else's
@@ -77,15 +97,15 @@ def warn_of_unused_marks(results: Path, settings: FolderDataset, *, dry_run: boo
         dry_run: whether nothing may be written.
     """
     paths = _other_tables(settings.table, [Path()])
-    last_state = _last_state(results)
-    if not (paths or last_state or _is_from_page(settings.table)):
+    if not (paths or _states(results) or _is_from_page(settings.table)):
         return
     try:
-        recordings = recordings_in_table(settings)
-        others = {path: _read_marks(path, recordings) for path in paths}
+        recordings = replace(recordings_in_table(settings), project=project_cell(results))
+        tables, last_state = _read_saved(paths, recordings, results)
     except DatasetError as error:
         log.warning("saved marks cannot be compared with this run's: %s", printable(error.message))
         return
+    others = {path: saved.events for path, saved in tables.items()}
     joined = _joined(recordings, [*others.values(), last_state])
     if unused := _lacking(recordings.events, joined.events):
         complete = next((path for path, events in others.items() if set(events) >= set(joined.events)), None)
@@ -122,8 +142,30 @@ def _tables_in(folder: Path) -> list[Path]:
     return [path for path in folder.glob("[!.]*.csv") if path.is_file() and _is_from_page(path)]
 
 
-def _read_marks(path: Path, recordings: Recordings) -> list[Event]:
-    """Return the marks of a saved table; none if it is of another project, or was not saved by the page.
+def _read_saved(
+    paths: Sequence[Path], recordings: Recordings, results: Path
+) -> tuple[dict[Path, _Saved], list[Event]]:
+    """Return the project's tables among some, and its last state without the marks of other projects.
+
+    A table that names no project counts as this one's until another project has a claim to it. By then its
+    marks may be in a state.
+
+    Raises:
+        DatasetError: a time cannot be read.
+    """
+    tables = {}
+    foreign: set[Event] = set()
+    for path in paths:
+        saved = _read_marks(path, recordings)
+        if saved.events and is_of_project(path, saved.projects, results):
+            tables[path] = saved
+        elif not any(saved.projects):
+            foreign.update(saved.events)
+    return tables, [event for event in _last_state(results) if event not in foreign]
+
+
+def _read_marks(path: Path, recordings: Recordings) -> _Saved:
+    """Return the marks of a saved table; none if it is of other recordings, or was not saved by the page.
 
     Raises:
         DatasetError: a time cannot be read.
@@ -138,8 +180,9 @@ def _read_marks(path: Path, recordings: Recordings) -> list[Event]:
     # The page lists every recording in a row without a label.
     listed = {recording_of(row["video"]) for _, row in rows if not row["label"]}
     if not listed or 2 * len(listed & recordings.paths.keys()) < len(listed):
-        return []
+        return _Saved([], {}, set())
     events = set()
+    accepted = {}
     for where, row in rows:
         recording = recording_of(row["video"])
         label = as_meant(row["label"])
@@ -151,8 +194,35 @@ def _read_marks(path: Path, recordings: Recordings) -> list[Event]:
         except ValueError as error:
             raise DatasetError(f"{where}: {error}", "correct it, or move this table away") from None
         split = TEST if row["split"] == TEST else TRAIN
-        events.add(Event(recording, start, end, label, split, recordings.groups[recording]))
-    return sorted(events)
+        event = Event(recording, start, end, label, split, recordings.groups[recording])
+        events.add(event)
+        with contextlib.suppress(ValueError):
+            accepted[event] = datetime.fromisoformat(row.get(ACCEPTED_AT, "")).timestamp()
+    return _Saved(sorted(events), accepted, {row.get(PROJECT, "") for _, row in rows})
+
+
+def _written_at(table: Path | None, results: Path) -> float:
+    """Return when the project's annotation was last changed, in seconds since 1970."""
+    files = annotation_files(table) if table and table.exists() else [results / "events.csv"]
+    return max((file.stat().st_mtime for file in files if file.exists()), default=0.0)
+
+
+def _corrected(recordings: Recordings, tables: dict[Path, _Saved], since: float) -> Recordings:
+    """Return the recordings with the excerpts that were marked differently after a time, and say so."""
+    excerpts = defaultdict(list)
+    for path, saved in tables.items():
+        for event, time in saved.accepted.items():
+            if time > since:
+                excerpts[time, path, event.recording].append(event)
+    events = _by_recording(recordings.events)
+    for (_, path, recording), rows in sorted(excerpts.items()):
+        former = clipped(events[recording], span_of(rows))
+        if former and sorted(former) != sorted(rows):
+            kept = [part for rest in time_outside(rows) for part in clipped(events[recording], rest)]
+            events[recording] = [*kept, *rows]
+            name = printable(str(path))
+            log.info("%s corrects %s from %g to %g s", name, printable(recording), *span_of(rows))
+    return replace(recordings, events=sorted(event for rows in events.values() for event in rows))
 
 
 def _joined(recordings: Recordings, tables: Iterable[Sequence[Event]]) -> Recordings:

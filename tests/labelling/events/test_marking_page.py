@@ -1,10 +1,9 @@
 """The page for marking events, in a browser: from keys and drags to the events that a run reads."""
 
 import json
-import shutil
 import subprocess
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -23,14 +22,14 @@ from cocon.timelines.marking.recordings import Recordings
 from cocon.timelines.recordings.events import Event
 from cocon.timelines.recordings.listing import annotated_time
 from cocon.video import Span
-from tests.labelling.browser import collect_errors, reload, visit
+from tests.browsers import double_click, reload, save, visit
 from tests.labelling.test_page import HOSTILE
 from tests.workflow.test_observed import SETTINGS, write_tracks
 
 if TYPE_CHECKING:
     from playwright.sync_api import Browser, Page
 
-pytestmark = [pytest.mark.browser, pytest.mark.skipif(not shutil.which("chromium"), reason="needs Chromium")]
+pytestmark = pytest.mark.browser
 
 RATE = 25
 EARLIER = [(20, 21, "007"), (21, 22, "walk")]
@@ -56,21 +55,10 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
-@pytest.fixture(scope="module")
-def browser() -> Iterator["Browser"]:
-    from playwright.sync_api import sync_playwright
-
-    with sync_playwright() as driver:
-        yield driver.chromium.launch(executable_path=shutil.which("chromium"))
-
-
 @pytest.fixture
-def page(browser: "Browser", folder: Path) -> Iterator["Page"]:
-    with browser.new_page() as page:
-        errors = collect_errors(page)
-        visit(page, folder / "label.html")
-        yield page
-        assert not errors
+def page(tab: "Page", folder: Path) -> "Page":
+    visit(tab, folder / "label.html")
+    return tab
 
 
 def press(page: "Page", keys: str) -> None:
@@ -91,10 +79,7 @@ def drag(page: "Page", lane: int, start: float, end: float) -> None:
 
 def saved(page: "Page", folder: Path) -> list[Event]:
     """Save, and return the new annotated time as a run reads it without any option."""
-    with page.expect_download() as download:
-        page.locator("#save").click()
-    download.value.save_as(folder / "labels.csv")
-    (found,) = annotated_time(folder, folder / "labels.csv").values()
+    (found,) = annotated_time(folder, save(page, folder / "labels.csv")).values()
     assert found[-2:] == events(EARLIER)
     return found[:-2]
 
@@ -130,33 +115,90 @@ def test_dragging_moves_boundaries_and_marks_overlaps(page: "Page", folder: Path
 
 
 def open_page(page: "Page", folder: Path, starts: Sequence[int], marked: Sequence[Event] = ()) -> None:
-    """Write and open another page of the same project, with empty excerpts."""
+    """Write and open a page of the same project, with empty excerpts. In Firefox, it needs the same name."""
     recordings = Recordings({"a": folder / "a.mp4"}, {"a": "a"}, frozenset(), [*marked, *events(EARLIER)], {})
     excerpts = [Excerpt("a", Span(start, start + 4), "typical") for start in starts]
     write_marking_page(folder / "next.html", "<a>", recordings, excerpts, folder / "shards")
     visit(page, folder / "next.html")
 
 
-def test_a_page_saves_the_answers_of_other_pages_that_its_table_lacks(page: "Page", folder: Path) -> None:
-    press(page, "1 Enter PageDown 2 Enter 1")
-    first_sitting = events([(0, 4, "walk"), (4, 8, "007")])
-    assert saved(page, folder) == first_sitting, "a change that is not accepted leaves the former answer"
-    open_page(page, folder, [8, 4])
-    press(page, "Enter")
-    assert saved(page, folder) == first_sitting + events([(8, 12, NONE)])
-    page.on("dialog", lambda dialog: dialog.accept())
-    page.locator("#forget").click()
-    assert saved(page, folder) == events([(4, 8, "007"), (8, 12, NONE)])
+def test_a_page_saves_the_unsaved_answers_of_other_pages(tab: "Page", folder: Path) -> None:
+    open_page(tab, folder, [4, 12, 0])
+    press(tab, "1 Enter 1 PageDown 2 Enter 1")
+    open_page(tab, folder, [8, 4, 12])
+    press(tab, "Enter")
+    assert tab.locator("#others li").all_inner_texts() == ["a.mp4, 0.0 to 4.0 s"]
+    marked = events([(0, 4, "walk"), (4, 8, "007"), (8, 12, NONE)])
+    assert saved(tab, folder) == marked, "a change that is not accepted leaves the former answer"
+    assert "not saved: excerpt 3." in tab.inner_text("#saved")
+    tab.on("dialog", lambda dialog: dialog.accept())
+    tab.locator("#others .forget").click()
+    assert saved(tab, folder) == marked[1:]
 
 
 @pytest.mark.parametrize(("in_table", "expected"), [("007", "walk"), ("renamed", "renamed")])
-def test_the_browser_undoes_no_correction(page: "Page", folder: Path, in_table: str, expected: str) -> None:
-    press(page, "1 Enter PageUp 2 Enter")
-    open_page(page, folder, [8], events([(4, 8, in_table)]))
-    press(page, "Enter")
-    assert saved(page, folder) == events([(4, 8, expected), (8, 12, NONE)])
-    open_page(page, folder, [8])
-    assert saved(page, folder) == events([(8, 12, NONE)]), "the excerpt was deleted from the table"
+def test_an_unsaved_correction_counts_unless_the_table_was_corrected_too(
+    tab: "Page", folder: Path, in_table: str, expected: str
+) -> None:
+    open_page(tab, folder, [4])
+    press(tab, "1 Enter")
+    saved(tab, folder)
+    press(tab, "2 Enter")
+    open_page(tab, folder, [12], events([(2, 10, in_table)]))
+    press(tab, "Enter")
+    at_six = [event.label for event in saved(tab, folder) if event.start <= 6 < event.end]
+    assert at_six == [expected]
+    assert sum(event.end - event.start for event in saved(tab, folder)) == 8 + 4
+
+
+def test_an_excerpt_that_was_deleted_from_the_table_does_not_come_back(tab: "Page", folder: Path) -> None:
+    open_page(tab, folder, [0, 4])
+    press(tab, "1 Enter 2 Enter")
+    first, _ = saved(tab, folder)
+    open_page(tab, folder, [8, 4], [first])
+    press(tab, "Enter")
+    assert saved(tab, folder) == [first, *events([(8, 12, NONE)])]
+    assert not tab.locator(".notice:visible").count()
+
+
+def test_a_double_click_or_a_held_key_accepts_once(page: "Page") -> None:
+    double_click(page, "[data-key='enter']")
+    assert page.inner_text("#progress") == "Excerpt 2 of 3; 1 accepted"
+    page.focus("[data-key='enter']")
+    page.keyboard.down("Enter")
+    page.keyboard.down("Enter")
+    assert page.inner_text("#progress") == "Excerpt 3 of 3; 2 accepted"
+
+
+@pytest.mark.parametrize(
+    ("gestures", "left"),
+    [
+        ([(4.4, 5)], []),
+        ([(5, 4.4)], []),
+        ([(7, 8.5)], []),
+        ([(4.4, 5), (5, 5.6)], []),
+        ([(5, 5.04), (7, 7), (5.035, 5.035)], []),
+        ([(4, 5), (3.5, 3.5)], [(4, 5, "007")]),
+        ([(7, 8), (8.3, 8.8)], [(7, 8, "007")]),
+    ],
+    ids=["rightwards", "leftwards", "to the end", "an edge", "one frame", "click outside", "drag outside"],
+)
+def test_del_removes_the_event_that_was_dragged_or_clicked(
+    page: "Page", folder: Path, gestures: list[tuple[float, float]], left: list[tuple[float, float, str]]
+) -> None:
+    press(page, "-")
+    for start, end in gestures:
+        drag(page, 0, start, end)
+    assert page.locator("#lanes .track").first.locator(".bar").count() == 1
+    press(page, "Delete Enter")
+    assert [event for event in saved(page, folder) if event.label != NONE] == events(left)
+
+
+def test_a_class_keeps_its_digit_when_another_is_removed(page: "Page", folder: Path) -> None:
+    press(page, "n x Enter n y Enter")
+    page.get_by_title("Remove this class").first.click()
+    press(page, "4 Enter")
+    assert saved(page, folder) == events([(4, 8, "y")])
 
 
 def test_two_people_share_a_page(browser: "Browser", folder: Path, tmp_path: Path) -> None:
@@ -165,9 +207,7 @@ def test_two_people_share_a_page(browser: "Browser", folder: Path, tmp_path: Pat
             visit(page, folder / "label.html")
             press(page, keys)
             reload(page)
-            with page.expect_download() as download:
-                page.locator("#save").click()
-            download.value.save_as(tmp_path / observer / "labels.csv")
+            save(page, tmp_path / observer / "labels.csv")
     (found,) = annotated_time(folder, tmp_path).values()
     new = [(0, 4, "walk"), (4, 6, "007"), (6, 8, "walk"), (12, 16, "007")]
     assert [event[1:4] for event in found] == new + EARLIER
@@ -224,9 +264,7 @@ def test_a_whole_round_gives_a_model_and_a_prefilled_page(
     with browser.new_page() as page:
         visit(page, tmp_path / "label.html")
         mark_shaking(page, starts)
-        with page.expect_download() as download:
-            page.locator("#save").click()
-        download.value.save_as(tmp_path / "labels.csv")
+        save(page, tmp_path / "labels.csv")
         subprocess.run([*run, "--table", "labels.csv"], check=True)
         assert main(suggest) == 0
         reload(page)

@@ -3,6 +3,7 @@
 import contextlib
 import csv
 import json
+import os
 import re
 import shutil
 import tempfile
@@ -25,11 +26,12 @@ from cocon.cli import main
 from cocon.commands.run_folder import Choices, describe_folder
 from cocon.config import PROGRAM
 from cocon.config.load import load_config
+from cocon.datasets.columns import PROJECT
 from cocon.datasets.given_views import GivenViews
 from cocon.datasets.manifest import write_manifest
+from cocon.datasets.own.table_owner import read_settings
 from cocon.labelling.suggestions import suggest
 from cocon.timelines.annotations import NONE
-from cocon.timelines.marking.recordings import read_settings
 from cocon.timelines.recordings.listing import list_untrimmed
 from tests.releases.archives import begin_with
 from tests.workflow.test_observed import write_tracks
@@ -74,8 +76,8 @@ def project(unlabelled: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -
     monkeypatch.chdir(shutil.copytree(unlabelled, tmp_path / "project"))
 
 
-def next_page(count: int = 3) -> Page:
-    suggest(RESULTS, count, "label.html")
+def next_page(count: int = 3, results: Path = RESULTS) -> Page:
+    suggest(results, count, "label.html")
     return json.loads(re.findall(r'id="data">(.*?)</script>', Path("label.html").read_text())[0])
 
 
@@ -93,7 +95,7 @@ def save(page: Page, places: set[int], path: str) -> list[Mark]:
     with open(path, "w", newline="") as file:
         table = csv.DictWriter(file, page["columns"])
         table.writeheader()
-        table.writerows(rows)
+        table.writerows(row | page["constant"] for row in rows)
     return marks_in(rows)
 
 
@@ -187,3 +189,47 @@ def test_corrections_stay_and_tables_of_other_projects_are_passed_over() -> None
     without_first = re.sub(r".*shake.*\n", "", text, count=1)
     Path("labels.csv").write_text(without_first.replace("shake", "twitch"))
     assert [row["label"] for row in next_page()["rows"] if row["label"] not in ("", NONE)] == ["twitch"]
+
+
+@pytest.mark.usefixtures("project")
+@pytest.mark.parametrize("names_its_project", [True, False])
+def test_marks_stay_in_their_project(names_its_project: bool, caplog: pytest.LogCaptureFixture) -> None:
+    other = shutil.copytree(RESULTS, Path("results/other"))
+    Path("other.yaml").write_text(Path("rec.yaml").read_text().replace("  rec:\n", "  other:\n", 1))
+    assert read_settings(other)
+    page = next_page()
+    if not names_its_project:
+        page["columns"].remove(PROJECT)
+        page["constant"] = {}
+    marks = save(page, {0}, "labels.csv")
+    assert marks_in(next_page()["rows"]) == marks
+    assert marks_in(next_page(results=other)["rows"]) == []
+    assert ("may be of the project rec" in caplog.text) != names_its_project
+    assert not (other / "marks").exists()
+
+
+@pytest.mark.usefixtures("project")
+def test_marks_that_have_crossed_leave_the_state_again() -> None:
+    page = next_page()
+    page["columns"].remove(PROJECT)
+    save(page | {"constant": {}}, {0}, "labels.csv")
+    assert marks_in(next_page()["rows"])
+    shutil.copytree(RESULTS, "results/other")
+    assert marks_in(next_page()["rows"]) == []
+    Path("labels.csv").unlink()
+    assert marks_in(next_page()["rows"]) == []
+
+
+@pytest.mark.usefixtures("project")
+@pytest.mark.parametrize(("year", "expected"), [(2010, "twitch"), (1990, "shake")])
+def test_an_excerpt_that_was_accepted_after_the_table_was_written_corrects_it(
+    year: int, expected: str
+) -> None:
+    page = next_page()
+    save(page, {0}, "labels.csv")
+    start_run("labels.csv")
+    os.utime("labels.csv", (1e9, 1e9))  # in 2001
+    page["excerpts"][0]["row"]["accepted_at"] = f"{year}-01-01T00:00:00.000Z"
+    save(page, {0}, "labels (1).csv")
+    Path("labels (1).csv").write_text(Path("labels (1).csv").read_text().replace("shake", "twitch"))
+    assert sorted(row["label"] for row in next_page()["rows"] if row["label"]) == [NONE, expected]

@@ -60,7 +60,7 @@ def test_a_round_keeps_what_was_annotated_and_leaves_the_rest_unknown(folder: Pa
     assert [round(one.end - one.start, 3) for one in found] == [2.4] * 4
     with (folder / "next.csv").open() as handle:
         rows = list(csv.reader(handle))
-    assert rows[0] == ["video", "start", "end", "label", "split"]
+    assert rows[0] == ["video", "start", "end", "label", "split", "cocon_project"]
     rows[1][3], rows[2][3] = "z", NONE
     (folder / "next.csv").write_text("".join(",".join(row) + "\n" for row in rows))
     labelled = [

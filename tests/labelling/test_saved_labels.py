@@ -1,0 +1,106 @@
+"""Which answer about a clip counts for the next page. test_page.py adds the browser."""
+
+import logging
+import os
+import shutil
+from pathlib import Path
+
+import pytest
+
+from cocon.datasets.own.table_owner import SUGGESTED, project_cell, read_settings
+from cocon.datasets.own.table_survey import notes_on_table
+from cocon.labelling.saved_labels import read_with_saved_labels
+from tests.labelling.conftest import TRUTH, Results
+
+#: The last run was at 1,000 s after 1970.
+BEFORE, AFTER = "1970-01-01T00:10:00.000Z", "1970-01-01T01:00:00.000Z"
+OF_THE_RUN = {"0_0": "0", "1_0": "1"}
+
+
+@pytest.fixture(autouse=True)
+def last_run(results: Results, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The last run has read two labels from labels.csv."""
+    monkeypatch.chdir(tmp_path)
+    for name in TRUTH:
+        Path(f"{name}.mp4").write_text(name)
+    section = "kind: folder, recipe: small, shards: 1, videos: ., table: labels.csv, use_unlabelled: true"
+    Path("videos.yaml").write_text(f"datasets: {{videos: {{{section}}}}}")
+    results.label(list(OF_THE_RUN))
+    os.utime(results.folder / "manifest.csv", (1000, 1000))
+
+
+def write(name: str, answers: dict[str, tuple[str, str]], modified: int, project: str = "") -> None:
+    """Write a table as a page saves it, with a label and a time for some clips."""
+    cell = project or project_cell(Path("results/videos"))
+    lines = ["video,label,split,cocon_project,accepted_at"]
+    for clip in TRUTH:
+        label, time = answers.get(clip, ("", ""))
+        lines.append(f"{clip}.mp4,{label},train,{cell},{time}")
+    Path(name).parent.mkdir(exist_ok=True)
+    Path(name).write_text("\n".join(lines))
+    os.utime(name, (modified, modified))
+
+
+def labels(results: Results, output: str = "label.html") -> dict[str, str]:
+    return {v.id: v.label for v in read_with_saved_labels(results.folder, Path(output)) if v.label}
+
+
+def test_the_projects_table_counts_as_a_run_would_read_it(
+    results: Results, caplog: pytest.LogCaptureFixture
+) -> None:
+    caplog.set_level(logging.INFO)
+    Path("labels.csv").write_text("file;class;split;group\n0_0.mp4;x;test;Ann\n2_0.mp4;y;train;Bob\n")
+    assert labels(results) == {"0_0": "x", "2_0": "y"}
+    first = read_with_saved_labels(results.folder, None)[0]
+    assert (first.splits, first.group) == ({"1": "test"}, "Ann")
+    assert "labels.csv corrects the label of 0_0.mp4" in caplog.text
+    assert "labels.csv removes the label of 1_0.mp4" in caplog.text
+
+
+@pytest.mark.parametrize("name", ["labels.csv", "labels (1).csv"])
+def test_an_older_page_removes_no_label_that_it_never_had(results: Results, name: str) -> None:
+    write(name, {"2_0": ("y", AFTER), "1_0": ("", AFTER)}, 4000)
+    assert labels(results) == {"0_0": "0", "2_0": "y"}
+
+
+def test_a_run_has_no_remark_on_the_columns_of_a_saved_table(results: Results) -> None:
+    write("labels.csv", {"2_0": ("y", AFTER)}, 4000)
+    settings = read_settings(results.folder)
+    assert settings
+    assert not list(notes_on_table(settings, []))
+
+
+@pytest.mark.parametrize(("accepted", "expected"), [(BEFORE, "x"), (AFTER, "0")])
+@pytest.mark.parametrize("names", [("labels.csv", "other.csv"), ("other.csv", "labels.csv")])
+def test_only_a_later_answer_undoes_a_correction(
+    results: Results, names: tuple[str, str], accepted: str, expected: str
+) -> None:
+    write(names[0], {"0_0": ("x", BEFORE), "1_0": ("1", BEFORE)}, 2000)
+    write(names[1], {"0_0": ("0", accepted), "1_0": ("1", BEFORE)}, 4000)
+    assert labels(results) == OF_THE_RUN | {"0_0": expected}
+
+
+@pytest.mark.parametrize(
+    ("name", "project", "is_used"),
+    [
+        ("a.csv", "other 12345678", False),
+        ("a.csv", "videos 12345678", True),
+        ("far/a.csv", "videos 12345678", False),
+    ],
+)
+def test_a_table_stays_in_its_project_which_may_be_moved(
+    results: Results, name: str, project: str, is_used: bool
+) -> None:
+    write(name, {"2_0": ("y", AFTER)}, 4000, project)
+    assert ("2_0" in labels(results, "far/label.html")) == is_used
+
+
+def test_a_table_that_names_no_project_counts_unless_it_may_be_anothers(
+    results: Results, caplog: pytest.LogCaptureFixture
+) -> None:
+    Path("a.csv").write_text("video,label,split\n2_0.mp4,y,train\n0_0.mp4,,train\n")
+    other = shutil.copytree(results.folder, Path("results/other"))
+    assert labels(results) == OF_THE_RUN | {"2_0": "y"}
+    (other / SUGGESTED).write_text("{}")
+    assert labels(results) == OF_THE_RUN
+    assert "a.csv is passed over, since it may be of the project other" in caplog.text
