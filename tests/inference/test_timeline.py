@@ -249,9 +249,8 @@ def test_a_click_on_a_bar_seeks(tab: "Page", tmp_path: Path) -> None:
     expect(tab.locator("#now")).to_contain_text("none of the classes")
     tab.evaluate("video.play()")
     expect(tab.locator("#now")).to_contain_text("</script>", timeout=30_000)
-    tab.go_back()
     video.unlink()
-    tab.reload()
+    tab.goto((tmp_path / "pages" / "a.html").as_uri())
     expect(tab.locator("#fault")).to_be_visible()
 
 
@@ -266,7 +265,10 @@ def test_without_range_requests_the_video_jumps_or_the_page_says_why(tab: "Page"
         tab.wait_for_function("video.duration > 5")
         tab.locator("[data-start='3.000']").click()
         tab.wait_for_function("!video.seeking")
-        assert tab.is_visible("#unseekable") == (tab.evaluate("video.currentTime") != 3)
+        has_jumped = tab.evaluate("video.currentTime") == 3
+        assert tab.is_visible("#unseekable") != has_jumped
+        is_firefox = "Firefox" in tab.evaluate("navigator.userAgent")
+        assert is_firefox or not has_jumped, "only Firefox jumps within what it has loaded"
 
 
 @pytest.mark.browser
