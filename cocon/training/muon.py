@@ -49,12 +49,16 @@ def _eigenpairs(gram_OO: Tensor) -> tuple[Tensor, Tensor]:
 @contextlib.contextmanager
 def _without_tf32() -> Iterator[None]:
     """Multiply in whole float32. With TF32's rounding an eigenvalue could be negative, and diverge."""
-    was_allowed = torch.backends.cuda.matmul.allow_tf32
-    torch.backends.cuda.matmul.allow_tf32 = False
+    matmul = torch.backends.cuda.matmul
+    try:
+        switch, before, off = "allow_tf32", matmul.allow_tf32, False
+    except RuntimeError:  # torch has two switches, and refuses to read this one once the other is in use
+        switch, before, off = "fp32_precision", matmul.fp32_precision, "ieee"
+    setattr(matmul, switch, off)
     try:
         yield
     finally:
-        torch.backends.cuda.matmul.allow_tf32 = was_allowed
+        setattr(matmul, switch, before)
 
 
 @_without_tf32()
@@ -114,9 +118,18 @@ class Muon(torch.optim.Adam):
         super().__init__(parameters, lr, weight_decay=0.0 if decoupled else weight_decay)
         self.decay = weight_decay if decoupled else 0.0
 
+    def __getstate__(self) -> dict[str, Any]:
+        """Return what a copy gets; torch would leave out ``decay``."""
+        return super().__getstate__() | {"decay": self.decay}
+
     @torch.no_grad()
     def step(self, closure: Any = None) -> Any:
-        """Take one step. It removes the gradients of matrices, so that Adam skips them."""
+        """Take one step, and return the loss of ``closure``, which computes the gradients if it is given.
+
+        The gradients of matrices are removed, so that Adam skips them.
+        """
+        with torch.enable_grad():
+            loss = closure() if closure else None
         for group in self.param_groups:
             weights = [weight for weight in group["params"] if weight.grad is not None]
             if self.decay:
@@ -133,7 +146,8 @@ class Muon(torch.optim.Adam):
                 steps = orthogonal_by_products([self._direction(weight, group) for weight in matrices])
                 for weight, step_OI in zip(matrices, steps, strict=True):
                     _move(weight, step_OI, group["lr"])
-        return super().step(closure)
+        super().step()
+        return loss
 
     def _step_matrix(self, weight: Tensor, group: dict[str, Any]) -> None:
         direction_OI = self._direction(weight, group)

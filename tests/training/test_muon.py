@@ -135,3 +135,41 @@ def test_float64_takes_over_where_float32_is_not_finite(spoilt: str, monkeypatch
 
     monkeypatch.setattr(torch.linalg, "eigh", finite_only_in_float64)
     torch.testing.assert_close(orthogonal(x), expected)
+
+
+def test_a_closure_gives_the_step_of_its_gradients() -> None:
+    layer = nn.Linear(3, 2)
+    other = copy.deepcopy(layer)
+
+    def loss_of(network: nn.Module) -> torch.Tensor:
+        loss = (network(torch.eye(3)) - 1).square().mean()
+        loss.backward()
+        return loss
+
+    expected = loss_of(other)
+    Muon(other.parameters(), lr=0.1).step()
+    assert Muon(layer.parameters(), lr=0.1).step(lambda: loss_of(layer)) == expected
+    torch.testing.assert_close(layer.state_dict(), other.state_dict())
+
+
+def test_a_deep_copy_keeps_the_decoupled_decay() -> None:
+    optimiser = Muon([nn.Parameter(torch.ones(2, 2))], lr=0.1, weight_decay=0.5, decoupled=True)
+    copied = copy.deepcopy(optimiser)
+    (weight,) = copied.param_groups[0]["params"]
+    weight.grad = torch.zeros(2, 2)
+    copied.step()
+    torch.testing.assert_close(weight.detach(), torch.full((2, 2), 0.95))
+
+
+@pytest.mark.skipif(not hasattr(torch.backends, "fp32_precision"), reason="needs a newer torch")
+def test_products_work_with_torchs_other_switch_of_precision() -> None:
+    matmul = torch.backends.cuda.matmul
+    was_allowed = matmul.allow_tf32
+    try:
+        matmul.allow_tf32 = False
+        matmul.fp32_precision = "tf32"
+        (step_OI,) = orthogonal_by_products([2 * torch.eye(2)])
+        assert matmul.fp32_precision == "tf32"
+    finally:
+        matmul.allow_tf32 = was_allowed
+    torch.testing.assert_close(step_OI, torch.eye(2), atol=1e-3, rtol=0)
