@@ -32,17 +32,23 @@ _OF_STEP = "COCON_STEP_GPUS"
 def visible_devices(environment: Mapping[str, str] = os.environ) -> list[str]:
     """Return the devices of ``CUDA_VISIBLE_DEVICES`` or, without it, all devices of the machine.
 
-    In a SLURM job it is the scheduler that sets the variable; if it is not set there, no device belongs to
-    the job. CUDA is not loaded for this.
+    In a SLURM job it is the scheduler that sets the variable or, for AMD's cards, ``ROCR_VISIBLE_DEVICES``;
+    without either, no device belongs to the job. CUDA is not loaded for this.
     """
     named = environment.get("CUDA_VISIBLE_DEVICES")
     if named is None and "SLURM_JOB_ID" in environment:
-        return []
+        # ROCm hides the other cards from torch, so CUDA_VISIBLE_DEVICES counts these from 0.
+        count = len(_devices_in(environment.get("ROCR_VISIBLE_DEVICES", "")))
+        return [str(number) for number in range(count)]
     if named is None:
         # CUDA counts from 0; in a container the files may have the numbers of the whole machine.
         files = [path for path in _DEVICE_FILES.glob("nvidia*") if re.fullmatch(r"nvidia\d+", path.name)]
         return [str(number) for number in range(len(files))]
-    names = [name.strip() for name in named.split(",")]
+    return _devices_in(named)
+
+
+def _devices_in(variable: str) -> list[str]:
+    names = [name.strip() for name in variable.split(",")]
     # CUDA ignores everything from the first invalid name on, such as -1, none or SLURM's NoDevFiles.
     return list(takewhile(_DEVICE_NAME.match, filter(None, names)))
 

@@ -95,6 +95,13 @@ def test_devices_of_a_container_are_counted_from_zero(monkeypatch, tmp_path):
     assert visible_devices({"SLURM_JOB_ID": "7"}) == [], "they are others'"
 
 
+def test_a_job_has_the_cards_that_slurm_names_to_rocm():
+    job = {"SLURM_JOB_ID": "7", "ROCR_VISIBLE_DEVICES": "4,6"}
+    assert visible_devices(job) == ["0", "1"]
+    assert visible_devices(job | {"CUDA_VISIBLE_DEVICES": "1"}) == ["1"]
+    assert visible_devices(job | {"ROCR_VISIBLE_DEVICES": "NoDevFiles"}) == []
+
+
 def test_an_allocation_has_the_gpus_of_all_its_nodes():
     assert gpu_count({"CUDA_VISIBLE_DEVICES": "0,1"}) == 2
     allocation = {"SLURM_JOB_ID": "7", "SLURM_JOB_NUM_NODES": "3"}
