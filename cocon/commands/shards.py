@@ -146,7 +146,7 @@ def verify_all(paths: Sequence[Path]) -> None:
         also = f", and {bad} are bad" if bad else ""
         raise ShardError(
             f"{unread} of {len(paths)} files cannot be read as shards{also}",
-            "check their permissions, and that they are shards",
+            "check their permissions, that they are shards, and that no program has them open",
         )
     if bad:
         raise ShardError(

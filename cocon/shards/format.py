@@ -40,6 +40,9 @@ USER_BLOCK = 512
 
 _MAGIC = b"CoConSh\n"
 _HDF5_MAGIC = b"\x89HDF\r\n\x1a\n"
+#: HDF5 changes this byte of its superblock for as long as the file is open for writing.
+_STATUS_POSITION = USER_BLOCK + 20
+_OPEN_FOR_WRITING = b"\x01"
 _FIELDS = struct.Struct("<8sIIQQQ")
 #: The limit for all but the frames. A shard with 100,000 videos needs a tenth of it.
 _MAX_TABLE_BYTES = 1 << 30
@@ -399,6 +402,11 @@ class ShardHeader(NamedTuple):
             raise ShardError(
                 f"{path} has format version {header.version}; this program reads {versions}",
                 "use the version of this program that wrote it, or extract it again",
+            )
+        if size > _STATUS_POSITION and file.read(1, _STATUS_POSITION) == _OPEN_FOR_WRITING:
+            raise ShardError(
+                f"another program has {path} open for writing",
+                'close it there; if that program has crashed, `h5py.File(path, "r+").close()` does so',
             )
         if size != header.file_size:
             raise DamagedShardError(

@@ -9,6 +9,7 @@ import pytest
 from cocon.errors import ShardError
 from cocon.shards import Shard
 from cocon.shards.codecs import encode_as
+from cocon.shards.format import DamagedShardError
 from cocon.shards.reader import verify
 from tests.shards.written import flip, write_shard
 
@@ -92,3 +93,16 @@ def test_version_1_is_named(tmp_path: Path) -> None:
     with pytest.raises(ShardError, match="version 2") as error:
         Shard(tmp_path / "old.h5")
     assert "run the workflow again" in str(error.value)
+
+
+def test_a_shard_that_is_open_for_writing_is_not_called_damaged(shard: Path) -> None:
+    with h5py.File(shard, "a"):
+        as_after_a_crash = shard.read_bytes()
+        with pytest.raises(ShardError, match=r"another program has .* open for writing") as error:
+            verify(shard)
+    assert not isinstance(error.value, DamagedShardError)
+    assert "delete" not in error.value.hint
+    read_all(shard)
+    shard.write_bytes(as_after_a_crash)
+    h5py.File(shard, "r+").close()
+    read_all(shard)
