@@ -41,7 +41,7 @@ from cocon.registry.protocols import PROTOCOLS
 from cocon.shards import ShardSet
 from cocon.shards.compare import common_parameters, read_with
 from cocon.training.devices import World
-from cocon.training.log import Reporter, Row, write_log
+from cocon.training.log import Reporter, Row, finish_log
 from cocon.training.loggers import Loggers, Run
 from cocon.training.loop import Loop, RunContext
 from cocon.training.muon import Muon
@@ -338,7 +338,7 @@ def _trained(job: FinetuneJob, device: torch.device) -> Iterator[Path]:
     )
     with state.locked():
         reporter = Reporter(f"{job.row} {info.pretraining} {job.view} split {job.split}")
-        run = Run(reporter.name, state.key, log, state.rows, state.description)
+        run = Run(reporter.name, state.key, log, state.description)
         context = RunContext(World(device), job.seed, state, reporter, Loggers(run, settings.loggers))
         validation = _validation_labels(job, videos, split.classes, shards, clip)
         trainer = ClassifierTrainer(
@@ -355,7 +355,7 @@ def _trained(job: FinetuneJob, device: torch.device) -> Iterator[Path]:
             groups = {video.id: video.group for video in videos}
             refit_head(classifier, clips, shards, settings, device, groups)
         rows[-1][CONVERGED] = has_converged(settings, rows[-1]["accuracy/train"], labels.values())
-        write_log(log, rows)
+        finish_log(log, rows)
         followed = common_parameters(shards_of_box(shards, clip.follows).shards) if clip.follows else {}
         trained = ClassifierInfo(
             task,

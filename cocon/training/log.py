@@ -116,6 +116,17 @@ def _percent_by_view(row: Row, metric: str) -> list[str]:
     return [f"{key.split('/')[1]} {row[key]:.0%}" for key in row if key.startswith(f"{metric}/")]
 
 
+def running_log(path: Path) -> Path:
+    """Return the file that has the rows of a log until its training is done."""
+    return path.with_suffix(f".running{path.suffix}")
+
+
+def finish_log(path: Path, rows: list[Row]) -> None:
+    """Write the log of a finished training, in the place of its :func:`running_log`."""
+    write_log(path, rows)
+    running_log(path).unlink(missing_ok=True)
+
+
 def write_log(path: Path, rows: list[Row]) -> None:
     """Write one JSON object per line, atomically."""
     write_text(path, "".join(json.dumps(row, allow_nan=False) + "\n" for row in rows))

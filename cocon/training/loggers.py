@@ -16,7 +16,7 @@ from typing import Any
 from cocon.errors import ConfigError
 from cocon.files import full_disk_named
 from cocon.installation import failed_import, how_to_install
-from cocon.training.log import Row, write_log
+from cocon.training.log import Row, running_log, write_log
 
 log = logging.getLogger(__name__)
 _PROJECT = "cocon"
@@ -33,15 +33,13 @@ class Run:
         name: display name.
         key: identifies it; a resumed run has the same key.
         file: the file of one JSON object per epoch, ``log.jsonl`` or ``<name>.log.jsonl``; written when the
-            run is done.
-        rows: the file that holds these objects while the run lasts.
+            run is done, so that a former one stays with its weights.
         settings: the settings, as a JSON-like document.
     """
 
     name: str
     key: str
     file: Path
-    rows: Path
     settings: Mapping[str, Any]
 
 
@@ -137,6 +135,8 @@ class Loggers:
         """Keep the loggers open for a run that starts, or resumes, after ``step`` steps."""
         with ExitStack() as stack:
             if self._run:
+                if step == 0:  # the rows of an abandoned run
+                    running_log(self._run.file).unlink(missing_ok=True)
                 self._open = [LOGGERS[name](self._run, step, stack) for name in self._names]
             yield
 
@@ -147,7 +147,7 @@ class Loggers:
     def epoch(self, rows: list[Row]) -> None:
         """Log the last of the epochs so far; the file is complete after each."""
         if self._run:
-            write_log(self._run.rows, rows)
+            write_log(running_log(self._run.file), rows)
         self._send(rows[-1], "")
 
     def _send(self, row: Row, prefix: str) -> None:

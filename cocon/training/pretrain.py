@@ -35,7 +35,7 @@ from cocon.training.best_epoch import BestEpoch, BestEpochByProbe, load_best
 from cocon.training.collapse import CollapseMonitor, findings
 from cocon.training.devices import World
 from cocon.training.initialise import InitSettings, initial_network
-from cocon.training.log import Reporter, write_log
+from cocon.training.log import Reporter, finish_log
 from cocon.training.loggers import Loggers, Run
 from cocon.training.loop import Callback, RunContext
 from cocon.training.network_file import (
@@ -204,7 +204,7 @@ def pretrain(job: PretrainJob, world: World) -> None:
     loss = CoConLoss(settings.loss, job.preset, queue)
     train, validation = _clips(job, shards, observed, selection, with_targets=loss.needs_measures)
     state = _state(job, _description(job, shards, observed, selection, choosing, world))
-    run = Run(reporter.name, state.key, job.log, state.rows, state.description) if world.leads else None
+    run = Run(reporter.name, state.key, job.log, state.description) if world.leads else None
 
     with contextlib.ExitStack() as stack:
         world.of_leader(lambda: stack.enter_context(state.locked()))
@@ -357,7 +357,7 @@ def _write(job: PretrainJob, trainer: Trainer, start: dict[str, Any], extraction
     last["findings"] = findings(job.preset, last)
     for finding in last["findings"]:
         trainer.reporter.warn(finding)
-    write_log(job.log, trainer.rows)
+    finish_log(job.log, trainer.rows)
 
 
 def hardware(device: torch.device, processes: int, switches: Switches) -> str:

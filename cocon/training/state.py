@@ -253,11 +253,6 @@ class RunState:
                 time.sleep(_POLL_SECONDS)
             yield
 
-    @property
-    def rows(self) -> Path:
-        """The log so far, for users; the run itself resumes from its checkpoints."""
-        return self.folder / "log.jsonl"
-
     def finish(self) -> None:
         """Delete the checkpoints of a finished run, except the last one if more epochs could follow.
 

@@ -315,7 +315,7 @@ def test_interruption_during_the_test_does_not_cost_the_training(
             finetune(job, CPU)
     log = job.output.with_suffix(".log.jsonl")
     assert not job.output.exists()
-    assert len(read_log(next(job.state.glob("*/log.jsonl")))) == 3
+    assert len(read_log(log)) == 3
     monkeypatch.setattr(ClassifierTrainer, "training_step", lambda *_: pytest.fail("trains again"))
     assert finetune(job, CPU).n == 5
     assert len(read_log(log)) == 3

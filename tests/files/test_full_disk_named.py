@@ -20,7 +20,7 @@ VIDEO = Video("a", Path(__file__).parent.parent / "video" / "files" / "starts_at
 
 
 def curves(folder: Path) -> None:
-    loggers = Loggers(Run("rgb", "key", folder / "log.jsonl", folder / "rows.jsonl", {}))
+    loggers = Loggers(Run("rgb", "key", folder / "log.jsonl", {}))
     with loggers.opened(0):
         loggers.step({"step": 1, "loss": 2.0})
 

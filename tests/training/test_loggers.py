@@ -19,8 +19,7 @@ EPOCH = {"epoch": 1, "step": 4, "loss": 1.5}
 
 @pytest.fixture
 def run(tmp_path: Path) -> Run:
-    rows = tmp_path / "state" / "log.jsonl"
-    return Run("cocon rgb", "0123456789abcdef", tmp_path / "rgb.log.jsonl", rows, {"seed": 0})
+    return Run("cocon rgb", "0123456789abcdef", tmp_path / "rgb.log.jsonl", {"seed": 0})
 
 
 def log_all(loggers: Loggers, step: int = 0) -> None:
@@ -42,8 +41,17 @@ def test_rows_and_curves_can_be_read_while_the_run_is_under_way(run: Run) -> Non
         loggers.step(STEP)
         loggers.epoch([PAST, EPOCH])
         assert curves(run) == {"step/loss": [(3, 2.0)], "epoch": [(4, 1.0)], "loss": [(4, 1.5)]}
-        assert read_log(run.rows) == [PAST, EPOCH]
+        assert read_log(run.file.with_name("rgb.log.running.jsonl")) == [PAST, EPOCH]
     assert not run.file.exists(), "its name is for a run that is done"
+
+
+def test_a_run_that_starts_over_does_not_show_the_rows_of_an_abandoned_one(run: Run) -> None:
+    running = run.file.with_name("rgb.log.running.jsonl")
+    log_all(Loggers(run))
+    with Loggers(run).opened(4):
+        assert read_log(running) == [PAST, EPOCH]
+    with Loggers(run).opened(0):
+        assert not running.exists()
 
 
 def test_curves_of_a_resumed_run_do_not_appear_twice(run: Run) -> None:
@@ -73,7 +81,7 @@ def test_without_tensorboard_a_line_says_so_and_the_rest_is_logged(
     line = record.getMessage()
     assert line.startswith("no curves for TensorBoard: tensorboard/ needs the package tensorboard, ")
     assert line.endswith("; to have it: pip install -e '.[tensorboard]' in your clone of this project")
-    assert read_log(run.rows) == [PAST, EPOCH]
+    assert read_log(run.file.with_name("rgb.log.running.jsonl")) == [PAST, EPOCH]
     assert not (run.file.parent / "tensorboard").exists()
 
 

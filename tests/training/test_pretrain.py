@@ -83,8 +83,10 @@ def test_every_signal_stops_and_several_stops_are_no_harm(job: Job) -> None:
     for number in (signal.SIGINT, signal.SIGUSR1, signal.SIGTERM):
         interrupt(job(), 3, number)
     assert not job().log.exists(), "it has its name when the run is done"
-    assert [row["epoch"] for row in read_log(next(job().state.glob("*/log.jsonl")))] == [1, 2]
+    running = job().log.with_suffix(".running.jsonl")
+    assert [row["epoch"] for row in read_log(running)] == [1, 2]
     run(job())
+    assert not running.exists()
     assert_same_result(job(), job("whole"))
 
 

@@ -84,7 +84,7 @@ def test_stopped_by_a_signal_to_one_process_and_gone_on_it_has_the_losses_of_one
     command = pretrain(recipe(4), dataset, two)
     process = launch(command, forked=False)  # the signal is for a training, not for its client
     deadline = time.monotonic() + 120
-    while not list(two.glob(".state/*/log.jsonl")):
+    while not (two / "log.running.jsonl").exists():
         assert process.poll() is None
         assert time.monotonic() < deadline
         time.sleep(0.02)
