@@ -355,6 +355,14 @@ class ShardFile:
             raise ShardError(f"{self.path} was cut off while it was being read")
         return data
 
+    def require_closed(self) -> None:
+        """Raise a ShardError if another program has the file open for writing, which changes its checksum."""
+        if self.size > _STATUS_POSITION and self.read(1, _STATUS_POSITION) == _OPEN_FOR_WRITING:
+            raise ShardError(
+                f"another program has {self.path} open for writing",
+                'close it there; if that program has crashed, `h5py.File(path, "r+").close()` does so',
+            )
+
 
 class ShardHeader(NamedTuple):
     """The content of the user block.
@@ -403,11 +411,7 @@ class ShardHeader(NamedTuple):
                 f"{path} has format version {header.version}; this program reads {versions}",
                 "use the version of this program that wrote it, or extract it again",
             )
-        if size > _STATUS_POSITION and file.read(1, _STATUS_POSITION) == _OPEN_FOR_WRITING:
-            raise ShardError(
-                f"another program has {path} open for writing",
-                'close it there; if that program has crashed, `h5py.File(path, "r+").close()` does so',
-            )
+        file.require_closed()
         if size != header.file_size:
             raise DamagedShardError(
                 f"{path} has {size} bytes instead of {header.file_size}", how_to_rebuild(path)

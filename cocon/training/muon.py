@@ -18,6 +18,7 @@ _MOMENTUM = 0.9
 _RMS = 0.2  # root mean square of a step, in units of the learning rate
 _NOISE = 1e-5  # directions with less of a matrix's squared norm are not raised to full size
 _EXACT = 1e-6  # relative error at which the iteration ends: after 10 rounds
+_TF32_OFF = {"allow_tf32": False, "fp32_precision": "ieee"}
 
 
 def orthogonal(x_OI: Tensor) -> Tensor:
@@ -51,10 +52,12 @@ def _without_tf32() -> Iterator[None]:
     """Multiply in whole float32. With TF32's rounding an eigenvalue could be negative, and diverge."""
     matmul = torch.backends.cuda.matmul
     try:
-        switch, before, off = "allow_tf32", matmul.allow_tf32, False
-    except RuntimeError:  # torch has two switches, and refuses to read this one once the other is in use
-        switch, before, off = "fp32_precision", matmul.fp32_precision, "ieee"
-    setattr(matmul, switch, off)
+        before = matmul.allow_tf32
+        switch = "allow_tf32"
+    except RuntimeError:  # torch has two switches, and refuses to read the first once the second is in use
+        before = matmul.fp32_precision
+        switch = "fp32_precision"
+    setattr(matmul, switch, _TF32_OFF[switch])
     try:
         yield
     finally:
