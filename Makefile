@@ -14,7 +14,8 @@ PIP_INSTALL := -m pip --disable-pip-version-check install --quiet --no-compile
 PIP := $(BIN)/python $(PIP_INSTALL) --constraint requirements.txt
 WINDOWS := $(CURDIR)/.venv-windows
 INSTALL_WINE := sh tests/apt_install.sh "wine ld" wine wine64 binutils
-INSTALL_SLURM := sh tests/apt_install.sh "slurmctld slurmd munged" slurm-wlm munge
+INSTALL_SLURM := sh tests/apt_install.sh "slurmctld slurmd munged slurmdbd mariadbd my_print_defaults" \
+	slurm-wlm munge slurmdbd mariadb-server-core mariadb-client-core
 INSTALL_GSTREAMER := sh tests/apt_install.sh /usr/share/doc/gir1.2-gst-rtsp-server-1.0 python3-gi \
 	gir1.2-gst-rtsp-server-1.0 gstreamer1.0-plugins-base gstreamer1.0-plugins-good gstreamer1.0-plugins-bad
 # the package with the server for the tests of S3 storage

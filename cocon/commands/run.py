@@ -225,6 +225,7 @@ def run(args: argparse.Namespace) -> None:
         options.logger = [*options.logger, register(progress)]
         done = run_snakemake(snakemake, options, parser)
     if not done and (count := len(progress.failed)):
+        progress.raise_own_error()
         fault = "1 job failed, see above" if count == 1 else f"{count} jobs failed, see above"
         raise CoConError(fault, "fix the cause; the same command resumes the run")
     if not done:

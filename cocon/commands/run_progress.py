@@ -20,6 +20,7 @@ from typing import Any, Self, TextIO
 
 from tqdm.utils import disp_len, disp_trim
 
+from cocon.errors import CoConError
 from cocon.registry.rules import RunStage, rule_named
 from cocon.text.messages import level
 from cocon.text.terminal import printable, roughly, say
@@ -128,6 +129,13 @@ class Progress:
     def stop(self) -> None:
         """Note that a signal has come, so that the jobs that end now have not failed."""
         self.stopped = True
+
+    def raise_own_error(self) -> None:
+        """Raise an error of ours that has ended the run, if there is one. Failed jobs must not hide it."""
+        for error in self.errors:
+            message, separator, hint = error.partition("\n  hint: ")
+            if separator:
+                raise CoConError(message, hint)
 
     def stage_of(self, rule: str) -> str:
         """Return the line of the display for a rule's jobs; none for a target."""

@@ -3,11 +3,15 @@
 import argparse
 import contextlib
 import io
+import logging
+import os
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
 from cocon.errors import ConfigError
+
+log = logging.getLogger(__name__)
 
 _OPTIONS = "`cocon run --help` and `snakemake --help` list the options"
 
@@ -21,6 +25,9 @@ def parse_options(snakefile: Path, arguments: Sequence[str]) -> tuple[Any, Any, 
     from snakemake import cli
     from snakemake_interface_common.exceptions import WorkflowError
 
+    # It is meant for other workflows, and could send the jobs of --cores to a cluster.
+    if os.environ.pop("SNAKEMAKE_PROFILE", "none") not in ("", "none"):
+        log.warning("SNAKEMAKE_PROFILE is ignored; name a profile with --workflow-profile")
     stderr = io.StringIO()
     try:
         with contextlib.redirect_stderr(stderr):

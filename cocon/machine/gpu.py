@@ -96,6 +96,11 @@ class Survey:
             apple = ", and Apple's (mps) is not used, since it lacks float64" if system.HAS_APPLE_GPU else ""
             raise ConfigError(f"there is no CUDA device{apple}", gpu_check.USE_CPU)
 
+    def hide_unusable(self) -> None:
+        """Keep the jobs that this process starts from the GPUs that do not work."""
+        if self.cards or self.problem:
+            os.environ.update(self.environment())
+
     def environment(self) -> dict[str, str]:
         """Return the variables that show a new process only the working cards, numbered from 0."""
         names = dict(enumerate(visible_devices()))

@@ -19,7 +19,7 @@ from cocon.machine.exit_status import SIGNALS
 
 #: Held while there is a guard. A workflow may use ours twice as a module, and each would send a signal.
 _guarding = threading.Lock()
-#: Set from the moment in which a signal stops the run, for threads that start or watch jobs.
+#: Set from the moment in which a signal or an error stops the run, for threads that start or watch jobs.
 stopping = threading.Event()
 
 

@@ -1,12 +1,15 @@
-"""The jobs of a run in SLURM's queue: what has become of them, and their cancellation."""
+"""SLURM's queue: its partitions, what has become of the jobs of a run, and their cancellation."""
 
 import logging
+import math
 import os
+import re
 import shutil
 import time
 from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
+from typing import NamedTuple
 
 from cocon.errors import CoConError
 from cocon.machine.exit_status import stops_postponed
@@ -16,6 +19,9 @@ log = logging.getLogger(__name__)
 
 #: our name for the cluster of this machine, with any that are in a federation with it
 OWN_CLUSTER = ""
+#: our name for the partition that a job gets if it names none
+DEFAULT_PARTITION = "(default)"
+PENDING = "PENDING"
 COMPLETED = "COMPLETED"
 #: our state for a job that the controller no longer lists, as it does MinJobAge seconds after its end
 FORGOTTEN = "FORGOTTEN"
@@ -39,29 +45,90 @@ _HELD_STATES = ("REQUEUE_HOLD", "RESV_DEL_HOLD", "SPECIAL_EXIT")
 _PATIENCE = 300
 
 
+class JobState(NamedTuple):
+    """The state of a job, and SLURM's reason for it, such as Priority for one that is pending."""
+
+    name: str
+    reason: str = ""
+
+
+class Partition(NamedTuple):
+    """A partition, and the most minutes that a job may ask for in it."""
+
+    name: str
+    minutes: float
+
+
+def partitions() -> dict[str, Partition]:
+    """Return the partitions of this machine's cluster by name; none if SLURM is not there to ask."""
+    if default_clusters() != {OWN_CLUSTER}:
+        return {}
+    try:
+        rows = ask("sinfo", "--noheader", "--format=%P|%l").splitlines()
+    except CoConError:
+        return {}
+    found = {}
+    for row in rows:
+        name, _, limit = row.partition("|")
+        partition = Partition(name.removesuffix("*"), _minutes_of(limit))
+        found[partition.name] = partition
+        if name.endswith("*"):
+            found[DEFAULT_PARTITION] = partition
+    return found
+
+
+def _minutes_of(limit: str) -> float:
+    """Return the minutes of a limit such as 2-00:00:00, 4:00:00, 30:00 or infinite."""
+    match = re.fullmatch(r"(?:(\d+)-)?(?:(\d+):)?(\d+):\d+", limit.strip())
+    if not match:
+        return math.inf
+    days, hours, minutes = map(int, match.groups("0"))
+    return (24 * days + hours) * 60 + minutes
+
+
 def default_clusters() -> set[str]:
     """Return the clusters to which sbatch may send a job that names none."""
     named = ",".join(os.environ.get(name, "") for name in ("SBATCH_CLUSTERS", "SLURM_CLUSTERS"))
     return set(filter(None, named.split(","))) or {OWN_CLUSTER}
 
 
-def job_states(name: str, clusters: Collection[str]) -> dict[str, str]:
+def job_states(name: str, clusters: Collection[str]) -> dict[str, JobState]:
     """Return the state of each job of this name that these clusters remember, by its number.
 
     Raises:
         CoConError: a controller does not answer.
     """
-    options = ("--array", "--states=all", "--name", name, "--format=%i|%T|%r")
-    rows = [row for cluster in _each_of(clusters) for row in _queue(cluster, *options)]
     states = {}
-    for row in rows:
-        number, _, rest = row.partition("|")
-        state, _, reason = rest.partition("|")
-        if state in _HELD_STATES or (state == "PENDING" and "held" in reason.lower()):
-            states[number] = HELD
+    for number, fields in _jobs_named(name, clusters, "%T|%r"):
+        state, _, reason = fields.partition("|")
+        if state in _HELD_STATES or (state == PENDING and "held" in reason.lower()):
+            states[number] = JobState(HELD, reason)
         elif state != "REVOKED":  # the cluster that has taken the job over has its own row
-            states[number] = state
+            states[number] = JobState(state, reason)
     return states
+
+
+def job_comments(name: str, clusters: Collection[str]) -> dict[str, str]:
+    """Return the comment of each job of this name that these clusters have accepted, by its number.
+
+    Failed jobs are left out, since SLURM also lists some that it has refused as such.
+
+    Raises:
+        CoConError: a controller does not answer.
+    """
+    comments = {}
+    for number, fields in _jobs_named(name, clusters, "%k|%T"):
+        comment, _, state = fields.rpartition("|")
+        if state != "FAILED":
+            comments[number] = comment
+    return comments
+
+
+def _jobs_named(name: str, clusters: Collection[str], fields: str) -> list[tuple[str, str]]:
+    """Return the number of each job of a name, with some fields in squeue's format."""
+    options = ("--array", "--states=all", "--name", name, f"--format=%i|{fields}")
+    rows = (row.partition("|") for cluster in _each_of(clusters) for row in _queue(cluster, *options))
+    return [(number, rest) for number, _, rest in rows]
 
 
 def cancel_jobs(folder: Path, clusters: Collection[str] = (OWN_CLUSTER,)) -> list[str]:

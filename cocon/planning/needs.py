@@ -138,14 +138,14 @@ class Needs:
         # Only a cluster reads it, and the estimate opens videos.
         if job.has_time_limit or not (self._gpus.cluster() and self._project.lists.look):
             return job.runtime_minutes
-        return max(job.runtime_minutes, _with_margin(self._typical_seconds(dataset, rule)))
+        return time_limit(self._typical_seconds(dataset, rule), job.runtime_minutes)
 
     def classifier_minutes(self, dataset: str, view: str = "", basic: int = 60) -> int:
         """Return the time limit of a job like that of :meth:`classifier_mb`; few videos get ``basic``."""
         videos = self._videos(dataset)
         generous = min(basic * videos // _BASIC_VIDEOS, self._config.jobs.features.runtime_minutes)
-        needed = _with_margin(typical.classifier_seconds(videos, self._width(dataset, view)))
-        return max(basic, generous, needed)
+        seconds = typical.classifier_seconds(videos, self._width(dataset, view))
+        return time_limit(seconds, max(basic, generous))
 
     def _declared(self, estimate: float, least_on_cluster: int) -> int:
         return max(math.ceil(estimate), least_on_cluster if self._gpus.cluster() else 0)
@@ -188,6 +188,6 @@ class Needs:
         return max((jobs.seconds for jobs in planned), default=0.0)
 
 
-def _with_margin(seconds: float) -> int:
-    """Return the minutes to ask for, given a job's typical duration."""
-    return math.ceil(_TIME_MARGIN * seconds / 60)
+def time_limit(seconds: float, least_minutes: int) -> int:
+    """Return the minutes to ask of a cluster, given a job's typical duration."""
+    return max(least_minutes, math.ceil(_TIME_MARGIN * seconds / 60))

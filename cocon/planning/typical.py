@@ -7,6 +7,7 @@ plugins may be off by a factor of two or more. Each backend has its own :class:`
 from cocon.config.schema import Recipe
 from cocon.planning.costs import Step, ViewCost
 from cocon.registry.backends import backend_named
+from cocon.registry.costs import GPU_GAIN
 from cocon.registry.encoders import KEYPOINT_MLP
 from cocon.registry.published_models import STUDENT_SIDE, may_use_gpu, published_model
 from cocon.registry.views import MOBILENET, view_named
@@ -29,8 +30,6 @@ _SHORT_SIDE = 240
 _MMPOSE_FLOPS = 82e9
 _DETECTRON2_HEAD_FLOPS = 30e9
 _DETECTRON2_FLOPS_PER_PIXEL = 515e3
-#: A GPU extracts this many times as fast as a core.
-_GPU_GAIN = 40
 _BYTES_PER_PIXEL = {"rgb": 0.25, "flow": 0.15, "mask": 0.2}
 _BYTES_PER_FRAME = {"pose": 120}
 #: The stored bytes of a pretrained model's vector.
@@ -67,7 +66,7 @@ def view_cost(recipe: Recipe, view: str, device: str) -> ViewCost:
         seconds = published_model(view).cost.per_frame
         stored = STUDENT_SIDE**2 * _BYTES_PER_PIXEL["rgb"] if view == MOBILENET else _VECTOR_BYTES
         on_gpu = device != "cpu" and may_use_gpu(view, recipe.extraction.published.precision)
-        return ViewCost(seconds / _GPU_GAIN if on_gpu else seconds, stored, on_gpu)
+        return ViewCost(seconds / GPU_GAIN if on_gpu else seconds, stored, on_gpu)
     if view_named(view).is_observed:
         return signal_cost(_NUMBERS_PER_FRAME)
     view = view_named(view).like
@@ -88,7 +87,7 @@ def view_cost(recipe: Recipe, view: str, device: str) -> ViewCost:
     if flops:
         return ViewCost(flops / (GPU_TFLOPS * 1e12 if on_gpu else _CORE_FLOPS), stored, on_gpu)
     decoding = backend_named("rgb", "").cost.per_frame
-    return ViewCost(max(seconds / _GPU_GAIN, decoding) if on_gpu else seconds, stored, on_gpu)
+    return ViewCost(max(seconds / GPU_GAIN, decoding) if on_gpu else seconds, stored, on_gpu)
 
 
 def signal_cost(numbers: float) -> ViewCost:

@@ -18,6 +18,8 @@ class Cost(NamedTuple):
     per_second: float = 0.0
 
 
+#: A GPU extracts this many times as fast as a core.
+GPU_GAIN = 40
 #: Assumed for a network such as an R-CNN, and for a plugin's backend.
 LARGE_NETWORK = Cost(per_frame=2.0, memory_mb=3000)
 #: Assumed for a pretrained model that is not pinned: a transformer of the size "base".

@@ -1,7 +1,6 @@
 """Sees to it that no job stays on a cluster after its run. The caller must hold the shared lock."""
 
 from collections.abc import Iterable
-from contextlib import suppress
 from pathlib import Path
 
 from cocon.errors import CoConError
@@ -40,9 +39,6 @@ def cancel_orphans() -> None:
     Raises:
         CoConError: that has failed, and some :func:`may_be_left`.
     """
-    if may_be_left() and not _noted_clusters():  # releases up to 0.17.0 note none
-        with suppress(CoConError):  # without a database, SLURM knows no other cluster
-            cancel_jobs(Path.cwd(), ["all"])
     try:
         cancel_jobs(Path.cwd(), clusters())
     except CoConError as error:

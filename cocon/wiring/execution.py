@@ -10,6 +10,7 @@ from typing import Any
 from snakemake.logging import logger
 
 from cocon.config.schema import Config
+from cocon.config.schema.jobs import Job
 from cocon.machine.preloader import preload_jobs
 from cocon.machine.run_guard import guarded_processes
 from cocon.machine.slurm import keep_configuration
@@ -17,6 +18,7 @@ from cocon.wiring import checked, cluster_jobs
 from cocon.wiring.patches import cluster, internal, optional, planning, scheduler
 from cocon.wiring.patches.job_ends import JobEnds
 from cocon.wiring.patches.planning import plans_for_cluster
+from cocon.wiring.patches.submissions import Submissions
 
 #: Seconds. A job of ten minutes would otherwise wait for up to two more until its end is noticed.
 _LONGEST_WAIT = 30
@@ -58,9 +60,11 @@ class Execution:
         scheduler.wait_in_short_steps(self._workflow)
         if plans_for_cluster(self._workflow):
             executor = internal(self._workflow, "scheduler._executor")
-            cluster.supervise(executor, group_minutes, logger.error)
             with optional():
-                JobEnds(executor, has_finished, longest_wait).install()
+                job_ends = JobEnds(executor, has_finished, longest_wait)
+                job_ends.install()
+                Submissions(executor, job_ends.stop_run).install()
+            cluster.supervise(executor, group_minutes, logger.error)
 
     def run(self, schedule: Callable[[], bool], then: Callable[[], None] = lambda: None) -> bool:
         """Return whether ``schedule`` has run all jobs. However it ends, call ``then`` once none is left."""
@@ -86,11 +90,12 @@ def speed_up_local_jobs(workflow: Any, config: Config, own_name: Callable[[str],
         preload_jobs()
 
 
-def run_as_usual(workflow: Any, group_minutes: int) -> None:
-    """Let the jobs of another Snakefile stop with their run, and come to an end on a cluster, as ours do.
+def run_as_usual(workflow: Any) -> None:
+    """Let the jobs of another Snakefile stop with their run, and use a cluster, as ours do.
 
     Its outputs have to be written atomically, into a folder that has none of an earlier run.
     """
+    cluster.join_options(workflow.rules)
     if not workflow.is_main_process:
         return
     execution = Execution(workflow)
@@ -100,7 +105,7 @@ def run_as_usual(workflow: Any, group_minutes: int) -> None:
 
     @checked
     def run_jobs(schedule: Callable[[], bool]) -> bool:
-        execution.start(has_finished, group_minutes, _LONGEST_WAIT)
+        execution.start(has_finished, Job().runtime_minutes, _LONGEST_WAIT)
         with guarded_processes():
             return execution.run(schedule)
 

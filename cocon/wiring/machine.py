@@ -96,9 +96,7 @@ class Machine:
         if self.is_cluster():
             return
         config = self._project.config
-        allowed = self._limit_of("gpu")
-        if allowed == 0 and config.device == "auto":
-            os.environ["CUDA_VISIBLE_DEVICES"] = ""  # a job would use one although it was given none
+        allowed = gpus_allowed(self._workflow.global_resources, config.device)
         if config.device != "cpu" and not config.container:  # a container has its own torch
             only_torch_can_count = within_reach() and not self.gpus.here
             if ask_torch or only_torch_can_count or (self.gpus.here > 1 and find_gpus().cards):
@@ -118,7 +116,7 @@ class Machine:
         """
         if self.is_cluster():
             return
-        allowed = self._limit_of("mem_mb")
+        allowed = _limit_of(self._workflow.global_resources, "mem_mb")
         if allowed is None:
             allowed = memory_mb()  # of this node: only trainings can leave it, and they need not
             self._workflow.register_resource("mem_mb", allowed)
@@ -151,14 +149,6 @@ class Machine:
                 f"some jobs need more than the {limit} of memory ({named(phrases)}): {MAY_NOT_FIT}"
             )
 
-    def _limit_of(self, resource: str) -> int | None:
-        """Return how much of a resource the command line or a profile allows, if they say."""
-        limits = self._workflow.global_resources
-        if resource not in limits:
-            return None
-        limit = limits[resource]
-        return int(getattr(limit, "value", limit))  # newer versions of Snakemake wrap it
-
     def _ask_torch(self) -> None:
         survey = find_gpus()
         backends_have_own_torch = self.uses_conda or self._project.config.interpreters
@@ -186,3 +176,19 @@ class Machine:
         jobs = [job for job in jobs if job.wildcards.get("dataset") in self._project.config.datasets]
         work = [GpuWork(self._own_name(job.rule.name), dict(job.wildcards.items())) for job in jobs]
         prepare_gpus(self._project, self._survey, work, logger)
+
+
+def gpus_allowed(limits: Any, device: str) -> int | None:
+    """Return how many GPUs Snakemake's ``--resources`` allow, if they say; with 0, hide them all."""
+    allowed = _limit_of(limits, "gpu")
+    if allowed == 0 and device == "auto":
+        os.environ["CUDA_VISIBLE_DEVICES"] = ""  # a job would use one although it was given none
+    return allowed
+
+
+def _limit_of(limits: Any, resource: str) -> int | None:
+    """Return how much of a resource the command line or a profile allows, if they say."""
+    if resource not in limits:
+        return None
+    limit = limits[resource]
+    return int(getattr(limit, "value", limit))  # newer versions of Snakemake wrap it

@@ -41,6 +41,7 @@ from cocon.wiring.patches import cluster, conda, options, planning, rule_names, 
 from cocon.wiring.plan import Plan
 from cocon.wiring.repairs import Repairs
 from cocon.wiring.request import Request
+from cocon.wiring.request_table import RequestTable
 from cocon.wiring.reruns import Reruns
 from cocon.wiring.settings import read_settings
 from cocon.wiring.sizes import announce_sizes
@@ -118,10 +119,11 @@ class Session:
         self.request.is_part_of_another = own_folder != os.path.realpath(self.workflow.basedir)
         self._own_rules = {rule.name for rule in self.workflow.rules} - self._earlier_rules
         self._finished.guard(self._own_rules)
-        cluster.join_options(self.workflow.rules)
+        cluster.join_options(rule for rule in self.workflow.rules if rule.name in self._own_rules)
         rule_names.overwrite_trials(self.workflow, self.own_name)
         if self.workflow.is_main_process:
             planning.around_planning(self.workflow, self._before_planning, self._after_planning)
+            RequestTable(self.workflow, self.config.jobs.features.runtime_minutes).install()
             self.downloads.end_dry_run_with_notices()
 
     @checked

@@ -17,6 +17,7 @@ jobs: 100
 default-resources:
   # slurm_account: vision
   # slurm_extra: "'--exclude=node7'"
+  # gres: gpu                     # if sbatch refuses --gpus; or with a type, gpu:a100. Each job adds its number
   # slurm_partition: main         # one partition for everything; or a file that tells which job goes where:
   mem_mb: 2000                    # for rules that do not say; the workflow's own all do
   runtime: 60                     # minutes
@@ -30,7 +31,8 @@ default-resources:
 #   compare: {mem_mb: 16000}
 
 # ---- Jobs that end early.
-# An error, too little memory or time: a new job, with twice and then three times the memory.
+# An error, too little memory or time: a new job, with twice and then three times the memory. A job that SLURM does
+# not take for the moment waits, and uses up no attempt.
 retries: 2
 # Pre-empted, or training at its time limit: the job is requeued, and resumes from its checkpoint.
 slurm-requeue: true

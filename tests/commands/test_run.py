@@ -20,7 +20,7 @@ from cocon.config import PROGRAM
 from cocon.config.defaults import kept_keys
 from cocon.config.load import load_config
 from cocon.datasets.own.following import is_followed
-from cocon.errors import ConfigError
+from cocon.errors import CoConError, ConfigError
 from cocon.machine.gpu import Card, Survey
 from tests import warm
 from tests.releases.archives import begin_with
@@ -467,3 +467,13 @@ def test_a_table_that_the_user_gives_does_not_follow_the_folders(clips: Path, is
     choices = Choices(table=table, published_models=[], subjects="other")
     describe_folder(clips, choices, load_config(CONFIG), [CONFIG])
     assert not is_followed(load_config(CONFIG, Path("my_clips.yaml")).datasets["my_clips"])
+
+
+def test_only_an_error_of_ours_is_raised_beside_failed_jobs() -> None:
+    progress = Progress(io.StringIO())
+    progress.errors = ["CalledProcessError in a rule"]
+    progress.raise_own_error()
+    progress.errors.append("SLURM cannot start extract\n  hint: lower its time")
+    with pytest.raises(CoConError, match="SLURM cannot start extract") as error:
+        progress.raise_own_error()
+    assert error.value.hint == "lower its time"

@@ -9,11 +9,14 @@ import shutil
 import socket
 import subprocess
 import time
+import zlib
 from collections.abc import Callable
 from pathlib import Path
 
 NODES, CPUS, MEMORY_MB, GPUS = 2, 8, 8000, 2
 PROGRAMS = ("slurmctld", "slurmd", "munged", "munge", "srun", "setpriv")
+#: a cluster needs these too if it limits its users
+PROGRAMS_OF_ACCOUNTS = ("slurmdbd", "mariadbd", "mariadb-install-db", "my_print_defaults")
 #: what people, and Snakemake's executor, call
 COMMANDS = ("sacct", "sacctmgr", "sbatch", "scancel", "scontrol", "sinfo", "squeue", "srun", "sshare")
 CGROUPS = Path("/sys/fs/cgroup")
@@ -38,7 +41,7 @@ SlurmdParameters=config_overrides
 SelectType=select/cons_tres
 SelectTypeParameters=CR_Core_Memory
 SchedulerParameters=bf_interval=1,batch_sched_delay=0,sched_interval=2
-AccountingStorageType=accounting_storage/none
+{accounting}
 JobAcctGatherFrequency=task=1
 MinJobAge=7200
 KillWait=8
@@ -48,6 +51,7 @@ GresTypes=gpu
 PartitionName=cpu Nodes=ALL Default=YES MaxTime=INFINITE
 PartitionName=gpu Nodes=ALL MaxTime=INFINITE
 PartitionName=urgent Nodes=ALL MaxTime=INFINITE PriorityTier=2
+PartitionName=short Nodes=ALL MaxTime=5 MaxNodes=1
 PreemptType=preempt/partition_prio
 PreemptMode=CANCEL
 """
@@ -57,6 +61,23 @@ TRACKING = {
     False: "ProctrackType=proctrack/pgid\nTaskPlugin=task/none\nJobAcctGatherType=jobacct_gather/linux\n"
     "JobAcctGatherParams=OverMemoryKill",
 }
+ACCOUNTING = """\
+AccountingStorageType=accounting_storage/slurmdbd
+AccountingStorageHost=127.0.0.1
+AccountingStoragePort={port}
+AccountingStoragePass={folder}/munge.socket
+AccountingStorageEnforce=limits"""
+DATABASE_CONFIGURATION = """\
+AuthInfo=socket={folder}/munge.socket
+DbdHost=localhost
+DbdAddr=127.0.0.1
+DbdPort={port}
+PidFile={folder}/slurmdbd.pid
+SlurmUser=root
+StorageType=accounting_storage/mysql
+StorageHost=localhost
+StorageUser=root
+"""
 CGROUP_CONFIGURATION = """\
 CgroupPlugin=cgroup/v1
 CgroupAutomount=yes
@@ -65,9 +86,10 @@ ConstrainSwapSpace=yes
 """
 
 
-def why_not() -> str:
+def why_not(*, has_accounts: bool = False) -> str:
     """Why there can be no such cluster on this machine; empty if there can."""
-    missing = [name for name in PROGRAMS if shutil.which(name) is None]
+    programs = PROGRAMS + (PROGRAMS_OF_ACCOUNTS if has_accounts else ())
+    missing = [name for name in programs if shutil.which(name) is None]
     if missing:
         return f"no {', '.join(missing)}: make test-slurm installs it on Debian, for root"
     return "" if os.geteuid() == 0 else "SLURM's daemons run jobs for their users, and that takes root"
@@ -82,12 +104,13 @@ def wait_until(done: Callable[[], object], what: str, seconds: float = 60) -> No
 
 
 class Cluster:
-    """Two nodes with two GPUs each."""
+    """Two nodes with two GPUs each. With accounts, sacctmgr can set limits for the user root."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, *, has_accounts: bool = False) -> None:
         self.folder = folder
+        self.has_accounts = has_accounts
         # of this cluster's own, since slurmd names the kernel's groups of processes after its node
-        self.nodes = [f"test{os.getpid()}-{number}" for number in range(NODES)]
+        self.nodes = [f"test{zlib.crc32(bytes(folder))}-{number}" for number in range(NODES)]
         self.daemons: list[subprocess.Popen[bytes]] = []
         self.environment = {
             **{name: value for name, value in os.environ.items() if not name.startswith("SLURM_")},
@@ -114,7 +137,9 @@ class Cluster:
         options = [f"--{name}={self.folder / path}" for name, path in files.items()]
         self._daemon("munged", "--foreground", "--force", f"--socket={socket_file}", *options)
         wait_until(socket_file.exists, "munged")
-        self._daemon("slurmctld", "-D")
+        if self.has_accounts:
+            self._start_accounts()
+        self.controller = self._daemon("slurmctld", "-D")
         for name in self.nodes:
             self._daemon("slurmd", "-D", "-N", name)
         ready = ["sinfo", "--noheader", "--Node", "--partition", "cpu", "--states", "idle", "--format", "%T"]
@@ -141,7 +166,20 @@ class Cluster:
                 if top.exists():
                     top.rmdir()
 
-    def _daemon(self, name: str, *arguments: str) -> None:
+    def _start_accounts(self) -> None:
+        """Start slurmdbd, and its database, which listens only on a file of this folder."""
+        database = ["--no-defaults", f"--datadir={self.folder / 'database'}", "--user=root"]
+        self.ask("mariadb-install-db", *database, "--skip-test-db")
+        socket_file = self.folder / "database.socket"
+        self.environment["MYSQL_UNIX_PORT"] = str(socket_file)
+        self._daemon("mariadbd", *database, "--skip-networking", f"--socket={socket_file}")
+        wait_until(socket_file.exists, "the database")
+        self._daemon("slurmdbd", "-D")
+        add = ["sacctmgr", "--immediate", "add", "cluster", "test"]
+        options = {"capture_output": True, "timeout": 60, "env": self.environment}
+        wait_until(lambda: subprocess.run(add, **options).returncode == 0, "slurmdbd")  # type: ignore[call-overload]
+
+    def _daemon(self, name: str, *arguments: str) -> subprocess.Popen[bytes]:
         """A daemon that dies with this process; its output is a file of its name."""
         number = len(self.daemons)
         with (self.folder / f"{name}-{number}.log").open("wb") as log:
@@ -150,6 +188,7 @@ class Cluster:
             self.daemons.append(
                 subprocess.Popen(command, env=self.environment, start_new_session=True, **streams)
             )
+        return self.daemons[-1]
 
     def _write(self) -> None:
         for name in ("bin", "state", "spool"):
@@ -163,7 +202,7 @@ class Cluster:
             script = self.folder / "bin" / name
             script.write_text(f'#!/bin/sh\n: "${{SLURM_CONF:?}}"\nexec {shutil.which(name)} "$@"\n')
             script.chmod(0o755)
-        controller, *ports = _free_ports(1 + NODES)
+        controller, accounts, *ports = _free_ports(2 + NODES)
         host = socket.gethostname().split(".")[0]
         claims = f"CPUs={CPUS} RealMemory={MEMORY_MB} Gres=gpu:fake:{GPUS}"
         nodes = [
@@ -173,7 +212,14 @@ class Cluster:
         kernel = all(os.access(CGROUPS / name / "tasks", os.W_OK) for name in CONTROLLERS)
         if kernel:
             (self.folder / "cgroup.conf").write_text(CGROUP_CONFIGURATION)
+        accounting = "AccountingStorageType=accounting_storage/none"
+        if self.has_accounts:
+            accounting = ACCOUNTING.format(folder=self.folder, port=accounts)
+            file = self.folder / "slurmdbd.conf"
+            file.write_text(DATABASE_CONFIGURATION.format(folder=self.folder, port=accounts))
+            file.chmod(0o600)
         text = CONFIGURATION.format(
+            accounting=accounting,
             host=host,
             controller=controller,
             folder=self.folder,

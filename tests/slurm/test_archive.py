@@ -121,6 +121,25 @@ def test_a_job_is_killed_and_recordings_are_added(repository: Path, cluster: Clu
     assert lab.has_the_table_of_one_machine()
 
 
+def test_a_job_that_can_never_start_names_its_setting_and_gres_replaces_gpus(
+    repository: Path, cluster: Cluster, tmp_path: Path
+) -> None:
+    lab = Lab(tmp_path, cluster)
+    write_recordings(tmp_path, range(2))
+    site = {"slurm_partition": "short", "gres": "gpu"}
+    write_profile(repository, tmp_path, {"default-resources": site})
+    process = lab.start(*ON_THE_CLUSTER, "--device", "auto")
+    output, _ = process.communicate(timeout=600)
+    assert process.returncode == 2
+    assert "for 240 minutes: PartitionTimeLimit" in output
+    assert output.count("hint:") == 1
+    assert "hint: lower runtime of predict under set-resources in the profile" in output
+    (job,) = lab.sent("cancelled")
+    description = cluster.ask("scontrol", "show", "job", job)
+    assert "TresPerNode" in description
+    assert "TresPerJob" not in description
+
+
 def test_a_job_that_reaches_its_time_limit_resumes(
     repository: Path, cluster: Cluster, tmp_path: Path
 ) -> None:

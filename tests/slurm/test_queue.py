@@ -29,6 +29,6 @@ def test_variables_hide_no_job(
     wait_until(lambda: job in cluster.jobs(state="running"), "the job's start")
     for name, value in (cluster.environment | FILTERS).items():
         monkeypatch.setenv(name, value)
-    assert job_states("hidden", [OWN_CLUSTER]) == {job: "RUNNING"}
+    assert job_states("hidden", [OWN_CLUSTER])[job].name == "RUNNING"
     assert cancel_jobs(tmp_path) == [job]
-    assert job_states("hidden", [OWN_CLUSTER]) == {job: "CANCELLED"}
+    assert job_states("hidden", [OWN_CLUSTER])[job].name == "CANCELLED"

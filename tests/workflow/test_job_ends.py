@@ -2,7 +2,7 @@
 
 import asyncio
 import os
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
 from typing import Any
 from unittest.mock import Mock
@@ -10,9 +10,12 @@ from unittest.mock import Mock
 import pytest
 
 from cocon.errors import CoConError
+from cocon.machine.run_guard import stopping
 from cocon.wiring import cluster_jobs
-from cocon.wiring.patches import cluster, job_ends
+from cocon.wiring.patches import job_ends
+from cocon.wiring.patches.submissions import Submissions
 from tests.machine.test_slurm import pretend
+from tests.workflow.test_cluster import job_of
 
 FAILURES = [
     "BOOT_FAIL",
@@ -37,7 +40,7 @@ class Watched:
         self.monkeypatch = monkeypatch
         self.has_results = False
         self.outcomes: list[str] = []
-        self.active = [Mock(external_jobid="7", job=Mock(is_group=lambda: False))]
+        self.active = [Mock(external_jobid="7", job=job_of("extract"))]
         self.executor = Mock(
             run_uuid="run",
             active_jobs=[],
@@ -55,6 +58,11 @@ class Watched:
     async def check(self) -> None:
         self.active = [job async for job in self.executor.check_active_jobs(self.active)]
 
+    def errors(self) -> list[str]:
+        """The errors with which the run was stopped."""
+        calls = self.executor.workflow.scheduler.executor_error_callback.call_args_list
+        return [str(call.args[0]) for call in calls]
+
     def outcome_of(self, *states: str) -> list[str]:
         for state in states:
             pretend(self.folder, self.monkeypatch, squeue=NO_STATE.get(state, f"echo '7|{state}'"))
@@ -63,8 +71,9 @@ class Watched:
 
 
 @pytest.fixture
-def watched(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Watched:
-    return Watched(tmp_path, monkeypatch)
+def watched(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Watched]:
+    yield Watched(tmp_path, monkeypatch)
+    stopping.clear()
 
 
 @pytest.mark.parametrize("has_results", [False, True])
@@ -88,6 +97,58 @@ def test_a_held_job_is_named_once(watched: Watched, monkeypatch: pytest.MonkeyPa
     assert watched.outcome_of(state, state) == ["awaited"]
     (warning,) = warnings
     assert "`scontrol release 7`" in warning
+
+
+@pytest.mark.parametrize(
+    ("reasons", "setting"),
+    [
+        (["PartitionTimeLimit"], "jobs.extract.runtime_minutes"),
+        (["PartitionConfig", "PartitionTimeLimit"], "jobs.extract.runtime_minutes"),
+        (["Priority", "QOSMaxWallDurationPerJobLimit"], "jobs.extract.runtime_minutes"),
+        (["MaxMemPerLimit"], "jobs.extract.memory_mb"),
+        (["QOSMaxCpuPerJobLimit"], "jobs.extract.threads"),
+        (["PartitionConfig", "PartitionConfig"], "slurm_partition"),
+    ],
+)
+def test_a_job_that_can_never_start_stops_the_run(watched: Watched, reasons: list[str], setting: str) -> None:
+    watched.outcome_of(*(f"PENDING|{reason}" for reason in reasons))
+    (error,) = watched.errors()
+    message, hint = error.splitlines()
+    assert message == f"SLURM cannot start extract with 1 core, 4000 MB for 240 minutes: {reasons[-1]}"
+    assert setting in hint
+    watched.executor.shutdown()
+    watched.executor.cancel_jobs.assert_called_once_with(watched.active)
+
+
+@pytest.mark.parametrize(
+    ("reason", "partition", "is_named"),
+    [
+        ("Priority", "cpu", False),
+        ("QOSMaxJobsPerUserLimit", "cpu", False),
+        ("QOSMaxGRESPerUser", "cpu", False),
+        ("AssocGrpCpuLimit", "cpu", False),
+        ("PartitionDown", "cpu", True),
+        ("ReqNodeNotAvail, Reserved for maintenance", "cpu", True),
+        ("PartitionTimeLimit", "short,long", True),
+    ],
+)
+def test_a_job_that_may_start_later_is_awaited(
+    watched: Watched, monkeypatch: pytest.MonkeyPatch, reason: str, partition: str, is_named: bool
+) -> None:
+    warnings: list[str] = []
+    monkeypatch.setattr(job_ends, "logger", Mock(warning=warnings.append))
+    watched.active[0].job.resources["slurm_partition"] = partition
+    assert watched.outcome_of(*[f"PENDING|{reason}"] * 3) == ["awaited"]
+    assert not watched.errors()
+    assert warnings == [f"SLURM keeps extract waiting: {reason}"] * is_named
+
+
+def test_a_retry_that_has_grown_too_large_fails_alone(watched: Watched) -> None:
+    watched.active[0].job.attempt = 3
+    watched.outcome_of("PENDING|MaxMemPerLimit")
+    watched.executor.cancel_jobs.assert_called_once_with(watched.active)
+    assert watched.outcome_of("CANCELLED", "CANCELLED") == ["retried"]
+    assert not watched.errors()
 
 
 def test_ctrl_c_cancels_a_job_that_the_executor_is_asking_about(watched: Watched) -> None:
@@ -161,7 +222,7 @@ def test_a_job_on_another_cluster_is_awaited_and_the_next_run_cancels_it(
             killed_run.setenv(name, value)
         cluster_jobs.begin()
         assert "SQUEUE_PARTITION" not in os.environ, "the executor's own squeue would get it"
-        cluster.supervise(watched.executor, 60, print)
+        Submissions(watched.executor, print).install()
         watched.executor._report_job_submission_threadsafe(Mock(job=Mock(resources=resources)))
         Path("running").touch()
         for _ in range(3):
@@ -170,16 +231,6 @@ def test_a_job_on_another_cluster_is_awaited_and_the_next_run_cancels_it(
     monkeypatch.setenv("SQUEUE_ACCOUNT", "other")
     monkeypatch.setenv("SCANCEL_STATE", "PENDING")
     monkeypatch.setenv("SLURM_CLUSTERS", "c")
-    cluster_jobs.cancel_orphans()
-    assert not Path("running").exists()
-
-
-def test_the_jobs_of_a_run_that_has_noted_no_cluster_are_sought_on_all(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    two_clusters(tmp_path, monkeypatch)
-    Path("running").touch()
-    Path(".snakemake/cocon.submitted").touch()
     cluster_jobs.cancel_orphans()
     assert not Path("running").exists()
 

@@ -10,7 +10,7 @@ import sys
 import threading
 from collections.abc import Iterator, Sequence
 from pathlib import Path
-from typing import NamedTuple, TextIO, cast
+from typing import Any, NamedTuple, TextIO, cast
 
 from tqdm.contrib import DummyTqdmFile
 
@@ -26,15 +26,17 @@ from cocon.inference.archive.part_files import read_finished, write_part
 from cocon.inference.archive.parts import Part, Workload, count_of_parts, divide, seconds_of
 from cocon.installation import require_slurm_executor
 from cocon.machine.exit_status import stops_raised_again
-from cocon.machine.gpu import find_gpus
+from cocon.machine.gpu import find_gpus, warn_once
 from cocon.machine.host import available_cores, put_commands_on_path
 from cocon.machine.memory import memory_mb
 from cocon.machine.storage import keep_cache_in_reach
 from cocon.planning.memory import CUDA_MB
+from cocon.planning.needs import time_limit
 from cocon.text.progress import Progress
 from cocon.text.terminal import duration
 from cocon.text.words import counted
 from cocon.wiring import cluster_jobs
+from cocon.wiring.machine import gpus_allowed
 
 log = logging.getLogger(__name__)
 
@@ -83,6 +85,8 @@ class Jobs:
             words += ["--cores", str(args.cores)]
         self._snakemake, self._parser, self._options = parse_options(_RULES, words)
         self._is_cluster = self._options.executor not in (None, "local")
+        if not _is_set_by_profile(self._parser, "retries"):
+            self._options.retries = _RETRIES
         if self._options.executor == "slurm":
             require_slurm_executor()
 
@@ -96,31 +100,30 @@ class Jobs:
         if not (pending := kept.pending):
             return
         workload.features.fetch_networks(workload.extraction, detector=workload.per_person)
-        resources = self._resources(workload)
+        gpus = self._count_gpus() if workload.extraction else 0
+        resources = self._resources(workload, gpus)
         seconds = list(map(seconds_of, pending))
         cpu_seconds = workload.per_second * sum(seconds)
         count = count_of_parts(cpu_seconds, resources.at_once, is_cluster=self._is_cluster)
         parts = divide(pending, seconds, count)
         if not self._is_cluster:
-            resources = self._resources(workload, len(parts))
+            resources = self._resources(workload, gpus, len(parts))
         with _new_folder_of_jobs(kept.root) as folder:
-            part_files = self._write_plan(folder, kept, parts, resources)
+            part_files = self._write_plan(folder, kept, parts, resources, workload)
             log.info("%s", _about_plan(parts, resources))
             with _progress_shown(kept):
                 self._run(folder, resources)
             for file in part_files:
                 kept.names |= read_finished(file)
 
-    def _resources(self, workload: Workload, most_jobs: int = sys.maxsize) -> Resources:
+    def _resources(self, workload: Workload, gpus: int, most_jobs: int = sys.maxsize) -> Resources:
         """Return what a job gets. On one machine, they share it among as many as fit, or ``most_jobs``."""
         args = self._args
-        may_use_gpu = args.device != "cpu" and bool(workload.extraction)
         if self._is_cluster:
-            memory = workload.memory_mb + (CUDA_MB if may_use_gpu else 0)
+            memory = workload.memory_mb + gpus * CUDA_MB
             at_once = self._options.jobs or 1
-            return Resources(args.threads or _THREADS, int(may_use_gpu), memory, at_once)
+            return Resources(args.threads or _THREADS, gpus, memory, at_once)
         cores = args.cores or available_cores()
-        gpus = self._gpus_here() if may_use_gpu else 0
         if gpus:
             at_once = min(gpus, cores)
             memory = workload.memory_mb + CUDA_MB
@@ -131,26 +134,38 @@ class Jobs:
         at_once = max(1, min(at_once, memory_mb() // memory, most_jobs))
         return Resources(args.threads or cores // at_once, min(gpus, 1), memory, at_once)
 
-    def _gpus_here(self) -> int:
+    def _count_gpus(self) -> int:
+        """Return the GPUs of this machine that jobs may use, and hide the others; 1 on a cluster."""
+        if self._args.device == "cpu":
+            return 0
+        if self._is_cluster:
+            return 1
+        allowed = gpus_allowed(self._options.resources, self._args.device)
         survey = find_gpus()
         if self._args.device == "cuda":
             survey.require()
-        return len(survey.cards)
+        warn_once(survey.warning)
+        survey.hide_unusable()
+        return len(survey.cards[:allowed])
 
     def _write_plan(
-        self, folder: Path, kept: KeptResults, parts: Sequence[Part], resources: Resources
+        self, folder: Path, kept: KeptResults, parts: Sequence[Part], resources: Resources, workload: Workload
     ) -> list[Path]:
         """Write what ``parts.smk`` and its jobs read, and return the file of each part."""
         by_name = {f"{number:05}": part for number, part in enumerate(parts, 1)}
         for name, part in by_name.items():
             write_part(folder / f"{name}.json", kept, part.videos)
         typed = self._args.typed
+        pace = workload.per_second_with(resources.threads, self._args.device if resources.gpus else "cpu")
+        least_minutes = Job().runtime_minutes
         plan = {
             "rule": self._args.command,
             "command": shlex.join(typed[typed.index(self._args.command) + 1 :]),
             "working_folder": str(Path.cwd()),
             "parts": {name: _about_videos([part]) for name, part in by_name.items()},
-            "runtime_minutes": Job().runtime_minutes,  # a job that reaches it is tried again, and resumes
+            "minutes": {
+                name: time_limit(pace * part.seconds, least_minutes) for name, part in by_name.items()
+            },
             **resources._asdict(),
         }
         write_json(folder / "plan.json", plan)
@@ -160,7 +175,6 @@ class Jobs:
         """Run Snakemake in the folder of the jobs, where it cannot meet a training of the user's folder."""
         options = self._options
         _make_paths_absolute(options)
-        options.retries = options.retries or _RETRIES
         if not self._is_cluster:
             options.cores = resources.at_once * resources.threads
         failures = _Failures(cast(TextIO, DummyTqdmFile(sys.stderr)), quiet=True)
@@ -170,6 +184,7 @@ class Jobs:
             keep_cache_in_reach()
             has_succeeded = run_snakemake(self._snakemake, options, self._parser)
         if not has_succeeded:
+            failures.raise_own_error()
             hint = "fix the cause; the same command computes only what is left"
             if self._is_cluster and resources.gpus:
                 hint += ", and with --device cpu it requests no GPU"
@@ -183,6 +198,13 @@ def _profile_named(name: str) -> Path:
         if path.is_file() or any(path.glob("*.yaml")):
             return path.absolute()
     raise ConfigError(f"there is no profile '{name}'", "give slurm, or the folder of a profile of your own")
+
+
+def _is_set_by_profile(parser: Any, option: str) -> bool:
+    """Return whether a profile has set an option of Snakemake, be it to its default."""
+    sources = parser.get_source_to_settings_dict()
+    profiles = [settings for source, settings in sources.items() if source.startswith("config_file")]
+    return any(action and action.dest == option for settings in profiles for action, _ in settings.values())
 
 
 def _make_paths_absolute(options: argparse.Namespace) -> None:

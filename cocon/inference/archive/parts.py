@@ -10,9 +10,9 @@ from cocon.datasets.manifest import Video
 from cocon.errors import DatasetError
 from cocon.inference.views.extraction import Parameters
 from cocon.inference.views.features import FeatureExtractor
-from cocon.registry.backends import BACKENDS
-from cocon.registry.costs import LARGE_NETWORK, Cost
-from cocon.registry.published_models import published_model
+from cocon.registry.backends import BACKENDS, Backend
+from cocon.registry.costs import GPU_GAIN, LARGE_NETWORK, Cost
+from cocon.registry.published_models import may_use_gpu, published_model
 from cocon.registry.views import view_named
 from cocon.video.footage import decoding_key
 from cocon.video.whole import USUAL_FPS
@@ -53,10 +53,15 @@ class Workload(NamedTuple):
     @property
     def per_second(self) -> float:
         """The estimated CPU seconds for a second of video."""
-        seconds = _SIGNALS_PER_SECOND
+        return self.per_second_with(threads=1, device="cpu")
+
+    def per_second_with(self, threads: int, device: str) -> float:
+        """Return the estimated seconds that a job takes for a second of video; ``auto`` stands for a GPU."""
+        seconds = _SIGNALS_PER_SECOND / threads
         for view, parameters in self.extraction.items():
             cost = _cost_of(view, parameters)
-            seconds += cost.per_second or cost.per_frame * (parameters.get("fps") or USUAL_FPS)
+            speed = GPU_GAIN if _uses_gpu(view, parameters, device) else threads
+            seconds += (cost.per_second or cost.per_frame * (parameters.get("fps") or USUAL_FPS)) / speed
         return seconds * (_USUAL_PERSONS if self.per_person else 1)
 
     @property
@@ -68,8 +73,19 @@ class Workload(NamedTuple):
 def _cost_of(view: str, parameters: Mapping[str, Any]) -> Cost:
     if view_named(view).is_pretrained:
         return published_model(view).cost
-    backend = BACKENDS.get(view_named(view).like, {}).get(parameters.get("backend", ""))
+    backend = _backend_of(view, parameters)
     return backend.cost if backend else LARGE_NETWORK
+
+
+def _uses_gpu(view: str, parameters: Mapping[str, Any], device: str) -> bool:
+    if view_named(view).is_pretrained:
+        return device != "cpu" and may_use_gpu(view, parameters.get("precision", "auto"))
+    backend = _backend_of(view, parameters)
+    return backend.may_use_gpu(device) if backend else device != "cpu"
+
+
+def _backend_of(view: str, parameters: Mapping[str, Any]) -> Backend | None:
+    return BACKENDS.get(view_named(view).like, {}).get(parameters.get("backend", ""))
 
 
 class Part(NamedTuple):

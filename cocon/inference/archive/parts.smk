@@ -26,7 +26,7 @@ rule:
     threads: PLAN["threads"]
     resources:
         mem_mb=lambda wildcards, attempt: attempt * PLAN["memory_mb"],
-        runtime=PLAN["runtime_minutes"],
+        runtime=lambda wildcards: PLAN["minutes"][wildcards.part],
         gpu=PLAN["gpus"],
     params:
         command=lambda wildcards: PLAN["command"],
@@ -39,4 +39,4 @@ rule:
         ' cocon {rule} --part "$part" --threads {threads} {params.command}) > {log:q} 2>&1'
 
 
-run_as_usual(workflow, PLAN["runtime_minutes"])
+run_as_usual(workflow)

@@ -7,6 +7,8 @@
 * ``benchmarks``: the time and memory of jobs that are forked from a server.
 * ``conda``: environments from their own channels alone.
 * ``cluster``: options, time limits and errors of SLURM jobs.
+* ``submissions``: SLURM jobs that sbatch refuses, for the moment or for good.
+* ``dry_run``: what the jobs of a dry run would ask of a cluster.
 * ``job_ends``: SLURM jobs that the executor would await for ever, or leave in the queue.
 * ``rule_names``: rules that another workflow has renamed, and rules that share the resources of others.
 

@@ -1,12 +1,15 @@
-"""Patches of Snakemake and its SLURM executor, for what a profile cannot express."""
+"""Patches of what Snakemake's jobs ask of a SLURM cluster, for what a profile cannot express."""
 
 import re
 from collections.abc import Callable, Iterable
 from typing import Any
 
+from cocon.errors import ConfigError
 from cocon.machine.run_guard import stopping
-from cocon.wiring import cluster_jobs
+from cocon.wiring import checked
+from cocon.wiring.cluster_requests import GPU_GRES
 from cocon.wiring.patches import internal, optional, replace
+from cocon.wiring.patches.planning import plans_for_cluster
 
 #: the resource with the options for sbatch that a rule cannot do without
 _OWN_OPTIONS = "sbatch_options"
@@ -14,19 +17,13 @@ _OWN_OPTIONS = "sbatch_options"
 _CLUSTER_RESOURCES = ("cluster", "clusters", "slurm_cluster")
 #: the same among the options for sbatch; the executor refuses only the long form
 _CLUSTER_OPTION = re.compile(r"""(?:^|[\s'"])-M\s*([\w,.-]+)""")
-#: how the executor reports what sbatch said; the whole call follows
-_REFUSAL = re.compile(r"SLURM sbatch failed\. The error message was '(.*?)'\.\n +sbatch call:", re.S)
 
 
 @optional()
 def join_options(rules: Iterable[Any]) -> None:
-    """Add the ``sbatch_options`` of rules to the ``slurm_extra`` of the user's profile.
-
-    If a rule set ``slurm_extra`` itself, either its own value or the user's would be lost.
-    """
+    """Reconcile the resources of our rules with the ``slurm_extra`` and ``gres`` of the user's profile."""
     for rule in rules:
-        if _OWN_OPTIONS in rule.resources:
-            replace(rule, "expand_resources", _with_own_options(internal(rule, "expand_resources")))
+        replace(rule, "expand_resources", _joined(rule, internal(rule, "expand_resources")))
 
 
 def require_joined_options(rules: Iterable[Any]) -> None:
@@ -36,66 +33,95 @@ def require_joined_options(rules: Iterable[Any]) -> None:
             internal(rule, "expand_resources")
 
 
-def _with_own_options(expand: Callable[..., Any]) -> Callable[..., Any]:
+def _joined(rule: Any, expand: Callable[..., Any]) -> Callable[..., Any]:
     def expand_and_join(*arguments: Any, **named: Any) -> Any:
         resources = expand(*arguments, **named)
+        if not resources.get("gres") and not resources.get(_OWN_OPTIONS):
+            return resources
         values = dict(resources.items())
-        site = values.get("slurm_extra", "")
-        required = values.pop(_OWN_OPTIONS, "")
-        # sbatch takes the last --signal: a site may move the time of ours, but not replace it.
-        in_order = (required, site) if re.search(r"--signal[= ](SIG)?USR1@", site) else (site, required)
-        return type(resources)(fromdict=values | {"slurm_extra": " ".join(in_order).strip()})
+        if "gres" in values and plans_for_cluster(rule.workflow):
+            values = _with_gres_alone(rule.name, values)
+        return type(resources)(fromdict=_with_own_options(values))
 
     return expand_and_join
 
 
+@checked
+def _with_gres_alone(rule: str, values: dict[str, Any]) -> dict[str, Any]:
+    """Return resources that ask for GPUs by ``gres`` alone; the executor would add ``--gpus``.
+
+    A ``gres`` without a number gets that of the job, so that one line of a profile serves all rules.
+
+    Raises:
+        ConfigError: it has a number, and the job needs more.
+    """
+    gres = GPU_GRES.fullmatch(str(values["gres"]))
+    if not gres:
+        return values
+    needed = values.get("gpu", 0) // values.get("nodes", 1)
+    count = int(gres["count"] or needed)
+    if count < needed:
+        raise ConfigError(
+            f"{rule} needs {needed} GPUs on a node, but the profile's gres is {gres[0]}",
+            f"write `gres: {gres['kind']}`, and each job asks for as many as it needs",
+        )
+    joined = {name: value for name, value in values.items() if name not in ("gres", "gpu_model")}
+    joined["gpu"] = 0  # the job then takes the GPUs that SLURM shows it, without a lease
+    if count:
+        joined["gres"] = f"{gres['kind']}:{count}"
+    if options := values.get(_OWN_OPTIONS):
+        joined[_OWN_OPTIONS] = " ".join(word for word in options.split() if not word.startswith("--gpus"))
+    return joined
+
+
+def _with_own_options(values: dict[str, Any]) -> dict[str, Any]:
+    """Add ``sbatch_options`` to ``slurm_extra``. If a rule set that itself, the user's would be lost."""
+    if _OWN_OPTIONS not in values:
+        return values
+    site = values.get("slurm_extra", "")
+    required = values.pop(_OWN_OPTIONS)
+    # sbatch takes the last --signal: a site may move the time of ours, but not replace it.
+    in_order = (required, site) if re.search(r"--signal[= ](SIG)?USR1@", site) else (site, required)
+    return values | {"slurm_extra": " ".join(in_order).strip()}
+
+
 def supervise(executor: Any, minutes: int, tell: Callable[[str], object]) -> None:
-    """Keep groups of jobs within a time limit, note the cluster of a job, and say why one was not submitted.
+    """Keep groups of jobs within a time limit, say why one has failed, and submit nothing after Ctrl-C.
 
     Args:
         executor: Snakemake's executor for the cluster.
-        minutes: the longest time that a group requests, unless one of its jobs needs more. Snakemake would
-            add up the times of its jobs.
-        tell: prints a reason. Snakemake drops those of a group, and ``cocon run`` shows only a job's log.
+        minutes: the limit, as for :func:`limit_time_of_group`.
+        tell: prints a reason. Snakemake drops those of a group.
     """
     submit = internal(executor, "run_job")
 
     def run_job(job: Any) -> None:
-        if stopping.is_set():
-            return
-        try:
-            if job.is_group() and (total := job.resources.get("runtime")):
-                allowed = max(minutes, *(member.resources.get("runtime", 0) for member in job))
-                with optional():
-                    internal(job, "_resources")["runtime"] = min(total, allowed)
+        if not stopping.is_set():
+            limit_time_of_group(job, minutes)
             submit(job)
-        except Exception as error:
-            # The executor's own handler fails for a group, in a thread, and the run would wait for ever.
-            tell(f"{job.name} was not submitted: {error.__context__ or error}")
-            executor.workflow.scheduler.error_callback(job)
 
     def print_job_error(submitted: Any, msg: str | None = None, **named: Any) -> None:
-        if refusal := _REFUSAL.match(msg or ""):
-            tell(f"SLURM refused {submitted.job.name}: {refusal[1]}")
-        elif msg and submitted.job.is_group():
+        if msg and submitted.job.is_group():
             tell(f"{submitted.job.name}: {msg}")
         print_error(submitted, msg, **named)
 
-    def note_submission(submitted: Any) -> None:
-        cluster_jobs.note_clusters(_named_clusters(submitted.job.resources))
-        report_submission(submitted)
-
     replace(executor, "run_job", run_job)
-    with optional():
-        report_submission = internal(executor, "_report_job_submission_threadsafe")
-        replace(executor, "_report_job_submission_threadsafe", note_submission)
     with optional():
         print_error = internal(executor, "print_job_error")
         replace(executor, "print_job_error", print_job_error)
 
 
-def _named_clusters(resources: Any) -> list[str]:
+@optional()
+def limit_time_of_group(job: Any, minutes: int) -> None:
+    """Let a group ask for these minutes at most, unless one of its jobs needs more, and not for their sum."""
+    if job.is_group() and isinstance(total := job.resources.get("runtime"), int):
+        allowed = max(minutes, *(member.resources.get("runtime", 0) for member in job))
+        internal(job, "_resources")["runtime"] = min(total, allowed)
+
+
+def named_clusters(job: Any) -> list[str]:
     """Return the clusters to which a job's resources send it; none if they leave that to sbatch."""
+    resources = job.resources
     lists = _CLUSTER_OPTION.findall(str(resources.get("slurm_extra") or ""))
     lists += [str(resources.get(key)) for key in _CLUSTER_RESOURCES if resources.get(key)][:1]
     return [name for names in lists for name in names.split(",")]

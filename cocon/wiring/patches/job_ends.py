@@ -1,8 +1,9 @@
 """A patch of Snakemake's SLURM executor, by which every submitted job comes to an end.
 
-The executor waits for ever for a job that is not requeued after a pre-emption or the failure of a node, or
-that the controller has forgotten. It drops all jobs if its queries fail. At Ctrl-C it misses those that it is
-just asking about, submits those that it has lined up, and sleeps until its next query.
+The executor waits for ever for a job that is not requeued after a pre-emption or the failure of a node, that
+the controller has forgotten, or that can never start. It drops all jobs if its queries fail. At Ctrl-C it
+misses those that it is just asking about, submits those that it has lined up, and sleeps until its next
+query.
 """
 
 import shutil
@@ -15,11 +16,14 @@ from snakemake_interface_common.exceptions import WorkflowError
 
 from cocon.errors import CoConError
 from cocon.machine.run_guard import stopping
-from cocon.machine.slurm_queue import COMPLETED, FINAL_STATES, FORGOTTEN, HELD, job_states
+from cocon.machine.slurm_queue import COMPLETED, FINAL_STATES, FORGOTTEN, HELD, PENDING, JobState, job_states
+from cocon.machine.slurm_reasons import VAGUE_REASON, is_unusual, obstacle_in
+from cocon.text.terminal import printable
 from cocon.wiring import cluster_jobs
+from cocon.wiring.cluster_requests import cannot_start, members_of
 from cocon.wiring.patches import internal, replace
 
-#: A job may show a final state just before it is requeued. So it is looked at again, after so many seconds.
+#: Seconds until a second look at a job. A final state may just precede a requeue, and a reason a better one.
 _SECONDS_TO_CONFIRM = 10
 
 
@@ -43,9 +47,11 @@ class JobEnds:
         self._own_check = internal(executor, "check_active_jobs")
         self._own_success = internal(executor, "report_job_success")
         self._own_error = internal(executor, "report_job_error")
+        self._end_scheduler = internal(executor, "workflow.scheduler.executor_error_callback")
         #: by their numbers, the jobs of the latest check whose end has not been reported
         self._open_jobs: dict[str, Any] = {}
-        self._former_states: dict[str, str] = {}
+        self._former_states: dict[str, JobState] = {}
+        self._shown_reasons: set[tuple[str, str]] = set()
         self._is_controller_down = False
 
     def install(self) -> None:
@@ -56,6 +62,14 @@ class JobEnds:
         replace(executor, "check_active_jobs", self._check)
         replace(executor, "cancel", self._cancel)
 
+    def stop_run(self, error: CoConError) -> None:
+        """Cancel all jobs as Ctrl-C does, and end the run with an error. Any thread may call this."""
+        if stopping.is_set():
+            return
+        stopping.set()
+        self._executor.shutdown = self._cancel  # what the scheduler calls; it would wait for the next query
+        self._end_scheduler(WorkflowError(printable(error, keep="\n")))
+
     def _report_success(self, submitted: Any) -> None:
         self._open_jobs.pop(submitted.external_jobid, None)
         self._own_success(submitted)
@@ -63,7 +77,7 @@ class JobEnds:
     def _report_error(self, submitted: Any, msg: str | None = None, **named: Any) -> None:
         """Have a job retried, unless it has done its work before SLURM ended it."""
         self._open_jobs.pop(submitted.external_jobid, None)
-        members = list(submitted.job) if submitted.job.is_group() else [submitted.job]
+        members = members_of(submitted.job)
         if all(map(self._has_finished, members)):
             for job in members:
                 if job.benchmark:  # Snakemake writes it after the command, and insists on it
@@ -81,12 +95,15 @@ class JobEnds:
             self._executor.next_seconds_between_status_checks = min(wait, self._longest_wait)
         states = self._states_of_open_jobs()
         for number, state in states.items():
-            self._follow(number, state)
+            if state.name == PENDING:
+                self._explain_wait(number, state.reason)
+            else:
+                self._follow(number, state.name)
         self._former_states = states
         for submitted in self._open_jobs.values():
             yield submitted
 
-    def _states_of_open_jobs(self) -> dict[str, str]:
+    def _states_of_open_jobs(self) -> dict[str, JobState]:
         if not self._open_jobs or stopping.is_set():
             return {}
         try:
@@ -97,12 +114,34 @@ class JobEnds:
             self._is_controller_down = True
             return {}
         self._is_controller_down = False
-        return {number: listed.get(number, FORGOTTEN) for number in self._open_jobs}
+        return {number: listed.get(number, JobState(FORGOTTEN)) for number in self._open_jobs}
+
+    def _former_state(self, number: str) -> JobState:
+        return self._former_states.get(number, JobState(PENDING))
+
+    def _explain_wait(self, number: str, reason: str) -> None:
+        """Stop the run if a pending job can never start, and name any other unusual reason once."""
+        if reason == VAGUE_REASON and self._former_state(number).reason != reason:
+            self._executor.next_seconds_between_status_checks = _SECONDS_TO_CONFIRM
+            return
+        job = self._open_jobs[number].job
+        # SLURM gives the reason of one partition, though another of the job's may take it.
+        has_choice = "," in str(job.resources.get("slurm_partition", ""))
+        obstacle = None if has_choice else obstacle_in(reason)
+        if obstacle and job.attempt == 1:
+            self.stop_run(cannot_start(job, obstacle, reason))
+        elif obstacle:  # a later attempt asks for more than the settings do, so only that attempt fails
+            logger.warning(cannot_start(job, obstacle, reason).message)
+            with suppress(WorkflowError):  # the next check tries again
+                self._executor.cancel_jobs([self._open_jobs[number]])
+        elif is_unusual(reason) and (job.name, reason) not in self._shown_reasons:
+            self._shown_reasons.add((job.name, reason))
+            logger.warning(f"SLURM keeps {job.name} waiting: {reason}")
 
     def _follow(self, number: str, state: str) -> None:
         submitted = self._open_jobs[number]
         title = f"SLURM job {number} ({submitted.job.name})"
-        former_state = self._former_states.get(number)
+        former_state = self._former_state(number).name
         if state == HELD and former_state != HELD:
             logger.warning(f"{title} is held\n  hint: `scontrol release {number}` lets it start")
         if state not in FINAL_STATES:

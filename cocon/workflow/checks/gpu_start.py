@@ -70,8 +70,7 @@ def prepare_gpus(project: Project, found: Survey, work: Sequence[GpuWork], log: 
         log.warning(found.warning)
     if found.cards or not found.problem:
         log.info(f"device: {found}", extra={"device": True})
-    if found.cards or found.problem:
-        os.environ.update(found.environment())
+    found.hide_unusable()
     # The jobs number these from 0; of equal cards one is checked.
     kinds = {str(card): index for index, card in enumerate(found.cards)}
     can_train = True

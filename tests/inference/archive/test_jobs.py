@@ -1,20 +1,27 @@
 """``--cores``: Snakemake runs the parts of a command on this machine."""
 
+import argparse
 import os
 import queue
 import shutil
 import subprocess
 import sysconfig
+from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import Any
+from unittest.mock import patch
 
 import numpy as np
 import pytest
 import torch
 
+from cocon.datasets.manifest import Video
+from cocon.files import read_json
 from cocon.files.locks import file_lock
 from cocon.inference.archive.computation import Computation
 from cocon.inference.archive.kept import KeptResults
 from cocon.inference.archive.part_files import write_part
+from cocon.machine.gpu import Card, Survey
 from tests import warm
 from tests.inference.project import cocon, write_video
 
@@ -65,6 +72,70 @@ def test_a_job_on_a_gpu_gives_the_embeddings_of_the_cpu() -> None:
     assert cocon(*embed.split(), "cpu.npz", "--device", "cpu") == 0
     with np.load("gpu.npz") as on_gpu, np.load("cpu.npz") as on_cpu:
         np.testing.assert_allclose(on_gpu["rgb"], on_cpu["rgb"], atol=0.02)
+
+
+@pytest.fixture
+def planned(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..., Any]]:
+    """Gives Snakemake's options and the plan of a command, which is stopped before its jobs."""
+    seen = []
+
+    def stop(snakemake: object, options: argparse.Namespace, parser: object) -> None:
+        seen.append((options, read_json(Path("plan.json"))))
+        raise KeyboardInterrupt
+
+    def plan(*options: object) -> tuple[argparse.Namespace, dict[str, Any]]:
+        assert cocon(*TIMELINES.split(), *options) == 130
+        return seen.pop()
+
+    monkeypatch.setattr("cocon.inference.archive.jobs.run_snakemake", stop)
+    monkeypatch.setattr("cocon.files.assets.fetch", lambda name: None)
+    with patch.dict(os.environ):
+        yield plan
+
+
+def write_profile(text: str) -> str:
+    Path("site").mkdir(exist_ok=True)
+    Path("site/config.yaml").write_text(text)
+    return "site"
+
+
+def test_jobs_see_only_the_gpus_that_work(planned, monkeypatch: pytest.MonkeyPatch) -> None:
+    os.environ["CUDA_VISIBLE_DEVICES"] = "0,1"
+    survey = Survey((Card(1, "Good", 8 << 30, "8.0"),), "the GPU Old cannot be used")
+    monkeypatch.setattr("cocon.inference.archive.jobs.find_gpus", lambda: survey)
+    _, plan = planned("--cores", 2)
+    assert (plan["gpus"], plan["at_once"], os.environ["CUDA_VISIBLE_DEVICES"]) == (1, 1, "1")
+    _, plan = planned("--cores", 2, "--workflow-profile", write_profile("resources: [gpu=0]"))
+    assert plan["gpus"] == 0
+
+
+@pytest.mark.parametrize(
+    ("profile", "retries"), [("retries: 0", 0), ("restart-times: 5", 5), ("nolock: true", 2)]
+)
+def test_a_profile_says_how_often_a_job_is_tried_again(planned, profile: str, retries: int) -> None:
+    options, _ = planned("--device", "cpu", "--workflow-profile", write_profile(profile))
+    assert options.retries == retries
+
+
+def test_a_profile_for_other_workflows_sends_no_job_to_a_cluster(planned, capfd) -> None:
+    os.environ["SNAKEMAKE_PROFILE"] = write_profile("executor: slurm\njobs: 50")
+    options, _ = planned("--cores", 2, "--device", "cpu")
+    assert (options.executor, options.jobs) == (None, None)
+    assert "SNAKEMAKE_PROFILE is ignored" in capfd.readouterr().err
+
+
+def test_a_job_asks_for_the_time_of_its_recording(planned, monkeypatch: pytest.MonkeyPatch) -> None:
+    def seconds_of(video: Video) -> float:
+        return 30 * 24 * 3600 if video.path.stem == "day0" else 60
+
+    monkeypatch.setattr("cocon.inference.archive.jobs.seconds_of", seconds_of)
+    minutes = {}
+    for threads in (1, 2):
+        _, plan = planned("--cores", 2, "--threads", threads, "--device", "cpu")
+        minutes[threads], *others = plan["minutes"].values()
+        assert set(others) == {240}
+    assert minutes[1] == pytest.approx(2 * minutes[2], abs=2)
+    assert minutes[2] > 240
 
 
 def test_only_new_videos_get_a_job_and_a_failed_one_writes_no_table() -> None:
