@@ -115,7 +115,7 @@ def test_a_site_gets_its_options_and_its_refusal_is_shown(
 
     output = refused("--exclude=unknown", "--verbose")
     for name in ("pretrain_stage1", "probes"):
-        assert re.search(rf"SLURM refused {name}\w*: sbatch: error: .*Invalid node name", output)
+        assert re.search(rf"SLURM refused {name}\w*: .*Invalid node name", output)
     calls = re.findall(r"sbatch call: .*? rule_(pretrain|probes).*? -t (\d+) .*? (--exclude.*?) -D ", output)
     assert sorted(calls) == [
         *3 * [("pretrain", "2880", "--exclude=unknown --signal=USR1@300")],

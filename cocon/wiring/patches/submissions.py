@@ -163,7 +163,8 @@ class Submissions:
         if obstacle and job.attempt == 1:  # a later attempt asks for more than the settings do
             self._stop_run(cannot_start(job, obstacle, words))
             return
-        logger.error(f"SLURM refused {job.name}: {words}")
+        event = f"SLURM refused {job.name}" if _REFUSAL.match(failure) else f"{job.name} was not submitted"
+        logger.error(f"{event}: {words}")
         self._own_error(SubmittedJobInfo(job), None if job.is_group() else failure)
 
     def _note_submission(self, submitted: Any) -> None:
