@@ -170,7 +170,7 @@ def run(args: argparse.Namespace) -> None:
     if not args.others:
         raise ConfigError("there is nothing to run", "name a folder of videos, or a target such as eval_demo")
     require_training()
-    if os.environ.pop(CALLED_BY_FIT, None):
+    if os.environ.get(CALLED_BY_FIT):
         end_with_parent()
     snakemake, parser, options = _parsed(with_joined_options(args.others))
     if options.directory:  # all paths but those of the configuration are relative to it, as for Snakemake

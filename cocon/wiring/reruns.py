@@ -225,14 +225,15 @@ class Reruns:
 
     def starts_afresh(self, node: Any, job: Job) -> bool:
         """Return whether a job must not take over any of its former work."""
-        return self._is_node_forced(node) or bool(self._records.edited_code(job) or self._records.fault(job))
+        return self.is_node_forced(node) or bool(self._records.edited_code(job) or self._records.fault(job))
 
-    def _is_node_forced(self, node: Any) -> bool:
+    def is_node_forced(self, node: Any) -> bool:
+        """Return whether the command line forces a node, by its rule or by one of its files."""
         return node.rule in self._forced_rules or not self._forced_files.isdisjoint(node.output)
 
     def is_asked_for(self, node: Any) -> bool:
         """Return whether the command line or its record repeats a node, whatever becomes of its inputs."""
-        if self._is_node_forced(node) or self._is_repeated_for_code(node):
+        if self.is_node_forced(node) or self._is_repeated_for_code(node):
             return True
         return any(job.results in self._changed_results for _, job in self.with_jobs([node]))
 
@@ -241,6 +242,12 @@ class Reruns:
         for node in nodes:
             if job_function := self._job_function_of(node.rule):
                 yield node, job_function(node.wildcards)
+
+    def job_in(self, project: Project, node: Any) -> Job:
+        """Return the job that a node with a record would have in a project with other settings."""
+        job_function = self._job_function_of(node.rule)
+        assert job_function, node
+        return job_function({**dict(node.wildcards.items()), "project": project, "config": project.config})
 
     def _job_function_of(self, rule: Any) -> Callable[[Any], Job] | None:
         """Return the function from wildcards to a job if a rule, or the one it inherits, keeps a record."""

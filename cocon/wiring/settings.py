@@ -1,10 +1,11 @@
 """Reads the configuration of a run from the files and options that Snakemake was given."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from cocon.config.load import first_file, load_config
+from cocon.config import merged
+from cocon.config.load import first_file, load_config, load_settings
 from cocon.config.schema import Config
 from cocon.config.under_snakemake import as_snakemake_reads, config_files, refuse_repeated_options
 
@@ -26,11 +27,26 @@ def read_settings(workflow: Any, document: Mapping[str, Any]) -> tuple[Config, l
     return config, list(config.listed_datasets)[:1]
 
 
+def settings_with_files(workflow: Any, files: Sequence[Path]) -> Config:
+    """Return the configuration that a run would have with other files after ``--configfile``.
+
+    Raises:
+        ConfigError: these settings are not valid.
+    """
+    changes = workflow.config_settings.config
+    if workflow.config_settings.replace_workflow_config and files:
+        document = merged(*map(as_snakemake_reads, files), changes or {})
+        return load_config(*files, overrides=document, lenient=True)
+    return load_settings(files=files, changes=changes, lenient=True)
+
+
+def given_files(workflow: Any) -> list[Path]:
+    """Return the files of ``--configfile``."""
+    base = first_file().resolve()  # `cocon run` passes it on
+    return [file for file in map(Path, workflow.overwrite_configfiles) if file.resolve() != base]
+
+
 def given_settings(workflow: Any) -> dict[str, Mapping[str, Any]]:
     """Return the content of each file of ``--configfile``, and that of ``--config``, by name."""
-    base = first_file().resolve()  # `cocon run` passes it on
-    given: dict[str, Mapping[str, Any]] = {}
-    for file in map(Path, workflow.overwrite_configfiles):
-        if file.resolve() != base:
-            given[file.name] = as_snakemake_reads(file)
-    return given | {"--config": workflow.config_settings.config or {}}
+    given = {file.name: as_snakemake_reads(file) for file in given_files(workflow)}
+    return {**given, "--config": workflow.config_settings.config or {}}

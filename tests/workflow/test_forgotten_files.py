@@ -1,0 +1,124 @@
+"""A command that lacks a file of settings stops if, and only if, it would replace costly results for that."""
+
+import re
+import shlex
+import shutil
+from pathlib import Path
+
+import pytest
+
+from cocon.shards.writer import work_folder
+from cocon.workflow.setup.fit import CALLED_BY_FIT
+from tests.workflow.conftest import FEW_VIDEOS, Workflow, document_with, jobs_in, with_keys, write_table
+
+TARGET = "results/mine/evaluation/cocon/flow/linear_split1.json"
+DOCUMENT = document_with(FEW_VIDEOS, views=["rgb", "flow"], device="cpu")
+FILES = {
+    "long.yaml": "recipes: {r: {pretraining: {stage2: {epochs: 7}}}}",
+    "flow.yaml": "recipes: {r: {extraction: {flow: {bound: 4}}}}",
+    "cheap.yaml": "recipes: {r: {evaluation: {linear: {max_iterations: 30}}}}",
+}
+STOP = "the command lacks"
+
+
+def given(*left_out: str) -> list[str]:
+    return [TARGET, "--configfile", *(name for name in FILES if name not in left_out)]
+
+
+@pytest.fixture(scope="module")
+def finished(tmp_path_factory: pytest.TempPathFactory) -> Workflow:
+    project = Workflow(tmp_path_factory.mktemp("finished"))
+    write_table(project.folder, ["a,x,train", "b,y,train", "c,x,test", "d,y,test"])
+    project.configure(DOCUMENT)
+    for name, text in FILES.items():
+        (project.folder / name).write_text(text)
+    project.finish(*given())
+    return project
+
+
+@pytest.fixture
+def project(finished: Workflow, tmp_path: Path) -> Workflow:
+    """A copy, beside which the original and its files still exist."""
+    return Workflow(shutil.copytree(finished.folder, tmp_path / "copy", symlinks=True))
+
+
+@pytest.mark.parametrize(
+    ("file", "result", "to_force"),
+    [
+        ("long.yaml", "encoders by cocon of mine", "pretrain_stage2"),
+        ("flow.yaml", "flow of mine", "results/mine/shards/flow/00000.h5"),
+    ],
+)
+def test_it_stops_and_both_ways_of_its_hint_go_on(project: Workflow, file: str, result: str, to_force: str):
+    output = project.fail(*given(file, "cheap.yaml"))
+    assert re.search(f"{STOP} {file} of an earlier run, .*{result}", output)
+    assert "Job stats" not in output
+    keep, replace = map(shlex.split, re.findall("`(--.*?)`", output))
+    assert keep == ["--configfile", "long.yaml", "flow.yaml"]
+    assert "pretrain_stage2" not in project.plan(TARGET, *keep)
+    assert replace == ["--forcerun", to_force]
+    assert STOP not in project.run("-n", *given(file), *replace)
+
+
+def test_forcing_a_training_does_not_give_up_the_extraction_before_it(project: Workflow):
+    assert f"{STOP} flow.yaml" in project.fail(*given("flow.yaml"), "--forcerun", "pretrain_stage2")
+
+
+def test_a_dry_run_says_so_and_shows_the_plan(project: Workflow):
+    output = project.run("-n", TARGET)
+    assert f"A run would stop: {STOP} long.yaml, flow.yaml " in output
+    assert jobs_in(output)["pretrain_stage2"] == 1
+
+
+@pytest.mark.parametrize("part", [["extract_mine"], [TARGET, "--until", "extract"]])
+def test_a_run_that_does_not_need_the_training_leaves_it_guarded(project: Workflow, part: list[str]):
+    assert STOP not in project.run(*part, "--configfile", "flow.yaml")
+    assert f"{STOP} long.yaml" in project.fail(*given("long.yaml"))
+
+
+def test_a_half_done_extraction_is_guarded(project: Workflow):
+    shard = project.folder / "results/mine/shards/flow/00000.h5"
+    shard.unlink()
+    (project.folder / "results/mine/made/shards/flow/00000.h5.json").unlink()
+    assert STOP not in project.run("-n", "extract_mine")
+    work_folder(shard).mkdir()
+    assert f"{STOP} flow.yaml" in project.fail("extract_mine")
+
+
+@pytest.mark.parametrize("text", ["recipes: {r: {pretraining: {stage2: {epochs: 9}}}}", "seed: 0"])
+def test_an_edit_of_the_file_goes_on(project: Workflow, text: str):
+    (project.folder / "long.yaml").write_text(text)
+    output = project.run("-n", *given())
+    assert STOP not in output
+    assert "pretrain_stage2" in jobs_in(output)
+
+
+def test_another_cause_of_the_rerun_is_not_laid_on_the_file(project: Workflow):
+    output = project.run("-n", *given("cheap.yaml"), "--config", "seed=1")
+    assert STOP not in output
+    assert "pretrain_stage2" in jobs_in(output)
+
+
+def test_a_new_file_may_set_the_same_key(project: Workflow):
+    (project.folder / "longer.yaml").write_text(FILES["long.yaml"].replace("7", "9"))
+    assert STOP not in project.run("-n", *given("long.yaml"), "longer.yaml")
+
+
+def test_keys_that_have_moved_can_be_edited_in_their_new_place(project: Workflow):
+    key = "recipes.r.pretraining.stage2.epochs"
+    project.configure(with_keys(DOCUMENT, {key: 7}))
+    assert "Nothing to be done" in project.run(*given("long.yaml"))
+    project.configure(with_keys(DOCUMENT, {key: 9}))
+    assert STOP not in project.run("-n", *given("long.yaml"))
+
+
+def test_a_renamed_file_is_asked_for_by_its_new_name(project: Workflow):
+    (project.folder / "long.yaml").rename(project.folder / "my long.yaml")
+    assert STOP not in project.run("-n", *given("long.yaml"))
+    assert "Nothing to be done" in project.run(*given("long.yaml"), "my long.yaml")
+    assert "cheap.yaml 'my long.yaml'`" in project.fail(*given("long.yaml"))
+
+
+def test_fit_goes_on(project: Workflow, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setenv(CALLED_BY_FIT, "1")
+    assert STOP not in project.run("-n", TARGET)
