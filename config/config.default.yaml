@@ -349,7 +349,10 @@ recipes:  # by name; how the videos of a dataset become views, encoders and accu
         detectron2: {}  # Mask R-CNN or Keypoint R-CNN (He et al. 2017).
           # as in mask.torchvision: all keys
         mmpose:  # RTMPose (Jiang et al. 2023): the keypoints of the persons that a detector has found.
-          model: rtmpose-m  # pretrained network, from tiny to large [rtmpose-t, rtmpose-s, rtmpose-m or rtmpose-l]
+          # pretrained network: the first has learned COCO and AI Challenger; the others, from tiny to large, seven
+          # datasets, among them a part of HMDB51, for which they are refused [rtmpose-m-aic-coco, rtmpose-t, rtmpose-s,
+          # rtmpose-m or rtmpose-l]
+          model: rtmpose-m-aic-coco
           # the person detector: RTMDet (Lyu et al. 2022); frame: none, one person fills the frame [rtmdet-m,
           # rtmdet-tiny or frame]
           detector: rtmdet-m

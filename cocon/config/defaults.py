@@ -160,4 +160,6 @@ def kept_keys(config: Config, dataset: str) -> dict[str, tuple[Any, Any]]:
         del values["extraction.cut_borders"]
     used = {*today["evaluation.protocols"], *(["finetune"] if dataset in config.paper else [])}
     unused = tuple(f"evaluation.{protocol}." for protocol in protocols_on(FRAMES) if protocol not in used)
+    if kept["extraction.pose.backend"] != "mmpose":
+        unused += ("extraction.pose.mmpose.",)
     return {key: pair for key, pair in values.items() if pair[0] != pair[1] and not key.startswith(unused)}

@@ -96,8 +96,14 @@ WEIGHTS: dict[str, Weights] = {
     "s3d": Weights(
         f"{_PYTORCH}/s3d-d76dad2f.pth", "d76dad2f4b2a6701ad7f64e85b294b2d1989f1ea0d3f8b240446ed2152850bbb"
     ),
-    # MMPose's RTMPose, 256 x 192; seven data sets of poses. (The hashes in the names of MMPose's weights from
-    # COCO and AI Challenger are not those of the files.)
+    # MMPose's RTMPose, 256 x 192; COCO and AI Challenger. The digits in its name are not those of the file,
+    # so the hash is the one that several of its users have recorded. For the other sizes, none is known.
+    "rtmpose-m-aic-coco": Weights(
+        f"{_RTMPOSE}/rtmpose-m_simcc-aic-coco_pt-aic-coco_420e-256x192-63eb25f7_20230126.pth",
+        "5e55be2a03f6e5dcd14d088afc4ae5afe94a4f9de93c22e5deb725ad0eee899d",
+        megabytes=55,
+    ),
+    # The same networks; seven data sets of poses, among them a part of HMDB51.
     "rtmpose-t": Weights(f"{_RTMPOSE}/rtmpose-t_{_BODY7}-026a1439_20230504.pth", "026a1439", megabytes=15),
     "rtmpose-s": Weights(f"{_RTMPOSE}/rtmpose-s_{_BODY7}-acd4a1ef_20230504.pth", "acd4a1ef", megabytes=20),
     "rtmpose-m": Weights(

@@ -11,7 +11,7 @@ import yaml
 
 from cocon.config import merged, nested
 from cocon.config.keys_read import Document
-from cocon.config.schema import Config, FolderDataset
+from cocon.config.schema import Config, FolderDataset, Hmdb51Dataset
 from cocon.config.under_snakemake import as_snakemake_reads
 from cocon.errors import ConfigError
 from cocon.files import write_text
@@ -108,12 +108,35 @@ def _of_release(release: str, config: Config, dataset: str) -> Document:
             recipes = merged(step, recipes)
         if config.recipe_of(dataset).clip.follows == "pose" and number(release) <= (0, 8, 0):
             dataset_keys["extra_views"] = [WHOLE[view] for view in config.views_of(dataset) if view in WHOLE]
+    recipe_keys = former_defaults.schema_of(release)
+    if section and not _keeps_pose_network(config, dataset):
+        recipe_keys.pop(former_defaults.POSE_NETWORK, None)
     return {
         "corrected_up_to": release,
         "recipes": recipes,
-        "recipe_keys": nested(former_defaults.schema_of(release)),
+        "recipe_keys": nested(recipe_keys),
         "dataset_keys": dataset_keys,
     }
+
+
+def _keeps_pose_network(config: Config, dataset: str) -> bool:
+    """Return whether a data set stays with MMPose's former default, which has learned a part of HMDB51.
+
+    HMDB51 gives it up, and so do the data sets that share encoders with it, which need like views. These only
+    keep it for finished poses while HMDB51 has none.
+    """
+    source = config.trained_on(dataset)
+    linked = [name for name in config.datasets if config.trained_on(name) == source]
+    of_hmdb51 = [name for name in linked if isinstance(config.datasets[name], Hmdb51Dataset)]
+    if not of_hmdb51:
+        return True
+    with_poses = [name for name in linked if _has_poses(config.results / config.owner_of_shards(name))]
+    return bool(with_poses) and set(with_poses).isdisjoint(of_hmdb51)
+
+
+def _has_poses(folder: Path) -> bool:
+    # Shards in a bucket leave only their records here.
+    return (folder / "shards/pose").exists() or (folder / "made/shards/pose").exists()
 
 
 def _reads(config: Config, reader: str, dataset: str) -> bool:

@@ -10,6 +10,7 @@ from itertools import islice, pairwise
 from pathlib import Path
 from typing import Any
 
+from cocon.config.schema import Hmdb51Dataset
 from cocon.datasets.manifest import Video, read_manifest
 from cocon.errors import CoConError, ShardError
 from cocon.files.hub import find_weights, model_files
@@ -213,6 +214,12 @@ def _is_intact(path: Path) -> bool:
         return False
 
 
+def _has_poses_of_learned_videos(result: StoredResult) -> bool:
+    """Every network of MMPose that could be chosen had learned sub-JHMDB."""
+    is_pose_of_hmdb51 = _view(result) == "pose" and isinstance(result.section, Hmdb51Dataset)
+    return is_pose_of_hmdb51 and _recorded(result).get("pose.backend") == "mmpose"
+
+
 CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "0.20.0",
@@ -242,4 +249,7 @@ CORRECTIONS: tuple[Correction, ...] = (
         _has_flow_of_too_few_levels,
     ),
     Correction("0.20.0", "an intact video was taken for damaged", _calls_intact_video_damaged),
+    Correction(
+        "0.20.0", "the network of its poses had learned from videos of HMDB51", _has_poses_of_learned_videos
+    ),
 )

@@ -17,8 +17,11 @@ WITHOUT_GLOBAL_BATCH: Values = {
     "pretraining.stage1.global_batch_size": None,
     "pretraining.stage2.global_batch_size": None,
 }
+#: The key of MMPose's network, whose former default has learned a part of HMDB51.
+POSE_NETWORK = "extraction.pose.mmpose.model"
 #: The defaults of the schema, by the last release that had them.
 _OF_SCHEMA: dict[str, Values] = {
+    "0.19.0": {POSE_NETWORK: "rtmpose-m"},
     "0.12.0": {"evaluation.finetune.as_authors": False, "evaluation.finetune.milestones": [0.5, 0.7, 0.9]},
     "0.9.0": WITHOUT_GLOBAL_BATCH,
     "0.2.0": {"extraction.mask.selfie.movenet.score": 0.2, "extraction.pose.movenet.score": 0.2},

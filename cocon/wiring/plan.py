@@ -67,9 +67,11 @@ class Plan:
         return jobs
 
     def check_settings(self, datasets: Iterable[str]) -> None:
-        """Refuse the plugins and settings of some data sets with which a job would fail."""
+        """Refuse the plugins and settings of some data sets with which a job would fail, or leak."""
         self._check_plugins(datasets)
         self._check_trainings()
+        if not self._workflow.touch:
+            prerequisites.refuse_learned_videos(self._config, prerequisites.extracted_views(self.jobs()))
 
     def _check_plugins(self, datasets: Iterable[str]) -> None:
         """Try the parts of plugins that the planned jobs use."""

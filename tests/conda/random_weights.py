@@ -50,6 +50,6 @@ def use(patch: pytest.MonkeyPatch) -> None:
 
 if __name__ == "__main__":
     use(pytest.MonkeyPatch())
-    small_mmpose = "{backend: mmpose, mmpose: {model: rtmpose-t, detector: frame}}"
+    small_mmpose = "{backend: mmpose, mmpose: {detector: frame}}"
     for extractor in (extractor_of("mask", "{backend: detectron2}"), extractor_of("pose", small_mmpose)):
         extractor.network(extractor.options, Resources(device="cpu"))

@@ -25,10 +25,10 @@ def toy(server, monkeypatch) -> Weights:
 
 
 def test_pinned_digits_are_those_in_the_name():
-    """Detectron2 numbers its files in another way."""
+    """Detectron2 numbers its files in another way, and MMPose has replaced one under its former name."""
     for entry in WEIGHTS.values():
         assert len(entry.sha256) == 64 or entry.sha256 in entry.filename
-        if entry.filename.endswith(".pth"):
+        if entry.filename.endswith(".pth") and entry != WEIGHTS["rtmpose-m-aic-coco"]:
             assert f"-{entry.sha256[:8]}" in entry.filename
 
 

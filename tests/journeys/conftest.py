@@ -36,7 +36,7 @@ _RECIPE = tiny.RECIPE | {
         "pose": {
             "short_side": 32,
             "sigma": 3,
-            "mmpose": {"model": "rtmpose-t", "detector": "frame", "score": 0},
+            "mmpose": {"detector": "frame", "score": 0},
         },
     },
     "pretraining": {"stage1": _STAGE, "stage2": _STAGE, "validation_fraction": 0},

@@ -1,9 +1,8 @@
 """RTMPose: 17 keypoints of every person in a frame, top-down.
 
 Jiang et al., "RTMPose: Real-time multi-person pose estimation based on MMPose" (2023), in MMPose's
-implementation, with its published weights, trained on seven data sets. A detector finds the persons; each is
-cut out as 256 x 192 pixels, and for each keypoint the network gives one score per half pixel along x and one
-along y.
+implementation, with its published weights. A detector finds the persons; each is cut out as 256 x 192 pixels,
+and for each keypoint the network gives one score per half pixel along x and one along y.
 """
 
 from __future__ import annotations
@@ -32,6 +31,8 @@ MARGIN = 1.25
 BINS_PER_PX = 2
 #: memory for a crop: tensors take 6 MB in half precision (counted on a CPU), and convolutions need room
 _BYTES = 16 << 20
+#: what shards call the weights of the networks that have learned seven data sets
+BODY7_WEIGHTS = "OpenMMLab: RTMPose body7 2023-05-04, RTMDet COCO 2022"
 #: The index of a crop's frame, and the crop's map from :func:`crop_to_frame`.
 Crop = tuple[int, np.ndarray]
 
@@ -43,13 +44,14 @@ class RtmPose(SharedNetwork):
         CoConError: mmpose is not installed, or the weights are not available.
     """
 
-    weights = "OpenMMLab: RTMPose body7 2023-05-04, RTMDet COCO 2022"
+    weights = "OpenMMLab: RTMPose aic-coco 2023-01-26, RTMDet COCO 2022"
 
     def __init__(self, options: MmposeParameters, resources: Resources) -> None:
         import_packages()
         self._options = options
         self._device = torch_device(resources)
-        size = options.model.removeprefix("rtmpose-")
+        size = options.model.split("-")[1]
+        # All weights of a size have one architecture and one input format.
         config = f"body_2d_keypoint/rtmpose/body8/rtmpose-{size}_8xb256-420e_body8-256x192.py"
         self._network = OpenMMLabNetwork("mmpose", config, options.model, self._device)
         self._detector: Rtmdet | None = None

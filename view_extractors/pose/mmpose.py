@@ -1,6 +1,8 @@
 """The pose view by RTMPose: all persons, found by RTMDet."""
 
-from view_extractors.networks.rtmpose import RtmPose
+from typing import Any
+
+from view_extractors.networks.rtmpose import BODY7_WEIGHTS, RtmPose
 from view_extractors.pose.persons import PersonPose
 
 
@@ -9,3 +11,9 @@ class MmposePose(PersonPose):
 
     backend = "mmpose"
     network = RtmPose
+
+    @property
+    def parameters(self) -> dict[str, Any]:
+        """Everything that the stored bytes depend on, with the weights of the chosen network."""
+        weights = BODY7_WEIGHTS if self.options.has_learned_hmdb51 else RtmPose.weights
+        return {**super().parameters, "weights": weights}

@@ -128,8 +128,10 @@ class MaskExtraction(ViewExtraction):
 class MmposeParameters(Section):
     """RTMPose (Jiang et al. 2023): the keypoints of the persons that a detector has found."""
 
-    model: Literal["rtmpose-t", "rtmpose-s", "rtmpose-m", "rtmpose-l"] = Field(
-        "rtmpose-m", description="pretrained network, from tiny to large"
+    model: Literal["rtmpose-m-aic-coco", "rtmpose-t", "rtmpose-s", "rtmpose-m", "rtmpose-l"] = Field(
+        "rtmpose-m-aic-coco",
+        description="pretrained network: the first has learned COCO and AI Challenger; the others, from tiny "
+        "to large, seven datasets, among them a part of HMDB51, for which they are refused",
     )
     detector: Literal["rtmdet-m", "rtmdet-tiny", "frame"] = Field(
         "rtmdet-m",
@@ -142,6 +144,11 @@ class MmposeParameters(Section):
     score: Fraction = Field(
         0.3, description="persons whose keypoints have a lower mean score, 0 to 1, are left out"
     )
+
+    @property
+    def has_learned_hmdb51(self) -> bool:
+        """Whether the network is one of MMPose's "body7", which have learned the joints of sub-JHMDB."""
+        return not self.model.endswith("-aic-coco")
 
 
 class OneEuroParameters(Section):

@@ -6,7 +6,7 @@ This happens where Snakemake runs, because the other nodes of a cluster may have
 from collections.abc import Iterable, Sequence
 from importlib.util import find_spec
 
-from cocon.config.schema import Config
+from cocon.config.schema import Config, Hmdb51Dataset, MmposeParameters
 from cocon.config.under_snakemake import configfile_option
 from cocon.errors import AssetError, ConfigError
 from cocon.files import assets, weights
@@ -28,6 +28,28 @@ def extracted_views(jobs: Iterable[tuple[str, str, str]]) -> list[tuple[str, str
         elif view in BACKENDS:
             pairs.add((dataset, view))
     return sorted(pairs)
+
+
+def refuse_learned_videos(config: Config, views: Iterable[tuple[str, str]]) -> None:
+    """Refuse to extract a view with a network that has learned the data set's videos.
+
+    ``views`` are pairs of a data set and a view.
+
+    Raises:
+        ConfigError: the poses of HMDB51 would come from such a network.
+    """
+    for dataset, view in views:
+        section = config.datasets[dataset]
+        pose = config.recipe_of(dataset).extraction.pose
+        if view != "pose" or pose.backend != "mmpose" or not isinstance(section, Hmdb51Dataset):
+            continue
+        if pose.mmpose.has_learned_hmdb51:
+            raise ConfigError(
+                f"{dataset} would take its poses from {pose.mmpose.model}, which has learned from some of "
+                "its videos",
+                f"set recipes.{section.recipe}.extraction.pose.mmpose.model to {MmposeParameters().model}; "
+                "the other datasets of this recipe then get their poses from it too",
+            )
 
 
 def fetch_weights(config: Config, views: Sequence[tuple[str, str]]) -> None:

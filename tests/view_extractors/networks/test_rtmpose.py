@@ -61,7 +61,14 @@ def infer(network, monkeypatch, moving):
 
 
 @pytest.mark.parametrize(
-    ("model", "millions"), [("rtmpose-t", 3.3), ("rtmpose-s", 5.5), ("rtmpose-m", 13.6), ("rtmpose-l", 27.7)]
+    ("model", "millions"),
+    [
+        ("rtmpose-t", 3.3),
+        ("rtmpose-s", 5.5),
+        ("rtmpose-m", 13.6),
+        ("rtmpose-m-aic-coco", 13.6),
+        ("rtmpose-l", 27.7),
+    ],
 )
 def test_every_size_is_built(model, millions, moving):
     made = make(model)
