@@ -123,7 +123,7 @@ def test_any_pretrained_model_may_be_alone_even_an_own_one_called_mobilenet(tmp_
     with cocon.load(results / "model") as model:
         assert not model._model.config.has_student
         assert model.predict_proba(tmp_path / "videos/11.mp4").shape == (1, 2)
-    refusal = said(tmp_path, "run export_videos --configfile videos.yaml", status=2)
+    refusal = said(tmp_path, "run export_videos --configfile videos.yaml tiny.yaml", status=2)
     assert "uses only mobilenet, so it has no encoder to export" in refusal
 
 
