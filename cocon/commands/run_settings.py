@@ -88,23 +88,34 @@ def with_settings_of_targets(
 
 
 def _differing_choices(config: Config, targets: Sequence[str], choices: Choices) -> dict[str, Any]:
-    """Warn of options that differ from stored settings, and return the overrides by data set.
+    """Return the overrides by data set for the options that differ from stored settings.
 
     Another recipe would replace all results, so it takes a change of the settings; pretrained models do not.
+
+    Raises:
+        ConfigError: the run would go on without an option.
     """
     overrides: dict[str, Any] = defaultdict(dict)
     names = data_sets_of(config, targets) if targets else list(config.datasets)[:1]
-    if not names and (choices.recipe or choices.table or choices.published_models is not None):
-        log.warning("--table, --recipe and --published-models are ignored: no target names a dataset")
-    if not names and choices.model_views is not None:
-        log.warning("--model-views is ignored: no target names a dataset; set its key model_views instead")
+    of_a_dataset = {
+        "--table": choices.table,
+        "--recipe": choices.recipe,
+        "--published-models": choices.published_models,
+        "--model-views": choices.model_views,
+    }
+    for option, value in of_a_dataset.items():
+        if value is not None and not names:
+            raise ConfigError(
+                f"{option} needs a dataset, and no target names one",
+                "name its folder or a target such as eval_demo, or put the option's key into its settings",
+            )
     for name in names:
         section = config.datasets[name]
         models = choices.published_models
         if choices.recipe not in (None, section.recipe):
-            log.warning(
-                "--recipe %s is ignored: the settings of %s have `recipe: %s`; change it there",
-                *(choices.recipe, name, section.recipe),
+            raise ConfigError(
+                f"--recipe {choices.recipe} differs from the recipe {section.recipe} that {name} has",
+                "leave the option out, or change `recipe` in its settings, which replaces the results",
             )
         by_motion = config.recipe_of(name).extraction.mask.backend == "motion"
         by_motion |= not {"mask", "pose"} & {*config.views_of(name)}

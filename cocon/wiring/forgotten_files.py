@@ -102,7 +102,7 @@ class ForgottenFiles:
     def _costly(self, nodes: Iterable[Any]) -> Iterator[tuple[Any, Job]]:
         """Yield the extractions and the trainings among some nodes, each with its job."""
         for node, job in self._reruns.with_jobs(nodes):
-            if job.is_training or job.results[0].startswith(f"{job.dataset}/shards/"):
+            if job.is_costly:
                 yield node, job
 
     def _replacing_nodes(self) -> dict[str, list[tuple[Any, Job]]]:

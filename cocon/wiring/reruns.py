@@ -17,6 +17,7 @@ from snakemake.logging import logger
 from snakemake.settings.types import RerunTrigger
 
 from cocon.datasets.findings import named
+from cocon.errors import ConfigError
 from cocon.registry.rules import rule_named
 from cocon.text.terminal import printable
 from cocon.wiring.patches import options, planning
@@ -86,7 +87,7 @@ class Reruns:
         triggers = set(self._workflow.dag_settings.rerun_triggers)
         is_from_our_profile = triggers == _TRIGGERS_OF_PROFILES and not _names_triggers()
         of_other_rules = set(RerunTrigger) if is_from_our_profile else set(triggers)
-        self._wants_to_ignore_settings = RerunTrigger.PARAMS not in triggers
+        self._wants_to_ignore_settings = _names_triggers() and RerunTrigger.PARAMS not in triggers
         if triggers == set(RerunTrigger) and not _names_triggers():
             triggers = set()  # Snakemake's default without a profile, which would repeat all after an upgrade
         self._records.repeats_edited_code = RerunTrigger.CODE in triggers
@@ -173,9 +174,28 @@ class Reruns:
                 given_encoders.refuse_to_overwrite(self._project, job)
         if not self._workflow.touch:
             planned = list(self.with_jobs(dag.needrun_jobs()))
+            self._refuse_unwanted_reruns(planned)
             check_extractions(self._project, [(job, self.starts_afresh(node, job)) for node, job in planned])
             self._explain_trainings(planned)
         self._warn_of_edited_code()
+
+    def _refuse_unwanted_reruns(self, planned: Iterable[tuple[Any, Job]]) -> None:
+        """Stop if ``--rerun-triggers`` was given to keep the costly results that changed settings replace."""
+        if not self._wants_to_ignore_settings:
+            return
+        for node, job in planned:
+            is_changed = (
+                job.is_costly and self._records.settings(job) and self._records.has_other_settings(job)
+            )
+            if is_changed and not self._records.fault(job) and not self.is_node_forced(node):
+                error = ConfigError(
+                    f"--rerun-triggers cannot ignore changed settings, which replace the {job.title}",
+                    "`--touch` keeps the results as they are; to replace them, add `params` to the triggers",
+                )
+                if not self._workflow.dryrun:
+                    raise error
+                logger.warning(printable(f"A run would stop: {error}", keep="\n"))
+                return
 
     def _explain_trainings(self, planned: Iterable[tuple[Any, Job]]) -> None:
         """Say why each finished training runs again, where its record has not, and name the files."""
@@ -272,9 +292,6 @@ class Reruns:
         self.say_once(f"{job.title}: {', '.join(reasons)}")
         if "videos" in job.depends:
             self._name_files(f"files of {job.dataset}", job.dataset)
-        if self._wants_to_ignore_settings:
-            self._wants_to_ignore_settings = False
-            logger.warning("--rerun-triggers cannot ignore changed settings; `--touch` accepts them")
 
     def _name_files(self, title: str, dataset: str, table: str = "") -> None:
         """Name the files that differ from the manifest or from a training's table, unless that was said."""

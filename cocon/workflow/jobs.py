@@ -71,6 +71,11 @@ class Job:
         """The data set that the results belong to, or "" if they combine several."""
         return self.results[0].rpartition("/")[0].partition("/")[0]
 
+    @property
+    def is_costly(self) -> bool:
+        """Whether it is an extraction or a training."""
+        return self.is_training or self.results[0].startswith(f"{self.dataset}/shards/")
+
     def extended(self, inputs: Inputs, depends: Document | None = None, /, **options: Any) -> Self:
         """Return the job with further inputs, settings that its results depend on, and options."""
         return replace(

@@ -264,8 +264,11 @@ def test_options_that_differ_from_the_settings_are_named(clips: Path) -> None:
     put(clips, [*WALKING, *RUNNING])
     described(clips)
     begin_with(Path("results/my_clips"))
-    output = cocon_run(str(clips), "--published-models", "none", "--recipe", "large", "-n")
-    assert "--recipe large is ignored: the settings of my_clips have `recipe: small`" in output
+    refusal = cocon_run(str(clips), "--recipe", "large", "-n", status=2)
+    assert "--recipe large differs from the recipe small that my_clips has" in refusal
+    refusal = cocon_run("results/demo/manifest.csv", "--model-views", "rgb", "-n", status=2)
+    assert "--model-views needs a dataset" in refusal
+    output = cocon_run(str(clips), "--published-models", "none", "--recipe", "small", "-n")
     assert "write `published_models: []` into the settings of my_clips" in output
     assert "download" not in jobs_in(output)
     assert output.count("Job stats:") == 1

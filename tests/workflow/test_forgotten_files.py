@@ -122,3 +122,12 @@ def test_a_renamed_file_is_asked_for_by_its_new_name(project: Workflow):
 def test_fit_goes_on(project: Workflow, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setenv(CALLED_BY_FIT, "1")
     assert STOP not in project.run("-n", TARGET)
+
+
+def test_triggers_that_are_meant_to_keep_a_training_do_not_replace_it(project: Workflow):
+    refusal = "--rerun-triggers cannot ignore changed settings, which replace the encoders by cocon"
+    (project.folder / "cheap.yaml").write_text("seed: 0")
+    assert refusal not in project.run("-n", *given(), "--rerun-triggers", "mtime")
+    (project.folder / "long.yaml").write_text("seed: 0")
+    assert refusal in project.fail(*given(), "--rerun-triggers", "mtime")
+    assert refusal not in project.run("-n", *given(), "--rerun-triggers", "mtime", "params")

@@ -73,7 +73,7 @@ def _scale(project: Project, dataset: str, view: str) -> tuple[str, Document]:
 
 
 def _check_scale(project: Project, dataset: str, view: str, encoder: TrainedEncoder, is_kept: bool) -> None:
-    """Warn if the encoder's scale cannot apply, or if the shard ``is_kept`` and has another."""
+    """Warn if the encoder's scale cannot apply, and redo a shard that ``is_kept`` and has another."""
     name = view.removesuffix(SIGNAL)
     trained = Measures.model_validate(encoder.extraction)
     if not trained.layout.holds(project.lists.listing(dataset).observed[name].layout):
@@ -82,10 +82,8 @@ def _check_scale(project: Project, dataset: str, view: str, encoder: TrainedEnco
     with contextlib.suppress(ShardError):  # it is in a storage, or is reported by the jobs that read it
         shards = Path(project.paths.among_results(dataset, view, SHARD)).parents[1]
         if is_kept and SignalShard(shards, view).measures.subject != trained.subject:
-            log.warning(
-                f"{name} is stored on a different scale from the one {encoder.path} was trained on; "
-                "`--forcerun extract_signals` corrects that, and recomputes the results"
-            )
+            fault = f"it is stored on a different scale from the one {encoder.path} was trained on"
+            project.records.note([f"{dataset}/shards/{view}/{SHARD}.h5"], {"fault": fault})
 
 
 def observed_settings(project: Project, dataset: str) -> Document:

@@ -85,16 +85,18 @@ def _has_own_reading(paths: list[Path], origin: str) -> bool:
 
 
 def _levels(project: Project, dataset: str, origin: str, paths: list[Path]) -> _Levels | None:
-    """Return the scale of the training files at ``paths``, and warn of a misfit to them or the encoder."""
+    """Return the scale of the training files at ``paths``, and warn if it does not fit them.
+
+    Encoders from elsewhere set the scale, unless they have been trained further on the stored one.
+    """
     given = _given_levels(project, dataset, origin)
-    levels = _kept_levels(project, dataset, origin) or given
+    has_own_encoders = project.config.pretrains_itself(dataset) and bool(training_records(project, dataset))
+    levels = given if given and not has_own_encoders else _kept_levels(project, dataset, origin) or given
     measured = common_levels(paths)
     if not levels:
         return measured
     stored = f"{origin or dataset} is stored on a scale from {levels[0]} to {levels[1]}"
-    if given and given != levels:
-        log.warning(f"{stored}, unlike in the training of its encoder: set `grey_levels: {list(given)}`")
-    elif measured and _overlap(levels, measured) < _LEAST_OVERLAP:
+    if measured and _overlap(levels, measured) < _LEAST_OVERLAP:
         if not given and _is_trained_again(project, dataset, origin):
             return measured
         log.warning(

@@ -12,6 +12,7 @@ from cocon.cli import main
 from cocon.config.load import load_settings
 from cocon.shards.signals import SignalShard
 from cocon.workflow.project import Project
+from cocon.workflow.records.store import write_record
 from cocon.workflow.stages import extraction
 from cocon.workflow.stages.observed import extract_signals
 from cocon.workflow.stages.readings import reading_options
@@ -50,8 +51,7 @@ def project_with(**keys):
 def store(project, dataset="ours"):
     job = extract_signals(project, dataset, "imu.signal")
     assert main(["signals", "--view", "imu.signal", *job.options, f"--output=results/{job.results[0]}"]) == 0
-    project.records.note(job.results, {"with": job.depends})
-    project.records.save()
+    write_record(project.records.path(job.results[0]), {"with": job.depends})
     return SignalShard(Path("results", dataset, "shards"), "imu.signal")
 
 
@@ -83,11 +83,14 @@ def train(**measures):
     project.records.save()
 
 
-def test_a_shard_that_has_parted_from_its_encoder_is_kept_and_named_until_it_is_written_again(caplog):
+def test_a_shard_that_has_parted_from_its_encoder_is_written_again_on_its_scale():
     train(subject={"means": [0], "deviations": [7]})
     project = project_with()
+    (reason,) = project.records.reasons(extract_signals(project, "ours", "imu.signal"))
+    assert "stored on a different scale" in reason
+    assert deviation(project_with()) == 7
+    project = project_with()
     assert not project.records.reasons(extract_signals(project, "ours", "imu.signal"))
-    assert "imu is stored on a different scale" in caplog.text
     record("c", unit=10)
     assert deviation(project_with()) == 7
 
@@ -118,6 +121,18 @@ def test_given_encoders_bring_their_scales(keys):
     assert project.records.reasons(extract_signals(project, "other", "imu.signal"))
     assert deviation(project, "other") == 1.5
     assert levels(project, "other") == [900, 2100]
+
+
+@pytest.mark.parametrize("keys", [{"encoders": "results/ours/pretrain"}, {"pretrain_on": "ours"}])
+def test_depth_that_was_stored_before_its_encoders_were_given_takes_their_scale(keys):
+    train()
+    with_own_scale = project_with()
+    job = extraction.extract(with_own_scale, "other", "00000", "depth.video")
+    stored = json.loads(json.dumps(job.depends).replace("[900, 2100]", "[800, 2200]"))
+    with_own_scale.records.note(job.results, {"with": stored})
+    with_own_scale.records.save()
+    assert levels(project_with(), "other") == [800, 2200]
+    assert levels(project_with(**keys), "other") == [900, 2100]
 
 
 def test_the_data_set_that_pretrains_has_the_scale():
