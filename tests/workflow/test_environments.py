@@ -18,6 +18,7 @@ from tests.workflow.conftest import (
     official_lists,
     shipped_with_few_shards,
     stand_in_videos,
+    with_keys,
     write_table,
 )
 
@@ -328,3 +329,13 @@ def test_mmpose_is_installed_without_dependencies(repository: Path):
     assert not [name for name in pins if "opencv" in name], "OpenCV is there already"
     from_conda = yaml.safe_load(script.with_name("mmpose.yml").read_text())["dependencies"]
     assert not pins.keys() & {package.split()[0] for package in from_conda}
+
+
+def test_a_plan_takes_no_poses_of_hmdb51_from_a_network_that_has_learned_it(workflow):
+    document = shipped_with_few_shards()
+    pose = {"backend": "mmpose", "mmpose": {"model": "rtmpose-l"}}
+    workflow.configure(with_keys(document, {"recipes.r18_128.extraction.pose": pose}))
+    official_lists(workflow.folder, "data/{}/lists")
+    stand_in_videos(workflow.folder, ["hmdb51", "ucf101"])
+    assert "hmdb51 would take its poses from rtmpose-l" in workflow.fail("-n", "extract_hmdb51")
+    assert workflow.plan("extract_ucf101")["extract"]

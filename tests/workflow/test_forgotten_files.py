@@ -9,7 +9,16 @@ import pytest
 
 from cocon.shards.writer import work_folder
 from cocon.workflow.setup.fit import CALLED_BY_FIT
-from tests.workflow.conftest import FEW_VIDEOS, Workflow, document_with, jobs_in, with_keys, write_table
+from tests.slurm.cluster import COMMANDS
+from tests.workflow.conftest import (
+    FEW_VIDEOS,
+    REPOSITORY,
+    Workflow,
+    document_with,
+    jobs_in,
+    with_keys,
+    write_table,
+)
 
 TARGET = "results/mine/evaluation/cocon/flow/linear_split1.json"
 DOCUMENT = document_with(FEW_VIDEOS, views=["rgb", "flow"], device="cpu")
@@ -131,3 +140,17 @@ def test_triggers_that_are_meant_to_keep_a_training_do_not_replace_it(project: W
     (project.folder / "long.yaml").write_text("seed: 0")
     assert refusal in project.fail(*given(), "--rerun-triggers", "mtime")
     assert refusal not in project.run("-n", *given(), "--rerun-triggers", "mtime", "params")
+
+
+def test_on_a_cluster_it_stops_before_any_submission(
+    project: Workflow, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    calls = tmp_path / "calls.txt"
+    calls.touch()
+    for name in COMMANDS:
+        (tmp_path / name).write_text(f"#!/bin/sh\necho {name} >> {calls}\n")
+        (tmp_path / name).chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+    output = project.fail("--workflow-profile", str(REPOSITORY / "profiles/slurm"), *given("long.yaml"))
+    assert f"{STOP} long.yaml" in output
+    assert "sbatch" not in calls.read_text()
