@@ -67,11 +67,10 @@ def run(args: argparse.Namespace) -> None:
 
     if results:
         use_stand_ins(stand_ins_of(settings, results))
-    # Tracks and sensors beside the videos change no row, and their many files take time to check.
+    # Tracks and sensors beside the videos change only the split, and their many files take time to check.
     needed = {name: view for name, view in settings.observed.items() if not view.files or view.is_video}
-    listing = listing_of(
-        settings.model_copy(update={"observed": needed}) if settings.form == CLIPS else settings
-    )
+    needs_all = settings.form != CLIPS or args.shard is None
+    listing = listing_of(settings if needs_all else settings.model_copy(update={"observed": needed}))
     what = "the dataset"
     videos = listing.videos
     if args.shard is not None:

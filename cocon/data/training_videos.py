@@ -1,14 +1,13 @@
 """Selects the training videos and those held out for validation."""
 
-import hashlib
 import math
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from cocon.config.schema import Pretraining
 from cocon.datasets.manifest import TEST, Video
-from cocon.datasets.splits import pretraining_videos
+from cocon.datasets.splits import pretraining_videos, sorted_by_hash
 from cocon.errors import DatasetError
 from cocon.registry.views import view_named
 from cocon.shards import ShardSet
@@ -220,20 +219,6 @@ def count_trained(videos: list[Video], validation_fraction: float, seed: int) ->
 def group_of(video: Video) -> str:
     """Return the group of a video; one that has none is a group of its own."""
     return video.group or video.id
-
-
-def sorted_by_hash(names: Iterable[str], key: str) -> list[str]:
-    """Sort in a pseudo-random order; a new name does not change the order of the others.
-
-    Args:
-        names: what is ordered.
-        key: decides the order.
-    """
-
-    def digest(name: str) -> bytes:
-        return hashlib.sha256(f"{key}:{name}".encode(errors="surrogateescape")).digest()
-
-    return sorted(names, key=digest)
 
 
 def _held_out_groups(videos: list[Video], fraction: float, seed: int) -> set[str]:

@@ -8,12 +8,13 @@ import os
 from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
 from cocon.config.schema import Dataset, FolderDataset
 from cocon.datasets.identity import fingerprint_of
 from cocon.datasets.known.ledger import read_ledger
-from cocon.datasets.manifest import Video
+from cocon.datasets.manifest import TEST, TRAIN, Video
 from cocon.files.absent_videos import is_absent
 from cocon.shards.format import FileState
 from cocon.video import Footage
@@ -23,6 +24,66 @@ _GLIMPSE = 4096
 
 _Part = tuple[str, Hashable]
 """A file, and the region of it that is used; None for all of it."""
+
+
+def with_whole_groups(
+    settings: Dataset | None, videos: Sequence[Video], deal: Callable[[Sequence[Video], bool], list[Video]]
+) -> list[Video]:
+    """Return the videos with the roles that they are dealt, so that none is apart from those it belongs to.
+
+    They are dealt by their own groups first. If that divides nothing, the split stands, so that a copy which
+    does no harm changes no result. The videos keep the names of their groups in any case.
+
+    Args:
+        settings: see :func:`families`.
+        videos: all clips or ranges of the data set.
+        deal: gives videos roles by their groups. It is told whether these have been joined.
+    """
+    dealt = deal(videos, False)
+    groups = joined_groups(settings, videos)
+    joined = {group for video, group in zip(videos, groups, strict=True) if group != video.group}
+    sides = {
+        (group, split, role)
+        for video, group in zip(dealt, groups, strict=True)
+        if group in joined
+        for split, role in video.splits.items()
+    }
+    if not any(role == TEST and (group, split, TRAIN) in sides for group, split, role in sides):
+        return dealt
+    stand_ins = [replace(video, group=group) for video, group in zip(videos, groups, strict=True)]
+    dealt = deal(stand_ins, True)
+    return [replace(video, splits=stand_in.splits) for video, stand_in in zip(videos, dealt, strict=True)]
+
+
+def joined_groups(
+    settings: Dataset | None, videos: Sequence[Video], names: Sequence[Iterable[Hashable]] | None = None
+) -> list[str]:
+    """Return one group for all videos that belong together: that of the first, among labelled ones if any.
+
+    The ranges of a file that has no relatives may be in different groups, such as the persons in it.
+
+    Args:
+        settings: see :func:`families`.
+        videos: all clips, ranges or recordings of the data set.
+        names: for each, what names its group besides ``group``, such as a person's folder.
+    """
+    firsts = families(settings, videos)
+    shared = {
+        first for video, first in zip(videos, firsts, strict=True) if video.location != videos[first].location
+    }
+    if not shared and not names:
+        return [video.group for video in videos]
+    keys: list[list[Hashable]] = [[video.group or video.id] for video in videos]
+    for position, first in enumerate(firsts):
+        if first in shared:
+            keys[position].append(first)
+        if names:
+            keys[position] += [(name,) for name in names[position]]  # a folder is not a group of that name
+    firsts = connected(keys)
+    group_by_first: dict[int, str] = {}
+    for video, first in sorted(zip(videos, firsts, strict=True), key=lambda pair: not pair[0].label):
+        group_by_first.setdefault(first, video.group)
+    return [group_by_first[first] for first in firsts]
 
 
 def families(settings: Dataset | None, videos: Sequence[Video]) -> list[int]:

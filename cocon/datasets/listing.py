@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cocon.config.schema.datasets import Dataset
-from cocon.datasets.manifest import Video
+from cocon.datasets.manifest import UNUSED, Video
 from cocon.datasets.own.unlabelled import has_report
 from cocon.datasets.split_checks import check_labels
 from cocon.datasets.splits import pretraining_videos, with_labels_to_choose_by
@@ -31,6 +31,7 @@ class Listing:
         second_videos: by the name of their view, the file that belongs to each video's file.
         namings: how the files of each observed view are named.
         unfilmed: by the name of a second camera, the ids of the ranges that its file does not reach.
+        set_aside: the ids of the files that :mod:`wait for the test <cocon.datasets.known.set_aside>`.
     """
 
     videos: list[Video]
@@ -40,6 +41,7 @@ class Listing:
     second_videos: Mapping[str, Mapping[Path, Path]] = field(default_factory=dict)
     namings: Mapping[str, Naming] = field(default_factory=dict)
     unfilmed: Mapping[str, set[str]] = field(default_factory=dict)
+    set_aside: frozenset[str] = frozenset()
 
     @property
     def rows(self) -> Sequence[Video]:
@@ -50,6 +52,17 @@ class Listing:
     def has_own_pretraining_list(self) -> bool:
         """Whether pretraining draws from other parts of the files than the labelled ones."""
         return self.pretrained is not self.videos
+
+    def without_set_aside(self, videos: list[Video]) -> list[Video]:
+        """Return some videos, of which those that wait for the test have lost their role."""
+        if not self.set_aside:
+            return videos
+        return [
+            replace(video, splits=dict.fromkeys(video.splits, UNUSED))
+            if video.id in self.set_aside
+            else video
+            for video in videos
+        ]
 
     def pretrained_on(self, split: str) -> set[str]:
         """Return the ids of the files that the pretraining of a split sees."""
@@ -69,7 +82,7 @@ class Listing:
 
     def rows_for_pretraining(self, settings: Dataset, videos: list[Video]) -> list[Video]:
         """Return what pretraining reads in the place of these videos: the same, without test labels."""
-        return with_labels_to_choose_by(settings, videos)
+        return self.without_set_aside(with_labels_to_choose_by(settings, videos))
 
     def has_report(self, settings: Dataset) -> bool:
         """Return whether there is anything to evaluate or to report."""

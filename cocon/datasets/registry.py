@@ -5,6 +5,7 @@ A new kind is a module with its ``SOURCE``, a line here, and a class in the sche
 
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import replace
 from operator import attrgetter
 from pkgutil import resolve_name
 from typing import Any
@@ -18,7 +19,7 @@ from cocon.datasets.published import Source
 from cocon.datasets.splits import with_validation_tested
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import use_stand_ins
-from cocon.registry.forms import code_or, form_named
+from cocon.registry.forms import CLIPS, code_or, form_named
 from cocon.text.words import counted
 
 #: Each kind's description, or the module that has it as ``SOURCE``.
@@ -62,12 +63,17 @@ def listing_of(settings: Any) -> Listing:
         if known_files := getattr(settings, "known_files", None):
             use_stand_ins(stand_ins_of(settings, known_files.parent))
         try:
-            return make_listing(settings)
+            listing = make_listing(settings)
         except DatasetError as error:
             from cocon.datasets.known.refusals import name_moved_files  # it loads all readers
 
             name_moved_files(error, settings)
             raise
+        if known_files and settings.form == CLIPS:
+            from cocon.datasets.known.set_aside import set_aside_of  # it loads all readers
+
+            listing = replace(listing, set_aside=set_aside_of(settings, listing.videos))
+    return listing
 
 
 def list_videos(settings: Any) -> list[Video]:

@@ -1,11 +1,20 @@
 """Reads a table's column ``split``, alike for a training and for the commands of a finished model."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
-from cocon.datasets.columns import COLUMNS, EMPTY, Row, named
-from cocon.datasets.manifest import TRAIN, UNUSED, Video, role_of
+from cocon.datasets.columns import COLUMNS, EMPTY, Row, named, split_number
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, role_of
 from cocon.errors import DatasetError
 from cocon.text.tables import Table
+from cocon.text.words import listed
+
+#: The titles of columns that say with yes or no whether a row has a role.
+_FLAGS = {
+    role: tuple(f"{prefix}{word}" for prefix in ("is ", "") for word in words)
+    for role, words in {TRAIN: ("train", "training"), TEST: ("test", "testing", "holdout")}.items()
+}
+_YES = frozenset({"1", "1.0", "true", "yes", "y", "x"})
+_NO = frozenset({"0", "0.0", "false", "no", "n"})
 
 
 def role_in_cell(cell: str, where: str) -> str:
@@ -23,11 +32,45 @@ def role_of_empty_cells(cells: Iterable[str]) -> str:
     return UNUSED if TRAIN in map(role_of, set(cells)) else TRAIN
 
 
+def name_flagged_split(table: Table) -> None:
+    """Give an open table without splits the column "split", if one such as ``is_train`` says yes or no."""
+    titles = {role: named(table.free_columns, names) for role, names in _FLAGS.items()}
+    if not any(titles.values()) or _named_split(table) or any(map(split_number, table.columns)):
+        return
+    rows = table.peek().values()
+    flags: dict[str, str] = {}
+    blanks = {"", *map(str.lower, EMPTY)}
+    for role, columns in titles.items():
+        for name, column in columns.items():
+            cells = {row[column].lower() for row in rows}
+            may_be_class = name == TRAIN and bool(table.sources)  # beside "bus" and "car"
+            if cells & _YES and cells - _YES and cells <= _YES | _NO | blanks and not may_be_class:
+                flags.setdefault(role, column)
+    says_no = any(row[column].lower() in _NO for row in rows for column in flags.values())
+
+    def role_in(row: Mapping[str, str]) -> str:
+        cells = {role: row[column].lower() for role, column in flags.items()}
+        if marked := [role for role, cell in cells.items() if cell in _YES]:
+            return marked[-1]
+        if len(cells) > 1 or (says_no and _NO.isdisjoint(cells.values())):
+            return "none"
+        return TEST if TRAIN in cells else TRAIN
+
+    if flags:
+        table.derive("split", role_in, list(flags.values()))
+        table.notes.append(f"{listed(flags.values())} gives the split")
+
+
 def split_column(table: Table) -> str:
     """Return the column of an open table's first split, or "" if it has none.
 
     A title such as "phase" counts only if its cells are roles, since it may be a column of the user's own.
     """
+    name_flagged_split(table)
+    return _named_split(table)
+
+
+def _named_split(table: Table) -> str:
     rows = table.peek().values()
     for name, column in named(table.free_columns, ["split", "split_1", *COLUMNS["split"]]).items():
         cells = {row[column] for row in rows} - {"", *EMPTY}

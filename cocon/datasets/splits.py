@@ -3,8 +3,9 @@
 Throughout, ``settings`` is a data set's section of the configuration, and ``videos`` are its listed videos.
 """
 
+import hashlib
 from collections import Counter, defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -126,6 +127,20 @@ def pretraining_videos(videos: Sequence[Video], split: str) -> list[Video]:
             "set pretrain_split to 'each' (encoders per split) or 'all' (pretrain on test videos too)",
         )
     return chosen
+
+
+def sorted_by_hash(names: Iterable[str], key: str) -> list[str]:
+    """Sort in a pseudo-random order; a new name does not change the order of the others.
+
+    Args:
+        names: what is ordered.
+        key: decides the order.
+    """
+
+    def digest(name: str) -> bytes:
+        return hashlib.sha256(f"{key}:{name}".encode(errors="surrogateescape")).digest()
+
+    return sorted(names, key=digest)
 
 
 def folds_of(rows: Sequence[tuple[str, str]], folds: int | str) -> dict[str, str]:

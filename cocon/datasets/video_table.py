@@ -12,7 +12,7 @@ from pathlib import Path
 
 from cocon.config.schema import Columns
 from cocon.datasets.chunks import extent_of
-from cocon.datasets.columns import Row, is_total, named, read_rows, to_type
+from cocon.datasets.columns import Row, is_total, name_groups, named, read_rows, to_type
 from cocon.datasets.cut_columns import RegionColumns, open_range_columns, refuse_packed_region, region_columns
 from cocon.datasets.labels.files import completed_names, is_video
 from cocon.datasets.labels.reader import LabelReader
@@ -20,8 +20,8 @@ from cocon.datasets.labels.rows import spell_alike
 from cocon.datasets.labels.sets import cell_of, labels_in
 from cocon.datasets.labels.table import name_asked_labels, open_videos
 from cocon.datasets.manifest import UNUSED, Video
-from cocon.datasets.own.folder import place_of
 from cocon.datasets.own.levels import role_in_name
+from cocon.datasets.own.paths import place_of
 from cocon.datasets.own.ranges import check_ends, with_ranges
 from cocon.datasets.split_column import role_in_cell, roles_in, split_column
 from cocon.datasets.time_columns import RangeColumns
@@ -76,7 +76,10 @@ def read_videos(
         if not labels:
             name_asked_labels(table, columns)
             table.find("label")
-        split = split_column(table) if labels else ""
+        split = ""
+        if labels:
+            name_groups(table)
+            split = split_column(table)
         ranges, regions = _cutting_columns(table, columns, split)
         keys = _keys_of_clips(table, ranges, regions, labels)
         rows = labels.read(table, keys) if labels else _rows_to_predict(table, keys)

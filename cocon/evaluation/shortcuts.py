@@ -9,9 +9,9 @@ from collections.abc import Iterator, Mapping, Sequence
 import numpy as np
 
 from cocon.classifiers.folds import held_out_rows
-from cocon.data.training_videos import sorted_by_hash
 from cocon.datasets.labelled_split import Split
 from cocon.datasets.manifest import Video
+from cocon.datasets.splits import sorted_by_hash
 from cocon.evaluation.audit import ADVICE_ON_PROPERTIES, ADVICE_ON_SOURCES
 from cocon.evaluation.duplicates import spaced_frames
 from cocon.evaluation.file_properties import FileProperties

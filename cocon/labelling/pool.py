@@ -13,8 +13,8 @@ from cocon.classifiers.clips.scaling import Scaler, concatenate_weighted
 from cocon.classifiers.clips.self_training import unlabelled_ids
 from cocon.classifiers.clips.training_set import TrainingSet
 from cocon.classifiers.clips.weighting import unlabelled_weights
-from cocon.data.training_videos import sorted_by_hash
 from cocon.datasets.manifest import TEST, TRAIN, Video, splits_of
+from cocon.datasets.splits import sorted_by_hash
 from cocon.errors import DatasetError
 from cocon.features.clips.table import Features, in_all, read_features
 from cocon.inference.saved_model.config import read_config

@@ -5,17 +5,19 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache
+from itertools import compress
 from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
 
-from cocon.data.training_videos import sorted_by_hash
+from cocon.datasets.known.set_aside import read_set_aside
 from cocon.datasets.manifest import TEST, TRAIN, Video, splits_of
 from cocon.datasets.own.copies import FRAMES, find_copies, signature
 from cocon.datasets.own.label_table import LabelTable, name_of
 from cocon.datasets.own.table_owner import SUGGESTED, project_cell
 from cocon.datasets.own.unlabelled import FEWEST_TESTED
+from cocon.datasets.splits import sorted_by_hash
 from cocon.errors import CoConError, ConfigError, DatasetError
 from cocon.files import write_json
 from cocon.files.checked import as_type, read_object
@@ -96,7 +98,7 @@ def _suggest_excerpts(results: Path, count: int, output: Path | None, shards: Pa
     groups = {name: group for name, group in recordings.groups.items() if name not in recordings.test_only}
     seconds = _ROW_SECONDS if output and _is_table(output) else EXCERPT_SECONDS
     skipped = _read_skipped(results, len(recordings.events))
-    chooser = ExcerptChooser(recordings.features, groups, seconds)
+    chooser = ExcerptChooser(recordings.features, groups, seconds, read_set_aside(results))
     excerpts = chooser.choose(recordings.events, count, skipped)
     if not excerpts:
         raise DatasetError(
@@ -118,7 +120,8 @@ def _suggest_clips(results: Path, count: int, output: Path | None, shards: Path)
     videos = read_with_saved_labels(results, output)
     label_count = sum(bool(video.label) for video in videos)
     skipped = _read_skipped(results, label_count)
-    chosen = choose(videos, pool_of(videos, read_views(results)), count, pictures, skipped)
+    pool = pool_of(videos, read_views(results))
+    chosen = choose(videos, pool, count, pictures, skipped, read_set_aside(results))
     suggested = [video for video, _ in chosen]
     if not suggested:
         raise DatasetError(
@@ -155,6 +158,7 @@ def choose(
     count: int,
     pictures: ShardSet | None = None,
     skipped: Collection[str] = (),
+    set_aside: Collection[str] = (),
 ) -> list[tuple[Video, str]]:
     """Return the clips to label, with the roles that they get and the reason for each.
 
@@ -164,6 +168,7 @@ def choose(
         count: how many, at most.
         pictures: in which copies are recognised; without them, only by equal features.
         skipped: ids that are taken only if the others run out.
+        set_aside: ids that the encoders have not seen, so that they can be tested.
     """
     split = splits_of(videos)[0]
     are_copies = _copies(pool, pictures)
@@ -179,12 +184,17 @@ def choose(
         return True
 
     lacking = FEWEST_TESTED - sum(bool(v.label) and v.splits.get(split) == TEST for v in videos)
-    for row in _test_candidates(videos, pool, split):
+    waiting = _waiting_groups(videos, split, set_aside)
+    for row in _test_candidates(videos, pool, split, waiting):
         if len(tested) >= min(lacking, count // TEST_EVERY):
             break
         if pool.videos[row].id not in skipped and take(row):
             tested.append(row)
             kept_groups.add(pool.videos[row].group or pool.videos[row].id)
+
+    open_groups = {video.group or video.id for video in compress(pool.videos, ~taken_N)}
+    if lacking > 0 and open_groups - waiting:
+        kept_groups |= waiting  # the next rounds need them
 
     known_N = np.array([bool(v.label) and v.splits.get(split) == TRAIN for v in pool.videos])
     learned_N = known_N | (pool.candidates_N & [(v.group or v.id) not in kept_groups for v in pool.videos])
@@ -209,14 +219,21 @@ def choose(
     return chosen
 
 
-def _test_candidates(videos: Sequence[Video], pool: Pool, split: str) -> Iterator[int]:
+def _waiting_groups(videos: Sequence[Video], split: str, set_aside: Collection[str]) -> set[str]:
+    """Return the groups that are set aside, and of which nothing has been learned."""
+    trained = (video for video in videos if video.splits.get(split) == TRAIN)
+    learned = {video.group or video.id for video in trained if video.label or video.id not in set_aside}
+    return {video.group or video.id for video in videos if video.id in set_aside} - learned
+
+
+def _test_candidates(videos: Sequence[Video], pool: Pool, split: str, waiting: set[str]) -> Iterator[int]:
     """Yield rows of the pool in random order, from the same quarter of the groups in every round.
 
-    Groups with a labelled training video are left out, and with them no test video has to share a person or a
-    recording.
+    That is the ``waiting`` one, if there is any. Groups with a labelled training video are left out, so that
+    no test video shares a person or a recording with one.
     """
     groups = sorted_by_hash({video.group or video.id for video in videos}, "test")
-    kept = set(groups[: max(len(groups) // TEST_EVERY, len(groups) > 1)])
+    kept = set(waiting or groups[: max(len(groups) // TEST_EVERY, len(groups) > 1)])
     kept -= {v.group or v.id for v in videos if v.label and v.splits.get(split) == TRAIN}
     rows = {
         v.id: row for row, v in enumerate(pool.videos) if pool.candidates_N[row] and (v.group or v.id) in kept

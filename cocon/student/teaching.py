@@ -16,8 +16,9 @@ import numpy as np
 import torch
 from torch.nn import functional
 
-from cocon.data.training_videos import select_videos, sorted_by_hash
+from cocon.data.training_videos import select_videos
 from cocon.datasets.manifest import Video
+from cocon.datasets.splits import sorted_by_hash
 from cocon.files import atomic_path, write_text
 from cocon.shards import ShardSet
 from cocon.student.network import Head, Student

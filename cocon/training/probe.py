@@ -16,8 +16,9 @@ from torch import Tensor
 
 from cocon.data.augmentation import to_network_input
 from cocon.data.clips import ClipDataset
-from cocon.data.training_videos import BestEpochVideos, Selection, group_of, sorted_by_hash
+from cocon.data.training_videos import BestEpochVideos, Selection, group_of
 from cocon.datasets.manifest import Video
+from cocon.datasets.splits import sorted_by_hash
 from cocon.losses.cocon import canonical_order
 from cocon.losses.instances import instance_features
 from cocon.models.network import ViewNetwork

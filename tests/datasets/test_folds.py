@@ -102,12 +102,13 @@ def test_a_table_without_the_columns_split_and_group(tmp_path: Path) -> None:
 
 
 def test_what_the_column_split_says_of_folds(tmp_path: Path) -> None:
-    """train: in the training of every fold; none: in no fold; no label: never tested."""
+    """train: never tested; none: in no fold; no label: never tested."""
     table = people(4) + "more.mp4,a,train,elsewhere\nout.mp4,b,none,p01\n"
     unlabelled = "free.mp4,,train,p00\nquiet.mp4,,,p02\nalone.mp4,,,\n"
     videos = listed(tmp_path, table + unlabelled, LEAVE_ONE_OUT)
     by_id = {video.id: list(video.splits.values()) for video in videos}
-    assert by_id["more"] == by_id["free"] == by_id["alone"] == ["train"] * 4
+    assert by_id["more"] == by_id["alone"] == ["train"] * 4
+    assert by_id["free"] == ["", "train", "train", "train"]
     assert by_id["out"] == [""] * 4
     assert by_id["quiet"] == ["train", "train", "", "train"], "out of the fold that tests its group"
     assert by_id["p02_a0"] == ["train", "train", "test", "train"]

@@ -7,6 +7,9 @@ from pathlib import Path
 import pytest
 
 from cocon.cli import main
+from cocon.config.schema.datasets import KNOWN_FILES
+from cocon.datasets.known.files import KnownFiles
+from cocon.datasets.known.ledger import Ledger, write_ledger
 from cocon.datasets.own.label_table import LabelTable
 from cocon.datasets.own.unlabelled import FEWEST_TESTED
 from cocon.errors import CoConError
@@ -54,6 +57,17 @@ def test_a_group_is_suggested_for_one_side_only(results: Results) -> None:
     assert train
     assert test
     assert not train & test
+
+
+def test_the_clips_that_are_set_aside_are_suggested_only_for_the_test(results: Results) -> None:
+    set_aside = tuple(sorted(TRUTH)[2::4])
+    write_ledger(results.folder / KNOWN_FILES, Ledger(files=KnownFiles(set_aside=set_aside)))
+    for _ in range(3):
+        found = suggest(results.folder, 12)
+        assert len(set(ids(found, "test")).intersection(set_aside)) == 3
+        assert set(ids(found, "train")).isdisjoint(set_aside)
+        for role in ("train", "test"):
+            results.label(ids(found, role), role)
 
 
 def test_a_skipped_video_comes_last(results: Results) -> None:

@@ -5,8 +5,8 @@ from collections.abc import Iterator, Mapping
 import numpy as np
 
 from cocon.classifiers.folds import held_out_rows
-from cocon.data.training_videos import sorted_by_hash
 from cocon.datasets.labelled_split import Split
+from cocon.datasets.splits import sorted_by_hash
 from cocon.features.clips.table import Features, in_all
 
 #: Larger training sets are subsampled to this size.

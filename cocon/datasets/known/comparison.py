@@ -75,7 +75,8 @@ class Comparison:
         absent = [known for known in (*former.last, *former.gone) if known.file not in found_files]
         inherited = former.inherited if former.inherited == training_digest(listing.pretrained) else ""
         uses = {path: Use.of(rows) for path, rows in missing.items()}
-        today = KnownFiles(tuple(present), tuple(absent), str(settings.videos), inherited, uses)
+        set_aside = tuple(sorted(listing.set_aside))
+        today = KnownFiles(tuple(present), tuple(absent), str(settings.videos), inherited, uses, set_aside)
         return cls(
             settings,
             former,

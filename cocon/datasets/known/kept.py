@@ -1,44 +1,17 @@
-"""What known files keep where their new names would give them something else: partners, and a dealt split."""
+"""Lets known files keep a dealt split, where their new names would give them another."""
 
 from collections import defaultdict
 from collections.abc import Collection, Sequence
 from dataclasses import replace
-from pathlib import Path
 
-from cocon.config.schema import Dataset, FolderDataset
+from cocon.config.schema import FolderDataset
 from cocon.datasets.known.files import path_from
-from cocon.datasets.known.ledger import knows_its_files, read_known_files
-from cocon.datasets.known.recognition import SeenFile, look_at, recognise
+from cocon.datasets.known.ledger import read_known_files
+from cocon.datasets.known.recognition import SeenFile
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
 from cocon.datasets.own.folder_table import deal_label_sets
 from cocon.datasets.own.levels import Place
 from cocon.datasets.own.new_clips import SplitClip, groups_to_test
-
-
-def known_pairs(
-    settings: Dataset, view: str, videos: Collection[Path], files: Collection[Path]
-) -> dict[Path, Path]:
-    """Return the file of an observed view that each video has had before, under today's paths of both.
-
-    Args:
-        settings: the data set.
-        view: the name of the view.
-        videos: the files of its clips or recordings.
-        files: all files of the view.
-    """
-    folder = settings.observed[view].files
-    known = read_known_files(settings)
-    former = known.partners_in(view)
-    if not former or not folder or not knows_its_files(settings):
-        return {}
-    by_name = {path_from(folder, file): file for file in files}
-    positions = recognise(look_at(folder, by_name, former), former)
-    today = {former[position]: by_name[name] for name, position in positions.items()}
-    return {
-        path: today[video.last_partners[view]]
-        for path, video in known.at(settings.videos, videos).items()
-        if video.last_partners.get(view) in today
-    }
 
 
 def with_kept_split(settings: FolderDataset, videos: Sequence[Video]) -> list[Video] | None:

@@ -8,14 +8,15 @@ folders say what a video shows.
 import contextlib
 import logging
 import os
-import unicodedata
+from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path, PurePosixPath
 
 from cocon.config.schema import FolderDataset
-from cocon.datasets.columns import ACCEPTED_AT, COLUMNS, PROJECT, Row, read_rows, split_number
+from cocon.datasets.columns import ACCEPTED_AT, COLUMNS, PROJECT, Row, name_groups, read_rows, split_number
+from cocon.datasets.grouping import with_whole_groups
 from cocon.datasets.known.kept import with_kept_split, with_kept_split_of_sets
 from cocon.datasets.known.ledger import knows_its_files
 from cocon.datasets.labels.files import completed_names, has_file
@@ -27,19 +28,19 @@ from cocon.datasets.labels.table import need_videos_and_labels
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
 from cocon.datasets.own.folder_table import deal_splits, on_both_sides, table_from_folder
 from cocon.datasets.own.following import FollowedTable, follow_folders, is_followed
+from cocon.datasets.own.paths import path_below, place_of
 from cocon.datasets.own.ranges import with_ranges
 from cocon.datasets.own.unlabelled import with_unlabelled
 from cocon.datasets.partners.cameras import without_other_media
 from cocon.datasets.partners.pairing import pair_files
 from cocon.datasets.published import Source
-from cocon.datasets.split_column import role_in_cell
+from cocon.datasets.split_column import name_flagged_split, role_in_cell
 from cocon.datasets.splits import LEAVE_ONE_GROUP_OUT, folds_of
 from cocon.datasets.time_columns import RangeColumns, range_columns
 from cocon.errors import DatasetError
 from cocon.files.absent_videos import is_absent
 from cocon.files.videos import left_out_in_words, videos_below
 from cocon.signals.recordings import recording_id, signal_at, signals_below
-from cocon.text.decoding import from_latin_1
 from cocon.text.tables import SECOND_VIDEO_COLUMN, Table, check_text
 
 log = logging.getLogger(__name__)
@@ -86,14 +87,7 @@ def list_videos(settings: FolderDataset) -> list[Video]:
         check_one_label(videos, literal=settings.literal_labels)
     if split_columns["1"] in columns and not settings.folds:
         return videos
-    if not settings.is_multi_label:
-        return with_dealt_roles(settings, videos, "group" in columns)
-    if not settings.folds:
-        return with_kept_split_of_sets(settings, videos, "group" in columns)
-    strata = rarest_labels([video.label for video in videos])
-    stand_ins = [replace(video, label=label) for video, label in zip(videos, strata, strict=True)]
-    dealt = with_dealt_roles(settings, stand_ins, "group" in columns)
-    return [replace(video, splits=stand_in.splits) for video, stand_in in zip(videos, dealt, strict=True)]
+    return with_dealt_roles(settings, videos, "group" in columns)
 
 
 def table_after_following(settings: FolderDataset) -> tuple[list[Row], FollowedTable]:
@@ -159,9 +153,16 @@ def with_dealt_roles(settings: FolderDataset, videos: Sequence[Video], grouped: 
     Raises:
         DatasetError: they cannot be divided into the folds.
     """
-    if settings.folds:
-        return _with_folds(settings, videos, grouped or any(video.span for video in videos))
-    return with_kept_split(settings, videos) or _with_auto_split(settings, videos, grouped)
+
+    def deal(dealt: Sequence[Video], are_joined: bool) -> list[Video]:
+        has_groups = grouped or are_joined
+        if settings.folds:
+            return _with_folds(settings, dealt, grouped or any(video.span for video in dealt))
+        if settings.is_multi_label:
+            return with_kept_split_of_sets(settings, dealt, has_groups)
+        return with_kept_split(settings, dealt) or _with_auto_split(settings, dealt, has_groups)
+
+    return with_whole_groups(settings, videos, deal)
 
 
 def in_table(settings: FolderDataset, path: Path) -> tuple[list[str], list[Row], RangeColumns | None]:
@@ -189,6 +190,9 @@ def open_labels(settings: FolderDataset, path: Path) -> Iterator[Table]:
         )
     with TrainingReader.of_dataset(settings).open(path, [settings.videos]) as table:
         need_videos_and_labels(table)
+        name_groups(table)
+        if not (settings.folds or settings.follow_folders):
+            name_flagged_split(table)
         yield table
 
 
@@ -231,7 +235,7 @@ def select_columns(settings: FolderDataset, table: Table) -> RangeColumns | None
 
 def _rows_from_folders(settings: FolderDataset) -> tuple[list[str], list[Row], None]:
     """Derive a table from the folder structure, and return it like :func:`in_table`."""
-    table = table_from_folder(settings.videos)
+    table = table_from_folder(settings.videos, settings=settings)
     if settings.folds and table.split_by_folders:
         raise DatasetError(
             f"folders in {settings.videos} say what is tested, and the dataset has 'folds: {settings.folds}'",
@@ -312,7 +316,7 @@ def video_of(
         raise DatasetError(
             f"{where}: the column 'split' says 'test', and the dataset has 'folds: {settings.folds}', "
             "which test every video once",
-            "empty or delete the column, or leave out the folds; 'train' keeps a video in the training of "
+            "empty or delete the column, or leave out the folds; 'train' keeps a video out of the test of "
             "every fold, 'none' out of all",
         )
     if TEST in roles.values() and not row["label"]:
@@ -334,34 +338,6 @@ def _columns_of_views(settings: FolderDataset, columns: Collection[str]) -> list
     return [column for column in known if column in columns]
 
 
-def place_of(folder: Path, name: str) -> tuple[str, Path]:
-    """Return a table's video name with Windows' backslashes converted, and the path of its file."""
-    if "\\" in name and not os.path.lexists(folder / name):
-        name = name.replace("\\", "/")
-    return name, _find_file(folder, name)
-
-
-def path_below(folder: Path, name: str) -> str:
-    """Return the path, from a folder and with ``/``, of the file that a table's video name means."""
-    _, path = place_of(folder, name)
-    return Path(os.path.relpath(path, folder)).as_posix()
-
-
-def _find_file(folder: Path, name: str) -> Path:
-    """Return the path of a file whose name may be stored in another Unicode form or encoding."""
-    path = folder / name
-    if name.isascii():
-        return path
-    plain = from_latin_1(name)
-    forms = {unicodedata.normalize(form, plain) for form in ("NFC", "NFD")} - {name}
-    if not forms or os.path.lexists(path):
-        return path
-    for form in sorted(forms):
-        if os.path.lexists(folder / form):
-            return folder / form
-    return path
-
-
 def _with_auto_split(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:
     """Return the videos with roles chosen by :func:`~cocon.datasets.own.folder_table.deal_splits`.
 
@@ -379,8 +355,8 @@ def _with_auto_split(settings: FolderDataset, videos: Sequence[Video], grouped: 
 def _with_folds(settings: FolderDataset, videos: Sequence[Video], grouped: bool) -> list[Video]:
     """Return the videos with a role in each fold.
 
-    A video with an empty split cell is tested in the fold of its group, and trained on in all others. If it
-    has no label, it is left out of its group's fold instead.
+    A video with an empty split cell is tested in the fold of its group, and trained on in all others. The
+    other videos of that group are left out of the fold, and so is a class that it would leave nothing of.
     """
     assert settings.folds is not None
     source = settings.table or f"the table of {settings.videos}"
@@ -395,18 +371,35 @@ def _with_folds(settings: FolderDataset, videos: Sequence[Video], grouped: bool)
             f"{source} has no video with a label to divide into folds",
             "give videos a label and leave their cell in the column 'split' empty, or leave out the folds",
         )
-    fold_by_group = folds_of([(video.group, video.label) for video in tested], settings.folds)
-    folds = sorted(set(fold_by_group.values()), key=int)
+    strata = [video.label for video in videos]
+    is_single_label = not (settings.is_multi_label or settings.untrimmed)
+    if settings.is_multi_label:
+        strata = rarest_labels(strata)
+    stratum_of = {video.id: stratum for video, stratum in zip(videos, strata, strict=True)}
+    fold_by_group = folds_of([(video.group, stratum_of[video.id]) for video in tested], settings.folds)
+    untested = _classes_of_one_fold(videos, fold_by_group) if is_single_label else set()
+    testing = {fold_by_group[video.group] for video in tested if video.label not in untested}
+    folds = {fold: str(number) for number, fold in enumerate(sorted(testing, key=int), start=1)}
 
     def role(video: Video, fold: str) -> str:
         fixed = video.splits["1"]
-        if fixed != _UNASSIGNED:
+        if fixed not in (_UNASSIGNED, TRAIN):
             return fixed
         if fold_by_group.get(video.group) != fold:
             return TRAIN
-        return TEST if video.label else UNUSED
+        return TEST if fixed == _UNASSIGNED and video.label and video.label not in untested else UNUSED
 
-    return [replace(video, splits={fold: role(video, fold) for fold in folds}) for video in videos]
+    return [replace(video, splits={folds[fold]: role(video, fold) for fold in folds}) for video in videos]
+
+
+def _classes_of_one_fold(videos: Sequence[Video], fold_by_group: Mapping[str, str]) -> set[str]:
+    """Return the classes whose groups are all in one fold, if two others are left to test."""
+    folds_by_class = defaultdict(set)
+    for video in videos:
+        if video.label and video.splits["1"] in (_UNASSIGNED, TRAIN):
+            folds_by_class[video.label].add(fold_by_group.get(video.group))
+    rare = {label for label, folds in folds_by_class.items() if len(folds) == 1}
+    return rare if len(folds_by_class) - len(rare) >= 2 else set()
 
 
 SOURCE = Source("your own videos", list_videos, _ADVICE)

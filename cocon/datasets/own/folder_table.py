@@ -12,6 +12,7 @@ from typing import Self
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.columns import COLUMNS, EMPTY, rows_of
+from cocon.datasets.grouping import joined_groups, with_whole_groups
 from cocon.datasets.labels.sets import labels_in, rarest_labels
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video
 from cocon.datasets.own.held_out import groups_to_hold_out
@@ -145,11 +146,13 @@ class FolderTable:
             tested = "a quarter of the groups is tested"
         line = f"{folder}: {len(self.rows):,} videos; {len(self.labels):,} folders are classes; {tested}"
         if self.without_test:
-            line += f"; not tested, for lack of a second group: {', '.join(self.without_test)}"
+            line += f"; not tested, since no group can be held out: {', '.join(self.without_test)}"
         return line
 
 
-def table_from_folder(folder: Path, *, by_content: bool = False) -> FolderTable:
+def table_from_folder(
+    folder: Path, *, by_content: bool = False, settings: FolderDataset | None = None
+) -> FolderTable:
     """Find the videos below a folder, and derive their classes, roles and groups from their paths.
 
     - In ``walking/a.mp4``, the first level gives the class.
@@ -158,17 +161,19 @@ def table_from_folder(folder: Path, *, by_content: bool = False) -> FolderTable:
       tested. Videos outside these folders are not used.
     - A level with one folder for all videos is skipped, so the videos of a single class have no label.
     - The group is the folder below the class (anna in ``walking/anna/a.mp4``, across classes), or else
-      ``g01`` in a name like ``v_walking_g01_c02.avi``, or else the video itself.
+      ``g01`` in a name like ``v_walking_g01_c02.avi``, or else the video itself. Unless folders give the
+      split, the groups that :mod:`belong together <cocon.datasets.grouping>` are joined.
     - If no folder has labelled videos to test, the last quarter of the groups by name is tested, since clips
-      of one recording mostly have neighbouring names. A class with a single group is not tested.
+      of one recording mostly have neighbouring names. A class that only the division of a group would
+      give training and test videos is not tested.
 
     Hidden files and folders are left out, and links are followed.
 
     Args:
         folder: the folder of videos.
         by_content: decode a few frames of each video, to keep copies and clips of one recording together
-            (:mod:`cocon.datasets.own.recordings`). Otherwise the result depends only on the paths, and a
-            class that is not tested loses its label.
+            (:mod:`cocon.datasets.own.recordings`). Otherwise a class with a single group loses its label.
+        settings: the data set, if it may have other modalities.
 
     Raises:
         DatasetError: the folder is missing or has no videos.
@@ -187,7 +192,7 @@ def table_from_folder(folder: Path, *, by_content: bool = False) -> FolderTable:
         places = [place._replace(label="") if place.label in EMPTY else place for place in places]
     if len({place.label for place in places} - {""}) < 2:
         places = [place._replace(label="") for place in places]
-    table = _table_of_places(folder, videos, places, by_content=by_content)
+    table = _table_of_places(folder, videos, places, settings, by_content=by_content)
     return replace(table, left_out=tuple(left_out))
 
 
@@ -202,7 +207,12 @@ def clips_below(folder: Path, *, left_out: list[Path] | None = None) -> list[Pur
 
 
 def _table_of_places(
-    folder: Path, videos: Sequence[PurePosixPath], places: Sequence[Place], *, by_content: bool
+    folder: Path,
+    videos: Sequence[PurePosixPath],
+    places: Sequence[Place],
+    settings: FolderDataset | None,
+    *,
+    by_content: bool,
 ) -> FolderTable:
     """Build the table from what the folders say, and choose the roles that they leave open."""
     is_undecided = [place.role is None for place in places]
@@ -216,29 +226,48 @@ def _table_of_places(
         videos = list(compress(videos, is_undecided))
         places = list(compress(places, is_undecided))
     labels = [place.label for place in places]
-    roles = [TRAIN if place.role is None else place.role for place in places] if are_split else []
     video_ids = [video_id(video, folder / video) for video in videos]
-    names = [place.group for place in places]
-    groups, split = _groups_and_roles(video_ids, labels, names, roles, rare_classes=by_content)
+    groups = [place.group or own_id for place, own_id in zip(places, video_ids, strict=True)]
+    if are_split:
+        split = [TRAIN if place.role is None else place.role for place in places]
+        if len(set(zip(groups, split, strict=True))) > len(set(groups)):  # a name means another in each class
+            groups = [
+                f"{place.label}/{group}" if place.label and place.group else group
+                for place, group in zip(places, groups, strict=True)
+            ]
+    else:
+        clips = [
+            Video(own_id, folder / video, label, group, {})
+            for own_id, video, label, group in zip(video_ids, videos, labels, groups, strict=True)
+        ]
+        groups, split = _groups_and_roles(settings, clips, is_written=by_content)
     compared = by_content and not are_split and not signal_at(folder / videos[0])
     table = _build_table(folder, videos, labels, groups, split, by_content=compared, rare_classes=by_content)
     rows = sorted([*table.rows, *set_aside], key=lambda row: natural_key(row.video))
     return replace(table, rows=tuple(rows), split_by_folders=are_split)
 
 
-def table_from_videos(videos: Sequence[Video], *, multi_label: bool = False) -> tuple[Path, FolderTable]:
+def common_folder(videos: Sequence[Video]) -> Path:
+    """Return the absolute folder that all videos are below."""
+    return Path(os.path.commonpath([os.path.dirname(os.path.abspath(video.path)) for video in videos]))
+
+
+def table_from_videos(
+    videos: Sequence[Video], *, multi_label: bool = False, settings: FolderDataset | None = None
+) -> FolderTable:
     """Split videos that have their labels, as :func:`table_from_folder` splits a folder by content.
 
     Args:
         videos: the videos in any order. A ``group`` that is empty or equals the id is ignored. Where their
             tables have divided them into splits, they keep these.
         multi_label: whether their labels are cells of :mod:`cocon.datasets.labels.sets`.
+        settings: the data set, if it may have other modalities.
 
     Returns:
-        The absolute folder that all of them are below, and their table.
+        Their table, whose paths start in their :func:`common_folder`.
     """
     paths = [Path(os.path.abspath(video.path)) for video in videos]
-    folder = Path(os.path.commonpath([path.parent for path in paths]))
+    folder = common_folder(videos)
     files = [PurePosixPath(path.relative_to(folder).as_posix()) for path in paths]
     order = sorted(
         range(len(videos)), key=lambda index: (natural_key(str(files[index])), videos[index].span or ())
@@ -249,19 +278,19 @@ def table_from_videos(videos: Sequence[Video], *, multi_label: bool = False) -> 
     labels = rarest_labels(cells) if multi_label else cells
     video_ids = [video_id(file, folder / file) for file in files]
     given = [video.group if video.group != video.id else "" for video in videos]
-    if any(given):
-        groups = [group or own_id for group, own_id in zip(given, video_ids, strict=True)]
-        split = deal_splits(groups, labels)
-    else:
-        names = [group_in_name(file) for file in files]
-        groups, split = _groups_and_roles(video_ids, labels, names, [], rare_classes=True)
+    names = given if any(given) else map(group_in_name, files)
+    groups = [name or own_id for name, own_id in zip(names, video_ids, strict=True)]
+    split = given_roles = dividing_roles(videos)
+    if not given_roles:
+        clips = [
+            Video(own_id, folder / file, label, group, {})
+            for own_id, file, label, group in zip(video_ids, files, labels, groups, strict=True)
+        ]
+        groups, split = _groups_and_roles(settings, clips, is_written=True)
     # Ranges of one file would look like copies of each other.
     are_whole_files = not any(video.span for video in videos)
-    given_roles = dividing_roles(videos)
     by_content = are_whole_files and not given_roles
-    table = _build_table(
-        folder, files, labels, groups, given_roles or split, by_content=by_content, rare_classes=True
-    )
+    table = _build_table(folder, files, labels, groups, split, by_content=by_content, rare_classes=True)
     if multi_label:
         roles = given_roles or deal_label_sets([row.group for row in table.rows], cells)
         dealt = (replace(row, split=role) for row, role in zip(table.rows, roles, strict=True))
@@ -270,7 +299,7 @@ def table_from_videos(videos: Sequence[Video], *, multi_label: bool = False) -> 
         replace(row, label=video.label, span=video.span)
         for row, video in zip(table.rows, videos, strict=True)
     )
-    return folder, replace(table, rows=tuple(rows), split_by_table=bool(given_roles))
+    return replace(table, rows=tuple(rows), split_by_table=bool(given_roles))
 
 
 def _build_table(
@@ -285,7 +314,8 @@ def _build_table(
 ) -> FolderTable:
     """Build the table from a split by names, which ``by_content`` refines.
 
-    With ``rare_classes``, a class that cannot be tested keeps its label and is learned.
+    A class that cannot be tested keeps its label and is learned, if it has several groups or with
+    ``rare_classes``.
     """
     by_content = by_content and any(labels) and len(videos) <= MAX_COMPARED
     if by_content:
@@ -295,7 +325,11 @@ def _build_table(
         else:
             by_content = False
     untested = set(filter(None, labels)) - on_both_sides(labels, split)
-    learned = {label for label, role in zip(labels, split, strict=True) if rare_classes and role == TRAIN}
+    trained = {
+        (label, group) for label, group, role in zip(labels, groups, split, strict=True) if role == TRAIN
+    }
+    group_counts = Counter(label for label, _ in trained)
+    learned = {label for label, count in group_counts.items() if rare_classes or count > 1}
     labels = ["" if label in untested and label not in learned else label for label in labels]
     # An unlabelled video of a test group can neither be tested nor, without a leak, be trained on.
     split = [role if label or role != TEST else UNUSED for label, role in zip(labels, split, strict=True)]
@@ -340,42 +374,20 @@ def _split_by_content(
 
 
 def _groups_and_roles(
-    video_ids: list[str],
-    labels: Sequence[str],
-    shared_names: Sequence[str],
-    roles: Sequence[str],
-    *,
-    rare_classes: bool,
+    settings: FolderDataset | None, clips: Sequence[Video], *, is_written: bool
 ) -> tuple[list[str], list[str]]:
-    """Return the group and the role of each video.
+    """Return the group and the role of each clip. A table that ``is_written`` shows the joined groups."""
+    labels = [clip.label for clip in clips]
 
-    A group's name is first taken to mean the same in all classes, as a person's does. If a class would then
-    lack training or test videos, or a group would have two roles, groups are kept apart by class.
+    def deal(dealt: Sequence[Video], _: bool) -> list[Video]:
+        roles = deal_splits([clip.group for clip in dealt], labels)
+        return [replace(clip, splits={"1": role}) for clip, role in zip(dealt, roles, strict=True)]
 
-    Args:
-        video_ids: the group of each video that has no other.
-        labels: the class of each video.
-        shared_names: the group that the path of each video names, or "".
-        roles: the roles that the folders give, or empty to choose them.
-        rare_classes: whether a class with a single group may stay untested.
-    """
-    per_class_names = [
-        f"{label}/{name}" if label and name else name
-        for label, name in zip(labels, shared_names, strict=True)
-    ]
-    groups = video_ids
-    split = list(roles)
-    for names in (shared_names, per_class_names):
-        groups = [name or own_id for name, own_id in zip(names, video_ids, strict=True)]
-        if not roles:
-            split = deal_splits(groups, labels)
-            group_counts = Counter(label for label, _ in set(zip(labels, groups, strict=True)) if label)
-            testable = {label for label, count in group_counts.items() if count > 1 or not rare_classes}
-            if on_both_sides(labels, split) == testable:
-                break
-        elif len(set(zip(groups, roles, strict=True))) == len(set(groups)):  # each group has one role
-            break
-    return groups, split
+    if is_written:
+        groups = joined_groups(settings, clips)
+        return groups, deal_splits(groups, labels)
+    clips = with_whole_groups(settings, clips, deal)
+    return [clip.group for clip in clips], [clip.splits["1"] for clip in clips]
 
 
 def deal_splits(groups: Sequence[str], labels: Sequence[str], *, spare_rare: bool = False) -> list[str]:

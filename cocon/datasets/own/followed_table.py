@@ -10,7 +10,7 @@ from cocon.config.schema import FolderDataset
 from cocon.datasets.columns import Row
 from cocon.datasets.known.recognition import SeenFile, look_at
 from cocon.datasets.manifest import TEST
-from cocon.datasets.own.folder import in_table, open_labels, path_below, table_after_following
+from cocon.datasets.own.folder import in_table, open_labels, table_after_following
 from cocon.datasets.own.folder_table import clips_below
 from cocon.datasets.own.following import places_of, role_in
 from cocon.datasets.own.known_clips import (
@@ -21,6 +21,7 @@ from cocon.datasets.own.known_clips import (
 )
 from cocon.datasets.own.levels import FolderLevels
 from cocon.datasets.own.observed import with_own_files
+from cocon.datasets.own.paths import path_below
 from cocon.files import spreadsheet_cell
 from cocon.text.rewriting import SavedTable
 

@@ -8,7 +8,10 @@ It is a merge of three sides: the folders, the table, and the :mod:`known clips
 * A :mod:`new clip <cocon.datasets.own.new_clips>` gets a row. A deleted clip loses its row, and gets it back
   if it returns.
 * A layout that is undone gives its clips their labels, groups and held-out splits back.
-* A test clip is trained on only after the user has moved it into a training folder, or edited its split.
+* A :mod:`group <cocon.datasets.grouping>` that has come to lie on both sides goes to one, unless the folders
+  or the user have chosen the split of any of its clips.
+* Otherwise a test clip is trained on only after the user has moved it into a training folder, or edited its
+  split.
 
 Nothing is written here, so a dry run sees the same videos as a run.
 """
@@ -21,11 +24,12 @@ from dataclasses import dataclass, field, replace
 from pathlib import PurePosixPath
 
 from cocon.config.schema import Columns, Dataset, FolderDataset
-from cocon.datasets.columns import EMPTY, Row, split_number
+from cocon.datasets.columns import EMPTY, Row, column_of_persons, split_number
+from cocon.datasets.grouping import joined_groups
 from cocon.datasets.known.recognition import SeenFile, look_at
 from cocon.datasets.labels.cells import manifest_cells
 from cocon.datasets.labels.sets import cell_of, labels_in
-from cocon.datasets.manifest import TEST, TRAIN, UNUSED, role_of
+from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, role_of
 from cocon.datasets.own.class_names import ClassNames, Labelled, renamed_classes
 from cocon.datasets.own.folder_table import clips_below, natural_key
 from cocon.datasets.own.known_clips import (
@@ -36,10 +40,17 @@ from cocon.datasets.own.known_clips import (
     read_known_clips,
 )
 from cocon.datasets.own.levels import FolderLevels, Place, role_in_name
-from cocon.datasets.own.new_clips import SplitClip, groups_of_names, named_group, place_new_clips
+from cocon.datasets.own.new_clips import (
+    SplitClip,
+    groups_of_names,
+    groups_to_test,
+    named_group,
+    place_new_clips,
+)
 from cocon.errors import DatasetError
 from cocon.files.videos import video_id
 from cocon.text.decoding import from_windows_1252
+from cocon.text.words import counted, listed
 
 
 @dataclass(frozen=True)
@@ -51,7 +62,7 @@ class FollowedTable:
         untrained: further rows that are not written. They keep test clips and unused ones whose rows the
             user has deleted out of the training.
         known: what the next run needs to know.
-        notices: sentences on where the table and the folders contradict each other.
+        notices: sentences on where the table and the folders contradict each other, and on a changed split.
     """
 
     rows: list[Row]
@@ -98,6 +109,29 @@ class _Clip:
         if self.place == self.known.place:
             return None
         return next((earlier for earlier in self.known.earlier if earlier.place == self.place), None)
+
+    @property
+    def roles(self) -> set[str]:
+        """The roles in its rows."""
+        return {role_in(cells) for _, cells in self.rows}
+
+    @property
+    def has_dealt_split(self) -> bool:
+        """Whether CoCon has chosen its role, and neither its folder nor the user."""
+        return self.place.role is None and self.roles == {self.split}
+
+    @property
+    def has_kept_group(self) -> bool:
+        """Whether its folder and its row name the group that CoCon had given it."""
+        groups = {cells.get("group", self.group) for _, cells in self.rows}
+        return self.place.group == self.known.place.group and groups == {self.known.group}
+
+    def take_side(self, side: str) -> None:
+        """Give it the role of its group. Without a label it cannot be tested."""
+        has_label = all(cells["label"] for _, cells in self.rows)
+        self.split = side if has_label or side != TEST else UNUSED
+        for _, cells in self.rows:
+            cells["split"] = self.split
 
     def as_split_clip(self) -> SplitClip:
         if not self.rows:
@@ -232,6 +266,7 @@ class _Merge:
         known: KnownClips,
         paths: set[str],
     ) -> None:
+        self._settings = settings
         self._folder = settings.videos
         self._table = settings.table
         self._columns = columns
@@ -343,13 +378,14 @@ class _Merge:
 
         new_paths = {clip.file.video for clip in new}
         settled = [clip.as_split_clip() for clip in clips if clip.file.video not in new_paths]
-        self._notice_divided_groups(known, settled)
         new.sort(key=lambda clip: natural_key(clip.file.video))
         unplaced = [SplitClip(clip.file, clip.place, names.of_folder(clip.place.label)) for clip in new]
         absent = [_as_absent(clip) for clip in gone]
         placed = place_new_clips(self._folder, unplaced, settled, absent) if new else []
         for clip, assigned in zip(new, placed, strict=True):
             self._assign(clip, assigned)
+        if self._has_one_split:
+            self._unite_groups([clip for clip in clips if clip.rows], new_paths)
 
     def _update_label(self, clip: _Clip, names: ClassNames) -> None:
         former_folder = clip.label_folder
@@ -365,7 +401,12 @@ class _Merge:
         # Its training folder is no news if it only counts since a test folder has been added.
         was_in_training_folder = TRAIN in map(role_in_name, former_folders)
         is_news = role != TRAIN or not was_in_training_folder or clip.known.place.role is not None
-        if role is None and clip.last_time_here and clip.known.split != TEST:
+        # It may have come into the test only with the group of a layout that is now undone.
+        has_left_group = clip.known.place.role is None and clip.known.place.group not in (
+            "",
+            clip.place.group,
+        )
+        if role is None and clip.last_time_here and (clip.known.split != TEST or has_left_group):
             role = clip.last_time_here.split
         if role is None or role == clip.known.place.role or not is_news or not self._has_one_split:
             return
@@ -401,16 +442,63 @@ class _Merge:
             "although its folder says otherwise"
         )
 
-    def _notice_divided_groups(self, known: Sequence[_Clip], settled: Sequence[SplitClip]) -> None:
-        """Name the groups that a moved clip has entered with another split than theirs."""
-        entered = {clip.as_split_clip().group for clip in known if clip.place.group != clip.known.place.group}
-        trained = {clip.group for clip in settled if clip.role == TRAIN}
-        tested = {clip.group for clip in settled if clip.role == TEST}
-        for group in sorted(entered & trained & tested):
+    def _unite_groups(self, clips: Sequence[_Clip], new_paths: Collection[str]) -> None:
+        """Give one side to each group that only CoCon's own split divides."""
+        if not any(clip.place.role is None and clip.split == TEST for clip in clips):
+            return
+        members: dict[str, list[_Clip]] = defaultdict(list)
+        for clip, group in zip(clips, self._joined_groups(clips), strict=True):
+            if clip.roles != {UNUSED}:
+                members[group].append(clip)
+        divided = {
+            group: own
+            for group, own in members.items()
+            if {TRAIN, TEST} <= {clip.split for clip in own} and all(clip.has_dealt_split for clip in own)
+        }
+        if not divided:
+            return
+        sides = {group: _side_of(own, new_paths) for group, own in divided.items()}
+        settled: list[SplitClip] = []
+        undecided: list[SplitClip] = []
+        for group, own in members.items():
+            for member in map(_Clip.as_split_clip, own):
+                if side := sides.get(group, member.role):
+                    settled.append(replace(member, role=side))
+                else:
+                    undecided.append(replace(member, role=TRAIN, group=group))
+        mostly_tested = {
+            group for group, own in divided.items() if 2 * sum(clip.split == TEST for clip in own) > len(own)
+        }
+        tested = groups_to_test(undecided, undecided, settled, mostly_tested)
+        moved = []
+        for group, own in divided.items():
+            side = sides[group] or (TEST if group in tested else TRAIN)
+            for clip in (clip for clip in own if clip.split != side):
+                clip.take_side(side)
+                if clip.file.video not in new_paths:
+                    moved.append(clip.file.video)
+        if moved:
             self.notices.append(
-                f"the group '{group}' has training and test clips, since a moved clip keeps its split; "
-                f"correct the column 'split' of {self._table}"
+                f"the split of {self._table} follows the groups, and changes for "
+                f"{counted(len(moved), 'clip')}: {listed(moved, 3)}"
             )
+
+    def _joined_groups(self, clips: Sequence[_Clip]) -> list[str]:
+        """Return the group of each clip. Its folder counts unless the user has written another."""
+        persons = column_of_persons(self._columns)
+        if persons and len({clip.rows[0][1][persons] for clip in clips} - {""}) < 2:
+            persons = ""
+        videos = []
+        names = []
+        for clip in clips:
+            _, cells = clip.rows[0]
+            path = clip.file.video
+            group = cells.get("group") or clip.group
+            videos.append(Video(path, os.path.join(self._folder, path), cells["label"], group or path, {}))
+            own_names = {"folder": clip.place.group if group == clip.group else ""}
+            own_names["person"] = cells[persons] if persons else ""
+            names.append([(kind, name) for kind, name in own_names.items() if name])
+        return joined_groups(self._settings, videos, names)
 
     def _assign(self, clip: _Clip, assigned: SplitClip) -> None:
         """Write the label, the split and the group of a new clip into its row."""
@@ -431,6 +519,13 @@ class _Merge:
 
     def _new_row(self, file: SeenFile, cells: dict[str, str]) -> Row:
         return f"{self._table}, the new row of {file.video}", cells
+
+
+def _side_of(clips: Sequence[_Clip], new_paths: Collection[str]) -> str:
+    """Return the role on which the labelled clips that were in a group first agree, or "" if they do not."""
+    known = [clip for clip in clips if clip.file.video not in new_paths and clip.as_split_clip().label]
+    roles = {clip.split for clip in known if clip.has_kept_group} or {clip.split for clip in known}
+    return roles.pop() if len(roles) == 1 else ""
 
 
 def _renamed_parts_of_groups(clips: Sequence[_Clip]) -> set[tuple[str, str]]:

@@ -11,7 +11,7 @@ from typing import NamedTuple, Self
 
 from cocon.config.schema import Dataset, DemoDataset, FolderDataset
 from cocon.datasets.frame_folders import reading_of
-from cocon.datasets.known.kept import known_pairs
+from cocon.datasets.known.pairs import known_pairs
 from cocon.datasets.manifest import Video
 from cocon.datasets.own.label_columns import label_columns
 from cocon.datasets.partners.cameras import without_second_videos
@@ -28,7 +28,7 @@ from cocon.signals.read import readable_suffixes
 from cocon.signals.recordings import as_recordings, files_in, signal_at
 from cocon.signals.signal import Signal
 from cocon.text.words import counted, listed
-from cocon.video import Footage
+from cocon.video import Footage, Region
 
 _OTHERS = "the other files"
 #: A larger file has more than a header.
@@ -128,7 +128,8 @@ def partner_paths(settings: Dataset, videos: Sequence[Video]) -> dict[Path, list
         for files in partners.signals.values():
             for clip, file in files.items():
                 if not _is_empty(file):
-                    paths[path_by_id[clip]].append(Footage((file.path,), file.options.region).path)
+                    region = Region(*file.options.region) if file.options.region else None
+                    paths[path_by_id[clip]].append(Footage((file.path,), region).path)
         for second_videos in partners.second_videos.values():
             for path, second in second_videos.items():
                 paths[path].append(second)
@@ -156,7 +157,7 @@ def _find_partners(settings: Dataset, videos: Sequence[Video], *, strict: bool) 
         videos,
         offset_of,
         home,
-        table,
+        table if table and table.exists() else None,  # a new one is split by these files
         strict=strict,
         known_pairs=partial(known_pairs, settings),
     )

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import numpy as np
 
+from cocon.datasets.grouping import connected
 from cocon.datasets.own.copies import find_copies, signature
 from cocon.datasets.own.scenes import colour_histogram, split_by_scenes
 from cocon.text.progress import READING, progress_of
@@ -80,7 +81,7 @@ def split_by_recordings(
     for names in _recording_names(paths, labels):
         inferred_links += _links_by_key(names)
     roots = _connected_components(len(paths), given_links + inferred_links)
-    # A class that would be one group could not be tested at all; the audit of a run reports its copies.
+    # These links are guesses, which must not make a class one group. Equal files are among the given ones.
     group_counts = Counter(label for label, _ in set(zip(labels, roots, strict=True)))
     untestable = {label for label, count in group_counts.items() if count == 1}
     kept_links = [(a, b) for a, b in inferred_links if untestable.isdisjoint((labels[a], labels[b]))]
@@ -115,10 +116,8 @@ def _links_by_key(keys: Sequence[str | int]) -> list[tuple[int, int]]:
 
 def _connected_components(count: int, pairs: Iterable[tuple[int, int]]) -> list[int]:
     """Return for each video the lowest index that the pairs connect it to."""
-    from scipy.cluster.hierarchy import DisjointSet
-
-    components = DisjointSet(range(count))
+    pairs_by_video: list[list[tuple[int, int]]] = [[] for _ in range(count)]
     for pair in pairs:
-        components.merge(*pair)
-    lowest: dict[int, int] = {}
-    return [lowest.setdefault(components[video], video) for video in range(count)]
+        for video in pair:
+            pairs_by_video[video].append(pair)
+    return connected(pairs_by_video)

@@ -15,9 +15,9 @@ from typing import NamedTuple
 
 import numpy as np
 
-from cocon.data.training_videos import sorted_by_hash
 from cocon.datasets.chunks import CHUNK
 from cocon.datasets.manifest import TEST, TRAIN
+from cocon.datasets.splits import sorted_by_hash
 from cocon.labelling.choice import RANDOM, SKIPPED, TEST_EVERY, TYPICAL, UNSURE
 from cocon.labelling.events.coverage import coverage, describe_moments
 from cocon.shards.ranges import range_of
@@ -88,6 +88,7 @@ class ExcerptChooser:
         features: of all recordings, by view.
         groups: the group of each recording from which excerpts may come.
         seconds: the usual length of an excerpt.
+        set_aside: the recordings that the encoders have not seen, so that they can be tested.
     """
 
     def __init__(
@@ -95,8 +96,10 @@ class ExcerptChooser:
         features: Mapping[str, StepFeatures],
         groups: Mapping[str, str],
         seconds: float = EXCERPT_SECONDS,
+        set_aside: Collection[str] = (),
     ) -> None:
         self._groups = groups
+        self._seen_groups = {group for recording, group in groups.items() if recording not in set_aside}
         self._projections = {view: stored.projection for view, stored in features.items()}
         self._step = next(iter(features.values())).step
         self._recordings = recordings_in(features)
@@ -179,8 +182,8 @@ class ExcerptChooser:
     def _draw_for_test(self, events: Sequence[Event], fresh_W: np.ndarray) -> tuple[np.ndarray, list[int]]:
         """Return which windows are reserved for the test, and those that it still needs in random order.
 
-        A quarter of the groups is reserved, the same in every round. With too few groups that have no
-        training labels, it is a quarter of the chunks of the recordings.
+        A quarter of the groups is reserved, the same in every round, and first those that are set aside.
+        With too few groups that have no training labels, it is a quarter of the chunks of the recordings.
         """
         training = [event for event in events if event.split == TRAIN]
         testing = [event for event in events if event.split == TEST]
@@ -192,6 +195,7 @@ class ExcerptChooser:
         for units_W in (groups_W, chunks_W):
             tested = set(units_W[tested_W])
             untrained = sorted_by_hash(set(units_W) - set(units_W[trained_W]), "test")
+            untrained.sort(key=lambda unit: unit in self._seen_groups)
             reserved = [unit for unit in untrained if unit in tested]
             # Some of the unknown time always stays for training.
             wanted = 0 if is_complete else len(set(units_W[fresh_W | tested_W])) // TEST_EVERY

@@ -20,6 +20,8 @@ from cocon.datasets.columns import (
     to_type,
     usual_column,
 )
+from cocon.datasets.manifest import role_of
+from cocon.datasets.split_column import name_flagged_split
 from cocon.datasets.time_columns import (
     FRAMES,
     SECONDS,
@@ -207,6 +209,8 @@ def _has_times(sheet: Sheet, context: Context, video: str, label: str, times: Ra
 def _layout(table: Table, video: str, times: RangeColumns, columns: Columns, ours: bool) -> Layout:
     labels = _labels(table, columns, events=True)
     if not any(map(split_number, table.columns)) and not named(labels, COLUMNS["split"]):
+        if labels and not any(map(role_of, labels)):  # a class may be called "train"
+            name_flagged_split(table)
         table.find("split")
     roles = [column for column in table.columns if column in ("split", "group") or split_number(column)]
     free = [column for column in table.columns if column not in (video, *labels)]

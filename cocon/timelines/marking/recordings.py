@@ -8,6 +8,7 @@ from pathlib import Path
 
 from cocon.config.schema import Columns, FolderDataset
 from cocon.datasets.chunks import range_id
+from cocon.datasets.known.set_aside import read_set_aside
 from cocon.datasets.manifest import TEST, TRAIN, Video, read_manifest
 from cocon.datasets.own.label_table import LabelTable
 from cocon.datasets.own.observed import with_own_files
@@ -132,7 +133,7 @@ def _read_results(results: Path) -> Recordings:
     with_role = {stretch.group for stretch in stretches} | {event.recording for event in events}
     trained = {stretch.group for stretch in stretches if TRAIN in stretch.splits.values()}
     trained |= {event.recording for event in events if event.split == TRAIN}
-    test_only = frozenset(with_role - trained)
+    test_only = frozenset(with_role - trained - read_set_aside(results))
     return Recordings(paths, groups, test_only, events, read_features(results), project=project_cell(results))
 
 

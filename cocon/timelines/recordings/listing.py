@@ -14,6 +14,7 @@ from cocon.config.schema.datasets import Dataset
 from cocon.datasets.chunks import chunks_of, range_id, stretches_of
 from cocon.datasets.frame_folders import reading_of
 from cocon.datasets.known.ledger import read_known_files
+from cocon.datasets.known.set_aside import set_aside_of
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import TEST, TRAIN, UNUSED, Video, splits_of
 from cocon.datasets.own.folder import with_dealt_roles
@@ -31,7 +32,7 @@ from cocon.timelines.annotations.observers import SecondOpinion
 from cocon.timelines.recordings.background import describe, events_of, watched_parts
 from cocon.timelines.recordings.budget import within_budget
 from cocon.timelines.recordings.events import Event, write_events
-from cocon.timelines.recordings.recording import Recording, length, recordings_of
+from cocon.timelines.recordings.recording import Recording, length, recordings_of, rows_of, with_joined_groups
 from cocon.timelines.recordings.rows import Rows, read_table
 from cocon.video import Span
 from cocon.video.reading import Reading
@@ -77,10 +78,7 @@ class Untrimmed(Listing):
     @property
     def rows(self) -> Sequence[Video]:
         """The rows of the table. A recording that has none is trained on."""
-        rows: list[Video] = []
-        for recording in self.recordings:
-            rows += recording.rows or [replace(recording.video, splits={"1": TRAIN})]
-        return rows
+        return rows_of(self.recordings)
 
     @property
     def signal_files(self) -> list[SignalFile]:
@@ -150,6 +148,8 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
             raise DatasetError(f"{settings.videos} has no videos", "put the recordings there")
         videos = [recording.video for recording in recordings.values()]
         observed, partners = observed_files(settings, videos, classes={row.label for row in table.rows})
+        recordings = with_joined_groups(settings, recordings)
+        set_aside = set_aside_of(settings, rows_of(recordings.values()))
         known = read_known_files(settings).at(settings.videos, (video.path for video in videos))
     first_ids = {video.id: known[video.path].first_id for video in videos if video.path in known}
     chunks = {name: chunks_of(recording.video, recording.extent) for name, recording in recordings.items()}
@@ -173,6 +173,7 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
         name: {split: UNUSED if recording.is_tested(split) else TRAIN for split in splits}
         for name, recording in recordings.items()
     }
+    roles |= {name: dict.fromkeys(splits, UNUSED) for name in set_aside}
     stretches = []
     for name, recording in recordings.items():
         for chunk in chunks[name]:
@@ -210,6 +211,7 @@ def list_untrimmed(settings: FolderDataset) -> Untrimmed:
         reading=reading_of(settings),
         rates={name: view.rate for name, view in settings.observed.items()},
         recordings=list(recordings.values()),
+        set_aside=set_aside,
     )
     trained = {stretch.group for stretch in stretches if TRAIN in stretch.splits.values()}
     for view in settings.observed:

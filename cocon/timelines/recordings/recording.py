@@ -1,13 +1,14 @@
 """The recordings of a folder, each with its rows of the table."""
 
 from collections import defaultdict
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
 from itertools import filterfalse
 from pathlib import PurePosixPath
 
 from cocon.config.schema import FolderDataset
 from cocon.datasets.chunks import extent_of, within
+from cocon.datasets.grouping import joined_groups
 from cocon.datasets.manifest import TRAIN, Video
 from cocon.datasets.own.layout import layout_to_train, other_files
 from cocon.datasets.partners.cameras import without_second_videos
@@ -64,14 +65,34 @@ def recordings_of(settings: FolderDataset, rows: Sequence[Video]) -> dict[str, R
     for name, folder in settings.second_cameras.items():
         videos = without_second_videos(videos, name, folder)
     files = {video.id: video.path for video in videos}
-    rows_of: dict[str, list[Video]] = defaultdict(list)
+    rows_by_id: dict[str, list[Video]] = defaultdict(list)
     for row in rows:
         files.setdefault(row.id, row.path)
-        rows_of[row.id].append(row)
+        rows_by_id[row.id].append(row)
     return {
-        name: Recording(Video(name, files[name], "", name, {}), extent_of(files[name]), rows_of[name])
+        name: Recording(Video(name, files[name], "", name, {}), extent_of(files[name]), rows_by_id[name])
         for name in sorted(files)
     }
+
+
+def rows_of(recordings: Iterable[Recording]) -> list[Video]:
+    """Return the rows of some recordings. One that has none gets a row that is trained on."""
+    rows: list[Video] = []
+    for recording in recordings:
+        rows += recording.rows or [replace(recording.video, splits={"1": TRAIN})]
+    return rows
+
+
+def with_joined_groups(settings: FolderDataset, recordings: Mapping[str, Recording]) -> dict[str, Recording]:
+    """Give one group to the rows of all recordings that belong together, so that no fold divides them."""
+    videos = rows_of(recordings.values())
+    groups = joined_groups(settings, videos)
+    new_groups = {video.group: group for video, group in zip(videos, groups, strict=True)}
+    joined = {}
+    for name, recording in recordings.items():
+        rows = [replace(row, group=new_groups[row.group]) for row in recording.rows]
+        joined[name] = replace(recording, rows=rows)
+    return joined
 
 
 def length(span: Span | None) -> float:

@@ -17,11 +17,11 @@ from cocon.datasets.own.layout import layout_to_train, of_recordings
 from cocon.datasets.own.ranges import check_ends
 from cocon.errors import DatasetError
 from cocon.timelines.annotations import NONE, VideoNames
-from cocon.timelines.annotations.annotation import as_meant
+from cocon.timelines.annotations.annotation import Annotation, as_meant
 from cocon.timelines.annotations.observers import SecondOpinion
 from cocon.timelines.annotations.read import Reading
 from cocon.timelines.recordings.readings import annotations_of
-from cocon.video import Span
+from cocon.video import Footage, Span
 
 _WHOLE = Span(0.0, math.inf)
 
@@ -137,14 +137,31 @@ def _of_annotations(settings: FolderDataset, reading: Reading) -> tuple[list[str
         "label",
         *dict.fromkeys(column for annotation in annotations for column in annotation.cells),
     ]
+    subjects = {} if "group" in columns else _subjects_of_videos(annotations)
+    if subjects:
+        columns.append("group")
     # A recording keeps the split and the group that a table gives it when another file adds events.
     usual = {annotation.video: annotation.cells for annotation in reversed(annotations) if annotation.cells}
     cells = []
     for annotation in annotations:
         row = dict.fromkeys(columns, "") | {"video": annotation.video, "label": annotation.label}
         row.update(annotation.cells or usual.get(annotation.video, {}))
+        if annotation.video in subjects:
+            row["group"] = subjects[annotation.video]
         cells.append((annotation.origin, row))
     return columns, cells, [Span(annotation.start, annotation.end) for annotation in annotations]
+
+
+def _subjects_of_videos(annotations: Sequence[Annotation]) -> dict[str, str]:
+    """Return who is seen in each video, if that is one of several subjects, and any is seen twice.
+
+    Where a video has several, their names are roles such as "intruder". Those of regions name places.
+    """
+    pairs = {(event.video, event.subject) for event in annotations if event.subject}
+    subjects = dict(pairs)
+    has_regions = any(Footage.of(video).region for video in subjects)
+    are_groups = 1 < len(set(subjects.values())) < len(subjects) == len(pairs)
+    return subjects if are_groups and not has_regions else {}
 
 
 def _roles(settings: FolderDataset, video: Video) -> dict[str, str]:

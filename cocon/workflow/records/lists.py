@@ -193,7 +193,8 @@ class VideoLists:
         """Return the videos with the roles (train, test) that count for the pretraining."""
         if dataset in self.config.variants and not self.config.recipe_of(dataset).pretraining.reads_labels:
             return self.pretrained(self.config.original_of(dataset))
-        videos = self.listing(dataset).pretrained
+        listing = self.listing(dataset)
+        videos = listing.without_set_aside(listing.pretrained)
         if dataset in self._with_current_roles:
             return videos
         if self.splits_independent(dataset):

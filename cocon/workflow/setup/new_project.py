@@ -11,7 +11,7 @@ from cocon.datasets.given_views import GivenViews
 from cocon.datasets.joined_clips import refuse_joined_clips
 from cocon.datasets.listing import Listing
 from cocon.datasets.manifest import Video
-from cocon.datasets.own.folder_table import table_from_videos
+from cocon.datasets.own.folder_table import common_folder
 from cocon.datasets.own.followed_table import start_following
 from cocon.datasets.own.known_clips import forget_known_clips, known_clips_file
 from cocon.datasets.own.signal_folders import OF_SIGNALS, holds_signals
@@ -24,7 +24,12 @@ from cocon.registry.commands import all_commands
 from cocon.registry.forms import all_forms, code_or
 from cocon.workflow.setup.chooser import Chooser, Given
 from cocon.workflow.setup.new_settings import NewSettings
-from cocon.workflow.setup.new_table import generate_table, goes_on_following, has_class_folders
+from cocon.workflow.setup.new_table import (
+    generate_table,
+    goes_on_following,
+    has_class_folders,
+    table_of_given,
+)
 from cocon.workflow.setup.recipe_choice import (
     RECIPE,
 )
@@ -89,12 +94,9 @@ def start_project(
     results = settings.parent / config.results / name
     if isinstance(videos, Path):
         folder = videos
-        generated_table = None
         is_signals = holds_signals(folder, table, views)
     else:
-        multi_label = bool(Columns().changed_by(columns).separator)
-        folder, generated_table = table_from_videos(videos, multi_label=multi_label)
-        generated_table = generated_table.with_split_in(settings.with_suffix(".csv"))
+        folder = common_folder(videos)
         is_signals = False
     if is_signals and published_models:
         raise ConfigError(f"pretrained models need videos, and {folder} has only tracks or sensors")
@@ -144,7 +146,10 @@ def start_project(
         writes_table = False
     if writes_table:
         forget_known_clips(generated_path)
-        generated_table = generated_table or generate_table(new.section, with_classes=not motifs)
+        if isinstance(videos, Path):
+            generated_table = generate_table(new.section, with_classes=not motifs)
+        else:
+            generated_table = table_of_given(new.section, videos)
         generated_table.write(generated_path)
         tell(generated_table.describe(generated_path))
         if may_follow:

@@ -1,5 +1,6 @@
 """Writes the table of a new project whose user has given none."""
 
+from collections.abc import Sequence
 from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
@@ -7,8 +8,8 @@ from pathlib import Path
 from cocon.config import flat
 from cocon.config.reading import read_file
 from cocon.config.schema import FolderDataset
-from cocon.datasets.manifest import TRAIN
-from cocon.datasets.own.folder_table import FolderTable, clips_below, table_from_folder
+from cocon.datasets.manifest import TRAIN, Video
+from cocon.datasets.own.folder_table import FolderTable, clips_below, table_from_folder, table_from_videos
 from cocon.datasets.own.followed_table import TableUpdate
 from cocon.datasets.own.following import is_followed
 from cocon.datasets.own.levels import FolderLevels
@@ -20,11 +21,18 @@ from cocon.workflow.setup.new_settings import NewSettings
 def generate_table(section: FolderDataset, *, with_classes: bool) -> FolderTable:
     """Return the table of a folder's clips, with its subfolders as the classes or without any label."""
     with with_own_files(section) if section.in_place_of_videos else nullcontext():
-        table = table_from_folder(section.videos, by_content=with_classes)
+        table = table_from_folder(section.videos, by_content=with_classes, settings=section)
     if with_classes:
         return table
     rows = tuple(replace(row, label="", split=TRAIN) for row in table.rows)
     return replace(table, rows=rows, labels=(), without_test=())
+
+
+def table_of_given(section: FolderDataset, videos: Sequence[Video]) -> FolderTable:
+    """Return the table of the clips that ``fit`` is given. An earlier table of them keeps its split."""
+    assert section.table is not None
+    table = table_from_videos(videos, multi_label=bool(section.columns.separator), settings=section)
+    return table.with_split_in(section.table)
 
 
 def has_class_folders(section: FolderDataset) -> bool:

@@ -38,7 +38,7 @@ def fitted_on(*arguments: Any, **keywords: Any) -> list[Video]:
     with mock.patch("cocon.api.trained", stop), pytest.raises(NotTrainedError) as raised:
         cocon.api.VideoClassifier().fit(*arguments, **keywords)
     videos, columns = raised.value.args
-    _, table = table_from_videos(videos, multi_label=bool(columns))
+    table = table_from_videos(videos, multi_label=bool(columns))
     table.write(Path("fit.csv"))
     keys = {"kind": "folder", "recipe": "small", "shards": 1, "columns": columns or {}}
     return list_videos(FolderDataset(videos=Path(), table=Path("fit.csv"), **keys))

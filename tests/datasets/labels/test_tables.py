@@ -138,7 +138,7 @@ def test_a_quarter_of_the_groups_is_tested_however_rare_the_labels_are(tmp_path:
     videos = list_videos(settings)
     assert len({video.group for video in videos if video.splits["1"] == "test"}) == round(groups / 4)
 
-    _, of_fit = table_from_videos([video for video in videos if video.label], multi_label=True)
+    of_fit = table_from_videos([video for video in videos if video.label], multi_label=True)
     assert len({row.group for row in of_fit.rows if row.split == "test"}) == round(groups / 4)
 
 
@@ -152,7 +152,7 @@ def test_known_groups_keep_their_side() -> None:
 def test_a_fit_of_the_same_clips_keeps_its_split(tmp_path: Path, span: Span | None) -> None:
     def table_of(cell: str) -> FolderTable:
         videos = [Video(name, tmp_path / f"{name}.mp4", cell, f"p{name}", {}, span=span) for name in "abcd"]
-        return table_from_videos(videos, multi_label=True)[1]
+        return table_from_videos(videos, multi_label=True)
 
     written = tmp_path / "fit.csv"
     dealt = table_of("=x;y")

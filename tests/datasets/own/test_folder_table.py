@@ -80,16 +80,18 @@ def test_groups_are_never_divided(tmp_path: Path, name: str) -> None:
     assert not table.every_video_alone
 
 
-def test_every_class_is_on_both_sides_or_has_no_label(tmp_path: Path) -> None:
-    """Groups of one name in several classes are apart where they cannot be together."""
+def test_a_person_stays_whole_even_if_a_class_goes_untested(tmp_path: Path) -> None:
     pairs = ["a/1", "a/2", "b/2", "b/3", "c/1", "c/3"]
     table = table_of(
         tmp_path, *(f"{pair}/{n}.mp4" for pair in pairs for n in "xy"), "one/9/x.mp4", "one/9/y.mp4"
     )
-    both = {(label, role) for label in "abc" for role in ("train", "test")}
-    assert {(row.label, row.split) for row in table.rows} == both | {("", "train")}
-    assert table.without_test == ("one",)
-    assert {row.group for row in table.rows if row.label} == set(pairs)
+    assert {(row.group, row.split) for row in table.rows if row.label} == {
+        ("1", "train"),
+        ("2", "test"),
+        ("3", "train"),
+    }
+    assert table.labels == ("a", "b", "c")
+    assert table.without_test == ("c", "one")
 
 
 @pytest.mark.parametrize("names", [("a.mp4", "b.mp4"), ("walk/a.mp4", "walk/b.mp4"), ("a.mp4", "walk/b.mp4")])

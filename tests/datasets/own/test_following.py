@@ -111,15 +111,54 @@ def test_a_test_clip_that_is_coded_again_joins_its_original() -> None:
     assert run()[f"{name[0]}/again"] == before[name]
 
 
-def test_a_moved_clip_takes_the_group_that_its_folder_names_and_keeps_its_split() -> None:
-    first_run(f"{label}/{person}/{n}" for label in ("run", "walk") for person in "abcd" for n in "12")
+def test_a_moved_clip_takes_the_group_that_its_folder_names_and_its_side() -> None:
+    before = first_run(
+        f"{label}/{person}/{n}" for label in ("run", "walk") for person in "abcd" for n in "12"
+    )
     move("run/d/1.mp4", "walk/a/3.mp4")
-    assert "the group 'a' has training and test clips" in TableUpdate(SECTION).notices[0]
-    assert run()["walk/a/3"] == ("walk", "test", "a")
-    add("sit/a/1")
-    shutil.copy(VIDEOS / "walk/a/3.mp4", VIDEOS / "walk/a/copy.mp4")
-    after = run()
-    assert (after["sit/a/1"][1], after["walk/a/copy"][1]) == ("train", "test")
+    assert "follows the groups, and changes for 1 clip" in TableUpdate(SECTION).notices[0]
+    del before["run/d/1"]
+    assert run() == before | {"walk/a/3": ("walk", "train", "a")}
+    assert not TableUpdate(SECTION).is_needed
+
+
+def test_the_split_follows_the_persons_whom_folders_name_later() -> None:
+    first_run()
+    for name in TWO_CLASSES:
+        label, clip = name.split("/")
+        move(f"{name}.mp4", f"{label}/p{int(clip[1]) % 4}/{clip}.mp4")
+    sides = {(group, role) for _, role, group in run().values()}
+    assert sorted(role for _, role in sides) == ["test", "train", "train", "train"]
+    assert not TableUpdate(SECTION).is_needed
+
+
+@pytest.mark.parametrize("column", ["group", "subject"])
+def test_the_split_follows_the_persons_whom_the_table_names_later(column: str) -> None:
+    before = first_run()
+    lines = [f"{name}.mp4,{label},{role}" for name, (label, role, _) in before.items()]
+    if column == "subject":
+        lines = [f"{line},{name}" for line, name in zip(lines, before, strict=True)]
+    header = "video,label,split," + ("group,subject" if column == "subject" else "group")
+    TABLE.write_text("\n".join([header, *(f"{line},p{n % 4}" for n, line in enumerate(lines))]))
+    sides = {(int(name[-1]) % 4, role) for name, (_, role, _) in run().items()}
+    assert sorted(role for _, role in sides) == ["test", "train", "train", "train"]
+
+
+def test_a_person_who_has_a_group_in_each_class_goes_to_one_side() -> None:
+    add(*(f"{label}/{person}/1" for label in ("run", "walk") for person in "abcd"))
+    tested = ("run/d", "walk/a")
+    folders = [f"{label}/{person}" for label in ("run", "walk") for person in "abcd"]
+    lines = [f"{one}/1.mp4,{one[:-2]},{'test' if one in tested else 'train'},{one}" for one in folders]
+    TABLE.write_text("\n".join(["video,label,split,group", *lines]))
+    start_following(SECTION)
+    sides = {(name.split("/")[1], role) for name, (_, role, _) in run().items()}
+    assert sorted(role for _, role in sides) == ["test", "train", "train", "train"]
+
+
+def test_a_group_whose_split_the_user_has_edited_stays_as_it_is() -> None:
+    before = first_run(f"{label}/{person}/1" for label in ("run", "walk") for person in "abcd")
+    edit("run/a/1.mp4,run,train", "run/a/1.mp4,run,test")
+    assert run() == before | {"run/a/1": ("run", "test", "a")}
 
 
 def test_a_renamed_person_stays_in_a_group_that_others_are_in() -> None:
@@ -134,15 +173,13 @@ def test_a_renamed_person_stays_in_a_group_that_others_are_in() -> None:
     assert [after[f"run/{person}/1"][2] for person in ("anna", "b", "carl")] == ["a", "a", "carl"]
 
 
-def test_folders_that_were_taken_for_splits_become_classes_and_their_test_stays() -> None:
+def test_folders_that_were_taken_for_splits_become_classes_and_their_persons_whole() -> None:
     first_run(f"{folder}/{person}/1" for folder in ("train", "test", "walk") for person in "ab")
     move("train", "strength")
     move("test", "balance")
     after = run()
-    assert (after["strength/a/1"][:2], after["balance/a/1"][:2]) == (
-        ("strength", "train"),
-        ("balance", "test"),
-    )
+    assert [after[f"{label}/a/1"][0] for label in ("strength", "balance")] == ["strength", "balance"]
+    assert {row[1:] for row in after.values() if row[1]} == {("train", "a"), ("test", "b")}
     assert not TableUpdate(SECTION).is_needed
 
 

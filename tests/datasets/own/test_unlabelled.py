@@ -16,7 +16,7 @@ from tests.datasets.cases import put
 def folder_with(tmp_path: Path, table: str, count: int = 4, **keys: Any) -> FolderDataset:
     """The videos 0.mp4, 1.mp4, ... and a table of some of them."""
     for number in range(count):
-        put(tmp_path / "v" / f"{number}.mp4", b"x")
+        put(tmp_path / "v" / f"{number}.mp4", b"%d" % number)
     (tmp_path / "t.csv").write_text(table)
     keys = {"videos": tmp_path / "v", "table": tmp_path / "t.csv", "use_unlabelled": True} | keys
     return FolderDataset(kind="folder", recipe="r", shards=1, **keys)

@@ -28,6 +28,13 @@ def rounds() -> tuple[list[Excerpt], list[Excerpt]]:
     return first, chooser.choose([event for excerpt in first for event in truth(excerpt)], 20)
 
 
+@pytest.mark.parametrize("first", [0, 2])
+def test_the_test_is_drawn_from_the_recordings_that_are_set_aside(first: int) -> None:
+    set_aside = sorted(GROUPS)[first : first + 2]
+    for excerpt in ExcerptChooser(FEATURES, GROUPS, set_aside=set_aside).choose([], 12):
+        assert (excerpt.split == "test") == (excerpt.recording in set_aside)
+
+
 def test_the_first_page_shows_every_class_and_recording(rounds: tuple[list[Excerpt], ...]) -> None:
     assert [excerpt.reason for excerpt in rounds[0]] == ["typical", "typical", "typical", "random"] * 5
     typical = [excerpt for excerpt in rounds[0] if excerpt.reason == "typical"]

@@ -55,6 +55,39 @@ def test_no_chunk_is_tiny_or_without_a_picture(extent: Span | None, ids: list[st
     assert [chunk.id for chunk in chunks_of(Video("x", "x.mp4", "", "", {}), extent)] == ids
 
 
+def groups_in(found: Untrimmed) -> dict[str, str]:
+    return {event.recording: event.group for event in found.events}
+
+
+def test_copies_of_a_recording_are_one_group() -> None:
+    for name, content in zip("abc", ["one", "two", "one"], strict=True):
+        Path(f"rec/{name}.mp4").write_text(content)
+    found = listed("a.mp4,2,4,x", "b.mp4,2,4,x", "c.mp4,6,8,y", "b.mp4,6,8,y")
+    assert groups_in(found) == {"a": "a", "b": "b", "c": "a"}
+
+
+def test_the_only_subject_of_each_recording_is_its_group() -> None:
+    rows = ["a.mp4,2,4,x,anna", "b.mp4,2,4,x,bob", "c.mp4,2,4,x,anna"]
+    assert groups_in(listed(*rows, columns=",subject")) == {"a": "anna", "b": "bob", "c": "anna"}
+    assert groups_in(listed(*rows, "c.mp4,6,8,x,bob", columns=",subject")) == {name: name for name in "abc"}
+
+
+def test_a_column_is_train_is_the_split() -> None:
+    found = listed("a.mp4,2,4,x,1", "b.mp4,2,4,x,0", columns=",is_train")
+    assert {(event.recording, event.split) for event in found.events} == {("a", "train"), ("b", "test")}
+
+
+def test_a_quarter_of_unannotated_recordings_waits_for_the_test() -> None:
+    Path("rec/long.mp4").touch()
+    keys = {"videos": "rec", "untrimmed": True, "known_files": "results/known_files.json"}
+    found = list_untrimmed(
+        FolderDataset.model_validate({"kind": "folder", "recipe": "r", "shards": 1} | keys)
+    )
+    assert len(found.set_aside) == 1
+    assert found.pretrained_on("1") == SECONDS.keys() - found.set_aside
+    assert not listed("a.mp4,2,4,x", known_files=keys["known_files"]).set_aside
+
+
 def test_no_row_changes_what_is_stored_or_pretrained_on() -> None:
     one, other = listed("b.mp4,2,4,x"), listed("a.mp4,40,60,y,anna", "c.mp4,1,2,x,bob", columns=",group")
     assert [chunk.id for chunk in one.chunks] == ["a@0-48", "a@48-end", "b", "c"]
