@@ -204,10 +204,19 @@ def _possible_owners(videos: Sequence[_Entry], files: Sequence[_Entry]) -> _Owne
     by_key = defaultdict(list)
     for video in videos:
         by_key[video.take, telling & video.all_folders].append(video)
-    return {
-        file: [video for video in by_key[file.take, telling & file.all_folders] if _count_alike(video, file)]
-        for file in files
-    }
+    kinds = _by_kind(tuple(video_folders)).keys() & _by_kind(tuple(file_folders)).keys()
+    owners = {}
+    for file in files:
+        candidates = by_key[file.take, telling & file.all_folders]
+        owners[file] = [video for video in candidates if _count_alike(video, file)]
+        if len(owners[file]) < len(candidates):  # run2/0.csv, which misses run1/0.mp4, is not walk1/0.mp4's
+            own_kinds = kinds.intersection(_by_kind(file.folders))
+            owners[file] = [
+                video
+                for video in owners[file]
+                if not own_kinds.isdisjoint(_by_kind(tuple(video.all_folders)))
+            ]
+    return owners
 
 
 def _count_alike(video: _Entry, file: _Entry) -> bool:

@@ -102,3 +102,9 @@ def test_the_name_of_the_view_chooses_among_several_files() -> None:
 def test_a_file_that_fits_two_clips_is_refused() -> None:
     with pytest.raises(DatasetError, match="may belong to several videos"):
         paired("walk/1.mp4 run/1.mp4", "1.csv")
+
+
+def test_a_file_whose_folder_has_another_number_does_not_go_to_another_class() -> None:
+    videos = [Path("videos/run1/0.mp4"), Path("videos/walk2/0.mp4")]
+    files = [Path("imu/run3/0.csv"), Path("imu/walk4/0.csv")]
+    assert not pair_files(videos, files, Path("imu"), "imu", home=Path("videos")).files
