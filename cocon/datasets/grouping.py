@@ -9,6 +9,7 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
 
 from cocon.config.schema import Dataset, FolderDataset
@@ -167,7 +168,7 @@ def _originals(files: Collection[str], settings: Dataset | None) -> dict[str, st
         if all(fingerprints.values()):
             copies += _alike(same_size, fingerprints.get)
             continue
-        for suspects in _alike(same_size, lambda file: _glimpse(file, states[file].size)):
+        for suspects in _alike(same_size, lambda file: _glimpse(os.path.abspath(file), states[file])):
             copies += _alike(suspects, lambda file: as_noted(file) or fingerprint_of(Path(file)))
     return {file: same[0] for same in copies for file in same}
 
@@ -180,12 +181,13 @@ def _alike(files: Iterable[str], key: Callable[[str], Hashable]) -> list[list[st
     return [same for same in by_key.values() if len(same) > 1]
 
 
-def _glimpse(file: str, size: int) -> Hashable:
+@cache  # a run lists its videos several times
+def _glimpse(file: str, state: FileState) -> Hashable:
     """Return a hash of some bytes from the middle of a file. One that cannot be read is like no other."""
     if os.path.isdir(file):
         return None
     with suppress(OSError), open(file, "rb", buffering=0) as handle:
-        handle.seek(size // 2)
+        handle.seek(state.size // 2)
         return hash(handle.read(_GLIMPSE))
     return file
 

@@ -100,7 +100,8 @@ def index_for_pretraining(project: Project, dataset: str, suffix: str = "") -> J
     """
     split = split_of_suffix(suffix)
     path = project.paths.training_videos(dataset, suffix)
-    differs = bool(split) or project.lists.listing(dataset).has_own_pretraining_list
+    listing = project.lists.listing(dataset)
+    differs = bool(split or listing.has_own_pretraining_list or listing.set_aside)
     job = _table(project, path, dataset, split, labels=False, for_pretraining=differs)
     if project.config.recipe_of(dataset).pretraining.reads_labels:
         job.depends["labels"] = project.lists.training_labels(dataset, split)

@@ -7,6 +7,8 @@ from pathlib import Path
 import pytest
 import yaml
 
+from cocon.datasets.manifest import read_manifest, videos_of
+from cocon.labelling.suggestions import suggest
 from tests.commands.test_run import cocon_run
 from tests.inference.project import write_video
 from tests.workflow.conftest import jobs_in
@@ -70,3 +72,30 @@ def test_labels_come_in_rounds(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
     assert "Nothing to be done" in run("-n"), "the settings keep the second table"
     (RESULTS / "pretraining.csv").unlink()
     assert "pretrain_stage1" in jobs_in(cocon_run("videos", "-n")), "this time without the test videos"
+
+
+@pytest.mark.thorough
+def test_a_round_tests_on_clips_that_its_kept_encoders_have_not_seen(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    for number in range(12):
+        write_video(Path(f"videos/{number}.mp4"), [number % 2] * 10, number)
+    document = {"views": ["rgb"], "datasets": {}, "recipes": {"small": RECIPE}}
+    Path("config.yaml").write_text(yaml.safe_dump(document))
+    run()
+    made = slow_results()
+    pretrained = {
+        video.path.name for video in videos_of(read_manifest(RESULTS / "pretraining.csv"), "1", "train")
+    }
+    assert len(pretrained) == 9
+
+    found = suggest(RESULTS, 12)
+    tested = {one.video for one in found if one.split == "test"}
+    assert len(tested) == 3
+    assert tested.isdisjoint(pretrained)
+    rows = [f"{one.video},{int(Path(one.video).stem) % 2},{one.split}" for one in found]
+    Path("labels.csv").write_text("\n".join(["video,label,split", *rows]))
+    assert "transductive" not in run("--table", "labels.csv")
+    assert slow_results() == made
+    assert classes() == ["0", "1"]
